@@ -15,6 +15,7 @@ using HarmonyDB.Faults.Platform;
 using HarmonyDB.Faults.PowerCuts;
 using HarmonyDB.Faults.ScriptErrors;
 using HarmonyDB.Faults.SystemCalls;
+using HarmonyDB.Faults.UnreadableSectors;
 using HarmonyDB.Testing;
 
 const string Usage = """
@@ -41,6 +42,7 @@ const string Usage = """
                     --rounds N (3)  --longest N (30)  --seed N (random)
       disk-stall    the disk of a follower stands still for 3 s, three times a minute, under full load; nobody may stand for election (needs root)
                     --minutes N (10)  --writers N (64)
+      unreadable-sectors  a device cannot read a part of a store any more: that is refused, the rest read and salvaged (needs root)
       membership    members join, vote, lead, leave and are replaced while clients write; no acknowledged write may be lost
                     --rounds N (10)  --writers N (8)
       system-calls  holds the system calls of log and store against what the simulated disk records (needs strace)
@@ -111,6 +113,8 @@ try
                 TimeSpan.FromMinutes(arguments.Number("--minutes", 10, 1, 600)), arguments.Number("--writers", 64, 1, 1_000), stopping.Token);
         case "membership":
             return await MembershipProgram.RunAsync(arguments.Number("--rounds", 10, 1, 100), arguments.Number("--writers", 8, 1, 1_000), stopping.Token);
+        case "unreadable-sectors":
+            return UnreadableSectorsProgram.Run(stopping.Token);
         case "system-calls":
             return await SystemCallsProgram.RunAsync(stopping.Token);
         case SystemCallsProgram.ScriptVerb:

@@ -132,6 +132,23 @@ public sealed class LoopFileSystem : IDisposable
         }
     }
 
+    /// <summary>
+    /// The device cannot read, from now on, what lies behind its first part. Nothing can be written any more, and the system has forgotten what it had read.
+    /// </summary>
+    /// <param name="readableBytes">How much of it is left.</param>
+    /// <exception cref="InvalidOperationException">The system refused.</exception>
+    public void LoseTail(long readableBytes)
+    {
+        SystemCommand.Run("mount", "-o", "remount,ro", MountPoint);
+        using (var image = new FileStream(ImageFile, FileMode.Open))
+        {
+            image.SetLength(readableBytes);
+        }
+
+        SystemCommand.Run("losetup", "--set-capacity", SystemCommand.Run("findmnt", "--noheadings", "--output", "SOURCE", MountPoint).Trim());
+        File.WriteAllText("/proc/sys/vm/drop_caches", "3");
+    }
+
     /// <summary>Unmounts it; a process that just ended may hold it for a moment. After 20 s it goes away with its last user.</summary>
     public void Dispose()
     {

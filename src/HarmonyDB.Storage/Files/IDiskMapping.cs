@@ -12,4 +12,12 @@ public unsafe interface IDiskMapping : IDisposable
 
     /// <summary>Length of the view in bytes; the file may be shorter.</summary>
     long LengthBytes { get; }
+
+    /// <summary>
+    /// Has the system read a part of the file into memory before it is touched for the first time: where the device cannot read it, or the file is shorter, touching it ends the process.
+    /// </summary>
+    /// <param name="offset">Where the part begins in the file.</param>
+    /// <param name="lengthBytes">How long it is.</param>
+    /// <returns>False if it must not be touched. True also where the system cannot say: on Linux before 5.14, and on other systems.</returns>
+    bool TryFetch(long offset, long lengthBytes);
 }

@@ -5,8 +5,11 @@ internal static class SectorReader
 {
     private const int BlockBytes = 4096;
 
-    // A path of a SAN that fails over, or a cloud volume that moves, is back after seconds.
-    private static readonly int[] PausesMilliseconds = [100, 400, 1_000, 2_500];
+    private static readonly TimeSpan[] PausesBetweenTries =
+        [TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(400), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2.5)];
+
+    /// <summary>How long to wait after each read that failed: a path of a SAN that fails over, or a cloud volume that moves, is back after seconds.</summary>
+    public static ReadOnlySpan<TimeSpan> Pauses => PausesBetweenTries;
 
     /// <summary>
     /// Reads like <see cref="IDiskFile.Read"/>, and where that fails again, block by block and several times over some seconds: a failure that passes was none of a
@@ -53,14 +56,14 @@ internal static class SectorReader
 
     private static bool TryReadPatiently(IDiskFile file, long offset, Span<byte> destination, out int count, out int error)
     {
-        foreach (var pause in PausesMilliseconds)
+        foreach (var pause in Pauses)
         {
             if (TryReadOnce(file, offset, destination, out count, out error))
             {
                 return true;
             }
 
-            file.Pause(TimeSpan.FromMilliseconds(pause));
+            file.Pause(pause);
         }
 
         return TryReadOnce(file, offset, destination, out count, out error);

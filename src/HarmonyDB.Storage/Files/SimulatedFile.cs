@@ -119,7 +119,7 @@ internal sealed class SimulatedFile : IDiskFile
         lock (_disk.Gate)
         {
             ThrowIfUnusable();
-            return new SimulatedMapping(_inode, lengthBytes);
+            return new SimulatedMapping(_disk, _inode, lengthBytes);
         }
     }
 

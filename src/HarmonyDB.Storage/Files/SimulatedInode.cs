@@ -47,7 +47,7 @@ internal sealed class SimulatedInode
     }
 
     /// <summary>Whether the device can give back all of a range.</summary>
-    public bool IsReadable(long offset, int count)
+    public bool IsReadable(long offset, long count)
     {
         return Unreadable.Count == 0 || !Unreadable.Any(sector => sector * SectorBytes < offset + count && offset < (sector + 1) * SectorBytes);
     }

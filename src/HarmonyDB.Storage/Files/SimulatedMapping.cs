@@ -3,11 +3,15 @@ namespace HarmonyDB.Storage.Files;
 /// <summary>A mapping of a simulated file: the memory that holds the file. Whoever writes to it changes the file behind the disk's back, and a crash will not take that away.</summary>
 internal sealed unsafe class SimulatedMapping : IDiskMapping
 {
+    private readonly SimulatedDisk _disk;
+    private readonly SimulatedInode _inode;
     private readonly SimulatedMemory _memory;
     private int _isDisposed;
 
-    public SimulatedMapping(SimulatedInode inode, long lengthBytes)
+    public SimulatedMapping(SimulatedDisk disk, SimulatedInode inode, long lengthBytes)
     {
+        _disk = disk;
+        _inode = inode;
         _memory = inode.Memory;
         _memory.AddReference();
 
@@ -25,6 +29,14 @@ internal sealed unsafe class SimulatedMapping : IDiskMapping
     }
 
     public long LengthBytes { get; }
+
+    public bool TryFetch(long offset, long lengthBytes)
+    {
+        lock (_disk.Gate)
+        {
+            return _inode.IsReadable(offset, lengthBytes);
+        }
+    }
 
     public void Dispose()
     {

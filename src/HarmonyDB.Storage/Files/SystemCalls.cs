@@ -12,11 +12,14 @@ internal static partial class SystemCalls
 {
     public const int NoSuchFile = 2;
 
+    private const int BadAddress = 14;
     private const int OutOfMemory = 12;
     private const int Interrupted = 4;
     private const int NotPermitted = 1;
     private const int InputOutputError = 5;
     private const int InvalidArgument = 22;
+    private const int TooManyOpenFilesOfAll = 23;
+    private const int TooManyOpenFiles = 24;
     private const int NoSpaceLeft = 28;
     private const int IllegalSeek = 29;
     private const int ReadOnlyFileSystem = 30;
@@ -25,6 +28,7 @@ internal static partial class SystemCalls
     private const int LinuxBadMessage = 74;
     private const int LinuxNeedsCleaning = 117;
     private const int LinuxQuotaExceeded = 122;
+    private const int LinuxMemoryBroken = 133;
     private const int AppleQuotaExceeded = 69;
     private const int LinuxCloseOnExec = 0x80000;
     private const int AppleCloseOnExec = 0x1000000;
@@ -36,6 +40,7 @@ internal static partial class SystemCalls
     private const int ProtectionRead = 1;
     private const int MapShared = 1;
     private const int AdviceDontNeed = 4;
+    private const int AdvicePopulateRead = 22;
     private const int AdvicePopulateWrite = 23;
     private const uint SyncRangeWaitBefore = 1;
     private const uint SyncRangeWrite = 2;
@@ -55,6 +60,9 @@ internal static partial class SystemCalls
 
     // Linux does it for a process's own memory since 6.14.
     private static bool _cannotAdviseTogether;
+
+    // Linux does it since 5.14.
+    private static bool _cannotReadAhead;
 
     /// <summary>Flushes a file's data, and the metadata needed to read it back, to the device itself.</summary>
     public static int FlushFile(SafeFileHandle file)
@@ -196,6 +204,9 @@ internal static partial class SystemCalls
             || (OperatingSystem.IsLinux() && error == LinuxBadMessage);
     }
 
+    /// <summary>Whether an error number or HRESULT says that no more files can be open.</summary>
+    public static bool IsOutOfDescriptors(int error) => error is TooManyOpenFiles or TooManyOpenFilesOfAll && !OperatingSystem.IsWindows();
+
     /// <summary>Whether an error number or HRESULT says that somebody else has the file.</summary>
     public static bool IsLocked(int error)
     {
@@ -228,6 +239,50 @@ internal static partial class SystemCalls
     /// <returns>Whether all have it; the others get it when they are written to.</returns>
     /// <inheritdoc cref="TryReturnMemory" path="/param"/>
     public static bool TryPopulate(ReadOnlySpan<nint> pages, int pageBytes) => TryAdvise(pages, pageBytes, AdvicePopulateWrite);
+
+    /// <summary>Which pages of a mapping the system has in memory: a bit for each of the first 64, the lowest for the first. None where it does not say.</summary>
+    public static unsafe ulong PagesInMemory(nint address, long lengthBytes)
+    {
+        const int PagesMaximum = 64;
+        var residency = stackalloc byte[PagesMaximum];
+        new Span<byte>(residency, PagesMaximum).Clear();
+        if (!OperatingSystem.IsLinux() || MemoryResidency(address, (nuint)lengthBytes, residency) != 0)
+        {
+            return 0;
+        }
+
+        ulong pages = 0;
+        for (var i = 0; i < PagesMaximum; i++)
+        {
+            pages |= (ulong)(residency[i] & 1) << i;
+        }
+
+        return pages;
+    }
+
+    /// <summary>Has the system read what a mapping shows of its file. Where that fails, touching the mapping would end the process (SIGBUS).</summary>
+    /// <returns>False if it would. True also where the system cannot say.</returns>
+    public static bool TryReadAhead(nint address, long lengthBytes)
+    {
+        if (!OperatingSystem.IsLinux() || Volatile.Read(ref _cannotReadAhead))
+        {
+            return true;
+        }
+
+        var start = address & -(nint)Environment.SystemPageSize;
+        if (AdviseMemory(start, (nuint)(address + lengthBytes - start), AdvicePopulateRead) == 0)
+        {
+            return true;
+        }
+
+        var error = Marshal.GetLastPInvokeError();
+        if (error == InvalidArgument)
+        {
+            Volatile.Write(ref _cannotReadAhead, true);
+        }
+
+        return error is not (BadAddress or LinuxMemoryBroken);
+    }
 
     private static unsafe bool TryAdvise(ReadOnlySpan<nint> pages, int pageBytes, int advice)
     {
@@ -305,6 +360,9 @@ internal static partial class SystemCalls
 
     [LibraryImport("libc", EntryPoint = "madvise", SetLastError = true)]
     private static partial int AdviseMemory(nint address, nuint length, int advice);
+
+    [LibraryImport("libc", EntryPoint = "mincore", SetLastError = true)]
+    private static unsafe partial int MemoryResidency(nint address, nuint length, byte* residency);
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     private static partial int FileDataSync(SafeFileHandle file);

@@ -25,27 +25,25 @@ public sealed class SystemDisk : Disk
             ThrowIfFailed();
         }
 
-        SafeFileHandle handle;
-        try
+        SafeFileHandle? handle = null;
+        WhileOutOfDescriptors(path, () =>
         {
-            handle = File.OpenHandle(
-                path,
-                mode switch
-                {
-                    DiskFileMode.CreateNew => FileMode.CreateNew,
-                    DiskFileMode.OpenOrCreate => FileMode.OpenOrCreate,
-                    _ => FileMode.Open,
-                },
-                mode == DiskFileMode.ReadOnly ? FileAccess.Read : FileAccess.ReadWrite,
-                FileShare.ReadWrite | FileShare.Delete);
-        }
-        catch (IOException exception)
-        {
-            ThrowIfDeviceRefused("open", path, exception.HResult);
-            throw;
-        }
-
-        return new SystemFile(this, path, handle);
+            try
+            {
+                handle = OpenHandle(path, mode);
+                return 0;
+            }
+            catch (IOException exception) when (SystemCalls.IsOutOfDescriptors(exception.HResult))
+            {
+                return exception.HResult;
+            }
+            catch (IOException exception)
+            {
+                ThrowIfDeviceRefused("open", path, exception.HResult);
+                throw;
+            }
+        });
+        return new SystemFile(this, path, handle!, mode != DiskFileMode.ReadOnly);
     }
 
     /// <inheritdoc/>
@@ -146,7 +144,7 @@ public sealed class SystemDisk : Disk
     public override void FlushDirectory(string directory)
     {
         ThrowIfFailed();
-        var error = SystemCalls.FlushDirectory(directory);
+        var error = WhileOutOfDescriptors(directory, () => SystemCalls.FlushDirectory(directory));
         if (error == SystemCalls.NoSuchFile)
         {
             throw new DirectoryNotFoundException($"The directory '{directory}' does not exist.");
@@ -239,5 +237,34 @@ public sealed class SystemDisk : Disk
         {
             Fail(operation, path, error);
         }
+    }
+
+    private static SafeFileHandle OpenHandle(string path, DiskFileMode mode) => File.OpenHandle(
+        path,
+        mode switch
+        {
+            DiskFileMode.CreateNew => FileMode.CreateNew,
+            DiskFileMode.OpenOrCreate => FileMode.OpenOrCreate,
+            _ => FileMode.Open,
+        },
+        mode == DiskFileMode.ReadOnly ? FileAccess.Read : FileAccess.ReadWrite,
+        FileShare.ReadWrite | FileShare.Delete);
+
+    // A flood of connections is over after seconds. The disk has nothing to do with it.
+    private static int WhileOutOfDescriptors(string path, Func<int> open)
+    {
+        var error = open();
+        foreach (var pause in SectorReader.Pauses)
+        {
+            if (!SystemCalls.IsOutOfDescriptors(error))
+            {
+                return error;
+            }
+
+            Thread.Sleep(pause);
+            error = open();
+        }
+
+        return SystemCalls.IsOutOfDescriptors(error) ? throw new TooManyOpenFilesException(path) : error;
     }
 }

@@ -10,9 +10,11 @@ internal sealed class SystemFile : IDiskFile
 
     private readonly SystemDisk _disk;
     private readonly SafeFileHandle _handle;
+    private readonly bool _isWritable;
 
-    public SystemFile(SystemDisk disk, string path, SafeFileHandle handle)
+    public SystemFile(SystemDisk disk, string path, SafeFileHandle handle, bool isWritable)
     {
+        _isWritable = isWritable;
         _disk = disk;
         _handle = handle;
         Path = path;
@@ -108,7 +110,7 @@ internal sealed class SystemFile : IDiskFile
             return new WindowsMapping(_handle, lengthBytes);
         }
 
-        return new UnixMapping(Path, _handle, lengthBytes);
+        return new UnixMapping(Path, _handle, lengthBytes, _isWritable);
     }
 
     void IDiskFile.Pause(TimeSpan duration)

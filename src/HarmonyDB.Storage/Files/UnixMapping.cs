@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace HarmonyDB.Storage.Files;
@@ -6,10 +7,20 @@ namespace HarmonyDB.Storage.Files;
 /// <summary>A mapping made with <c>mmap</c>.</summary>
 internal sealed unsafe class UnixMapping : IDiskMapping
 {
+    private const int PagesPerWord = 64;
+
+    private static readonly int SystemPageBytes = Environment.SystemPageSize;
+
     private readonly string _path;
     private nint _address;
 
-    public UnixMapping(string path, SafeFileHandle handle, long lengthBytes)
+    /// <summary>
+    /// Pages of the system that it had in memory when it was asked last, for 64 at a time: to have it read each would cost more than to verify what is on it. Null for a file that this
+    /// process may not write to, for which Linux does not say.
+    /// </summary>
+    private ulong* _inMemory;
+
+    public UnixMapping(string path, SafeFileHandle handle, long lengthBytes, bool isWritable)
     {
         _path = path;
         LengthBytes = lengthBytes;
@@ -18,6 +29,11 @@ internal sealed unsafe class UnixMapping : IDiskMapping
         {
             _address = 0;
             throw new IOException($"mmap of {lengthBytes} bytes of '{path}' failed: {new Win32Exception(error).Message}.");
+        }
+
+        if (isWritable)
+        {
+            _inMemory = (ulong*)NativeMemory.AllocZeroed((nuint)(lengthBytes / SystemPageBytes / PagesPerWord) + 1, sizeof(ulong));
         }
     }
 
@@ -32,16 +48,44 @@ internal sealed unsafe class UnixMapping : IDiskMapping
 
     public long LengthBytes { get; }
 
+    public bool TryFetch(long offset, long lengthBytes)
+    {
+        var page = offset / SystemPageBytes;
+        while (_inMemory != null && page * SystemPageBytes < offset + lengthBytes && IsInMemory(page))
+        {
+            page++;
+        }
+
+        return page * SystemPageBytes >= offset + lengthBytes || SystemCalls.TryReadAhead((nint)Pointer + (nint)offset, lengthBytes);
+    }
+
     public void Dispose()
     {
         var address = Interlocked.Exchange(ref _address, 0);
         if (address != 0)
         {
+            NativeMemory.Free(_inMemory);
+            _inMemory = null;
             var error = SystemCalls.Unmap(address, LengthBytes);
             if (error != 0)
             {
                 throw new IOException($"munmap of '{_path}' failed: {new Win32Exception(error).Message}.");
             }
         }
+    }
+
+    private bool IsInMemory(long page)
+    {
+        var word = page / PagesPerWord;
+        var bit = 1UL << (int)(page % PagesPerWord);
+        if ((Volatile.Read(ref _inMemory[word]) & bit) != 0)
+        {
+            return true;
+        }
+
+        var first = word * PagesPerWord * SystemPageBytes;
+        var pages = SystemCalls.PagesInMemory((nint)Pointer + (nint)first, Math.Min(PagesPerWord * SystemPageBytes, LengthBytes - first));
+        Volatile.Write(ref _inMemory[word], pages);
+        return (pages & bit) != 0;
     }
 }

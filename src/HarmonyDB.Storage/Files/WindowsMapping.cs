@@ -33,6 +33,8 @@ internal sealed unsafe class WindowsMapping : IDiskMapping
 
     public long LengthBytes { get; }
 
+    public bool TryFetch(long offset, long lengthBytes) => true;
+
     public void Dispose()
     {
         if (_pointer != null)

@@ -27,7 +27,9 @@ public sealed class SegmentPreparation
     /// <summary>Length that the segment will have, in bytes.</summary>
     internal long LengthBytes { get; }
 
-    /// <summary>Makes the file; nothing if the log has gone on without it. A full disk is no failure: the log finds out itself when it needs the segment.</summary>
+    /// <summary>
+    /// Makes the file; nothing if the log has gone on without it. A full disk, or a process with too many open files, is no failure: the log finds out itself when it needs the segment.
+    /// </summary>
     /// <exception cref="DeviceFailedException">The device failed; the disk is latched, and with it the log.</exception>
     public void Run()
     {
@@ -46,6 +48,10 @@ public sealed class SegmentPreparation
             catch (DiskFullException)
             {
                 // What there is is for appends; the attempt was removed.
+            }
+            catch (TooManyOpenFilesException)
+            {
+                // Others may have closed some by then.
             }
         }
     }

@@ -57,6 +57,9 @@ internal sealed unsafe class SalvageSource : IDisposable
         }
     }
 
+    /// <summary>The size of a file's pages in bytes; 0 if it holds no page of a store.</summary>
+    internal static int FindPageSize(IDiskFile file) => ReadMetas(file).Newest?.PageSizeBytes ?? GuessPageSize(file);
+
     /// <summary>The state that a meta page describes, as far as the file reaches.</summary>
     internal Snapshot StateOf(MetaPage meta) => new()
     {
@@ -83,12 +86,20 @@ internal sealed unsafe class SalvageSource : IDisposable
         }
     }
 
+    /// <summary>Whether the device can read a page. To be asked before touching one that did not prove itself yet.</summary>
+    internal bool IsReadable(ulong pageId) => File.TryFetch(File.Mapping, pageId, 1, out _);
+
     /// <summary>Whether a page is a sound node; throws nothing, for most pages of a file may be none.</summary>
     internal bool IsNode(ulong pageId)
     {
         if (File.Mapping.IsVerified(pageId))
         {
             return true;
+        }
+
+        if (!IsReadable(pageId))
+        {
+            return false;
         }
 
         byte* page = File.Mapping.Page(pageId);
@@ -136,7 +147,11 @@ internal sealed unsafe class SalvageSource : IDisposable
             ulong count = Math.Min((ulong)(file.LengthBytes / size), SamplePagesMaximum);
             for (ulong id = PageHeader.FirstPageId; id < count; id++)
             {
-                file.Read((long)id * size, buffer);
+                if (!SectorReader.TryRead(file, (long)id * size, buffer, out _, out _))
+                {
+                    continue;
+                }
+
                 fixed (byte* page = buffer)
                 {
                     // The checksum covers the whole page, so only the right size gives the right one.

@@ -29,6 +29,23 @@ public static class StoreFileCheck
         }
     }
 
+    /// <summary>
+    /// Whether the device can read a page of a file again, which it could not while the store was open (<see cref="StoreDamagedException.IsUnreadable"/>). What it cannot read
+    /// while it reads other parts of the file is damage.
+    /// </summary>
+    /// <param name="path">The file. Nobody may have it open, or the system's cache could answer for the device.</param>
+    /// <param name="disk">The disk it lives on.</param>
+    /// <param name="page">The page.</param>
+    /// <exception cref="DeviceFailedException">The device reads nothing of the file, for some seconds: that says nothing about what is in it.</exception>
+    /// <exception cref="FileNotFoundException">There is no such file.</exception>
+    public static bool IsReadable(string path, Disk disk, PageId page)
+    {
+        ArgumentNullException.ThrowIfNull(disk);
+        using IDiskFile file = disk.Open(path, DiskFileMode.ReadOnly);
+        byte[] bytes = new byte[SalvageSource.FindPageSize(file)];
+        return bytes.Length > 0 && SectorReader.TryRead(file, (long)page.Value * bytes.Length, bytes, out int count, out _) && count == bytes.Length;
+    }
+
     /// <summary>The store does not open. Walks its trees all the same, if a meta page tells where they are.</summary>
     private static CheckReport CheckWithoutOpening(
         string path, Disk disk, StoreDamagedException damage, Action<CheckProgress>? progress, CancellationToken cancellationToken)

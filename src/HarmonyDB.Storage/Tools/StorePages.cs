@@ -35,6 +35,11 @@ public sealed unsafe class StorePages : IDisposable
     public PageInfo Describe(PageId page)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(page.Value, _source.PageCount, nameof(page));
+        if (!_source.IsReadable(page.Value))
+        {
+            return new PageInfo(page, PageKind.Unknown, 0, 0, 0, default);
+        }
+
         byte* bytes = _source.File.Mapping.Page(page.Value);
         if (page.Value < PageHeader.FirstPageId)
         {
@@ -61,10 +66,13 @@ public sealed unsafe class StorePages : IDisposable
     }
 
     /// <summary>The bytes of a page, valid until this is disposed.</summary>
+    /// <exception cref="StoreDamagedException">The device cannot read it.</exception>
     public ReadOnlySpan<byte> Bytes(PageId page)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(page.Value, _source.PageCount, nameof(page));
-        return new ReadOnlySpan<byte>(_source.File.Mapping.Page(page.Value), PageSizeBytes);
+        return _source.IsReadable(page.Value)
+            ? new ReadOnlySpan<byte>(_source.File.Mapping.Page(page.Value), PageSizeBytes)
+            : throw new StoreDamagedException(_source.File.Path, page, StoreDamagedException.UnreadableReason);
     }
 
     /// <inheritdoc/>
@@ -73,8 +81,14 @@ public sealed unsafe class StorePages : IDisposable
     private bool IsOverflow(ulong first, byte* run)
     {
         ulong length = PageHeader.Tail(run);
-        return length <= StoreLimits.ValueBytesMaximum
-            && (ulong)OverflowRun.PageCount((int)length, PageSizeBytes) <= _source.PageCount - first
+        if (length > StoreLimits.ValueBytesMaximum)
+        {
+            return false;
+        }
+
+        ulong pageCount = (ulong)OverflowRun.PageCount((int)length, PageSizeBytes);
+        return pageCount <= _source.PageCount - first
+            && _source.File.TryFetch(_source.File.Mapping, first, pageCount, out _)
             && OverflowRun.FindFault(run, new OverflowReference(first, PageHeader.Transaction(run)), (int)length) is null;
     }
 }

@@ -10,13 +10,13 @@ namespace HarmonyDB.Storage.Tree;
 /// </summary>
 internal sealed unsafe class MappedPages : PageSource
 {
-    private readonly string _path;
+    private readonly StoreFile _file;
     private Mapping? _mapping;
     private ulong _pageCount;
 
     internal MappedPages(StoreFile file)
     {
-        _path = file.Path;
+        _file = file;
         PageSizeBytes = file.PageSizeBytes;
     }
 
@@ -117,8 +117,14 @@ internal sealed unsafe class MappedPages : PageSource
         }
 
         Mapping mapping = _mapping!;
+        bool isVerified = !AlwaysVerify && mapping.IsVerified(first);
+        if (!isVerified)
+        {
+            Fetch(mapping, first, runPages);
+        }
+
         byte* run = mapping.Page(first);
-        if (AlwaysVerify || !mapping.IsVerified(first) || PageHeader.Transaction(run) != reference.Transaction
+        if (!isVerified || PageHeader.Transaction(run) != reference.Transaction
             || PageHeader.Tail(run) != (ulong)valueBytes || PageHeader.Kind(run) != (ushort)PageType.Overflow)
         {
             if (OverflowRun.FindFault(run, reference, valueBytes) is { } fault)
@@ -133,7 +139,7 @@ internal sealed unsafe class MappedPages : PageSource
     }
 
     [DoesNotReturn]
-    private void ThrowDamaged(ulong pageId, string reason) => throw new StoreDamagedException(_path, new PageId(pageId), reason);
+    private void ThrowDamaged(ulong pageId, string reason) => throw new StoreDamagedException(_file.Path, new PageId(pageId), reason);
 
     /// <summary>A page that this process made and has not written yet, or one of the file that was not verified since the store was opened.</summary>
     private byte* FindOrVerify(Mapping mapping, ulong pageId)
@@ -147,6 +153,7 @@ internal sealed unsafe class MappedPages : PageSource
 
         if (!isMade)
         {
+            Fetch(mapping, pageId, 1);
             page = mapping.Page(pageId);
             VerifyIdentity(page, pageId);
             if (VerifiedFile is not null)
@@ -166,6 +173,14 @@ internal sealed unsafe class MappedPages : PageSource
         }
 
         return page;
+    }
+
+    private void Fetch(Mapping mapping, ulong first, ulong count)
+    {
+        if (!_file.TryFetch(mapping, first, count, out ulong unreadable))
+        {
+            ThrowDamaged(unreadable, StoreDamagedException.UnreadableReason);
+        }
     }
 
     private void VerifyIdentity(byte* page, ulong pageId)

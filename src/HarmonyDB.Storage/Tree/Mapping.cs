@@ -44,6 +44,9 @@ internal sealed unsafe class Mapping : IDisposable
     /// <summary>What the file says of a page.</summary>
     internal byte* Page(ulong pageId) => Pointer + (pageId * (ulong)_pageSizeBytes);
 
+    /// <summary>Has the system read pages of the file before the first touch; false if they must not be touched.</summary>
+    internal bool TryFetch(ulong first, ulong count) => _mapping.TryFetch((long)first * _pageSizeBytes, (long)count * _pageSizeBytes);
+
     /// <summary>Where to fetch a page from ahead of its use. The number may be a lie, and the address must not be read from before it has proved true.</summary>
     internal byte* Ahead(ulong pageId) => pageId < PageCount ? Node(pageId) : Pointer;
 

@@ -6,7 +6,8 @@ namespace HarmonyDB.Storage.Tree;
 /// </summary>
 internal sealed class PageMover
 {
-    private const int LeavesLookedAtPerMove = 16;
+    /// <summary>Commits wait for a step, and each leaf may have to come from the device.</summary>
+    private const int LeavesMaximum = 1024;
 
     private readonly ulong _target;
     private byte[] _treeName = [];
@@ -29,10 +30,10 @@ internal sealed class PageMover
         int counted = 0;
         IReadOnlyList<RetiredPages> retired = transaction.Pages.Retired;
         TreeWriter? tree = null;
-        for (long looked = 0; !IsAtEnd && moved < maximumPages && looked < (long)LeavesLookedAtPerMove * maximumPages; looked++)
+        for (int looked = 0; !IsAtEnd && moved < maximumPages && looked < LeavesMaximum; looked++)
         {
             tree ??= FindTree(transaction);
-            if (!VisitLeaf(transaction.Pages, tree))
+            if (!VisitLeaf(transaction.Pages, tree, maximumPages - moved))
             {
                 tree = null;
                 LeaveTree();
@@ -80,9 +81,9 @@ internal sealed class PageMover
         _treeName = [.. _treeName, 0];
     }
 
-    /// <summary>Moves the leaf of the current key, the branches above it and its large values, as far as they lie behind the target.</summary>
+    /// <summary>Moves the leaf of the current key, the branches above it and its large values, as far as they lie behind the target. After many of those it is the current one still.</summary>
     /// <returns>False if it is the last leaf of the tree.</returns>
-    private bool VisitLeaf(UncommittedPages pages, TreeWriter tree)
+    private bool VisitLeaf(UncommittedPages pages, TreeWriter tree, long maximumPages)
     {
         if (tree.Root == 0)
         {
@@ -106,16 +107,21 @@ internal sealed class PageMover
             tree.CopyPath(key);
         }
 
-        MoveValues(pages, tree, key, node.Count);
+        if (!TryMoveValues(pages, tree, key, node.Count, maximumPages))
+        {
+            return true;
+        }
+
         _key = next ?? [];
         return next is not null;
     }
 
-    private unsafe void MoveValues(UncommittedPages pages, TreeWriter tree, byte[] key, int count)
+    private unsafe bool TryMoveValues(UncommittedPages pages, TreeWriter tree, byte[] key, int count, long maximumPages)
     {
+        long movedPages = 0;
+        pages.TryFind(tree.Root, key, out NodePage leaf, out _);
         for (int i = 0; i < count; i++)
         {
-            pages.TryFind(tree.Root, key, out NodePage leaf, out _);
             if (!leaf.TryGetOverflow(i, out OverflowReference reference, out int valueBytes))
             {
                 continue;
@@ -124,9 +130,16 @@ internal sealed class PageMover
             ulong end = reference.FirstPageId + (ulong)OverflowRun.PageCount(valueBytes, pages.PageSizeBytes);
             if (end > _target && pages.TryMoveOverflow(reference, valueBytes, out OverflowReference moved))
             {
-                NodePage copy = pages.Edit(tree.CopyPath(key)).Node;
-                moved.Write(new Span<byte>(copy.Payload(i), OverflowReference.SizeBytes));
+                leaf = pages.Edit(tree.CopyPath(key)).Node;
+                moved.Write(new Span<byte>(leaf.Payload(i), OverflowReference.SizeBytes));
+                movedPages += (long)end - (long)reference.FirstPageId;
+                if (movedPages >= maximumPages && i + 1 < count)
+                {
+                    return false;
+                }
             }
         }
+
+        return true;
     }
 }

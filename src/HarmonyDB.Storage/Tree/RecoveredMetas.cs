@@ -108,7 +108,7 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
     private static int ReadPage(IDiskFile file, long offset, Span<byte> page) =>
         SectorReader.TryRead(file, offset, page, out int count, out _)
             ? count
-            : throw new StoreDamagedException(file.Path, new PageId((ulong)(offset / page.Length)), "the device cannot read it");
+            : throw new StoreDamagedException(file.Path, new PageId((ulong)(offset / page.Length)), StoreDamagedException.UnreadableReason);
 
     // A meta page that cannot be read is as good as a torn one: the other decides.
     private static MetaPage? ReadOne(IDiskFile file, int slot, long offset, ref bool isUnreadable)

@@ -251,6 +251,7 @@ internal sealed unsafe class SpaceMap
 
         ulong id = entry.Page;
         ThrowIf(id < PageHeader.FirstPageId || id >= meta.PageCount, file, id, "the map of used pages points outside the file");
+        ThrowIf(!file.TryFetch(file.Mapping, id, 1, out _), file, id, StoreDamagedException.UnreadableReason);
         byte* page = file.Mapping.Page(id);
         ThrowIf(PageHeader.ComputeChecksum(page, _pageSizeBytes) != PageHeader.Checksum(page), file, id, "its checksum does not match");
         bool isExpected = PageHeader.Kind(page) == ((ushort)PageType.SpaceMap | (level << 8)) && PageHeader.Id(page) == id

@@ -75,7 +75,7 @@ public sealed partial class Store
     /// Moves some pages from the end of the file to free places nearer to its beginning, and gives the end back to the system if nobody needs
     /// it any more: one flushed write transaction. Readers go on; so does the writer between two steps.
     /// </summary>
-    /// <param name="maximumPages">Most pages to move, at least 1; also bounds the leaves that are looked at, to sixteen times as many.</param>
+    /// <param name="maximumPages">About how many pages to move at most, at least 1. No more than 1,024 leaves are looked at in any case.</param>
     /// <param name="isFirst">
     /// Whether a compaction begins with this step. What an earlier one found no longer counts then; it matters if that was given up, as when a reader kept the end of the file.
     /// </param>

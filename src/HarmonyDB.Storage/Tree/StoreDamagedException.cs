@@ -3,6 +3,8 @@ namespace HarmonyDB.Storage.Tree;
 /// <summary>The store file does not hold what was written to it. Nothing that was read from the damaged page has been returned.</summary>
 public sealed class StoreDamagedException : IOException
 {
+    internal const string UnreadableReason = "the device cannot read it";
+
     /// <summary>Creates the exception.</summary>
     /// <param name="path">The store file.</param>
     /// <param name="page">The damaged page, or the page that was pointed at wrongly.</param>
@@ -23,4 +25,9 @@ public sealed class StoreDamagedException : IOException
 
     /// <summary>What is wrong with it.</summary>
     public string Reason { get; }
+
+    /// <summary>
+    /// Whether the device could not read the page, for some seconds. While a store is open nobody can tell whether it can read others: <see cref="Tools.StoreFileCheck.IsReadable"/> does it later.
+    /// </summary>
+    public bool IsUnreadable => Reason == UnreadableReason;
 }

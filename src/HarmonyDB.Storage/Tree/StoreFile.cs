@@ -27,6 +27,8 @@ internal sealed class StoreFile : IDisposable
 
     private const int RestPerWriting = 3;
 
+    private const int UnreadablePagesAwaited = 3;
+
     private static readonly TimeSpan RestMaximum = TimeSpan.FromMilliseconds(100);
 
     private readonly IDiskFile _file;
@@ -41,6 +43,7 @@ internal sealed class StoreFile : IDisposable
     private ulong _pageCapacity;
     private long _lastingFrom;
     private long _lastingTo;
+    private int _unreadablePages;
 
     internal StoreFile(IDiskFile file, int pageSizeBytes, long maximumBytes = long.MaxValue, bool isReadOnly = false)
     {
@@ -102,6 +105,31 @@ internal sealed class StoreFile : IDisposable
     }
 
     internal int Read(long offset, Span<byte> destination) => _file.Read(offset, destination);
+
+    /// <summary>Has the system read pages before they are touched for the first time: what the device cannot read is damage, and not the end of the process.</summary>
+    /// <param name="mapping">Where they are to be touched.</param>
+    /// <param name="first">The first page.</param>
+    /// <param name="count">How many.</param>
+    /// <param name="unreadable">The first page that must not be touched.</param>
+    /// <returns>Whether all of them may be touched.</returns>
+    internal bool TryFetch(Mapping mapping, ulong first, ulong count, out ulong unreadable)
+    {
+        if (mapping.TryFetch(first, count))
+        {
+            unreadable = 0;
+            return true;
+        }
+
+        for (unreadable = first; unreadable < first + count; unreadable++)
+        {
+            if (!TryFetchPatiently(mapping, unreadable))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     internal void Flush() => _file.Flush();
 
@@ -293,6 +321,31 @@ internal sealed class StoreFile : IDisposable
     {
         _file.StartWriting(_lastingFrom, _lastingTo - _lastingFrom);
         _lastingFrom = _lastingTo;
+    }
+
+    // A failure that passes was no damage. But a device may have lost much: after some pages that stay away, others are believed at once.
+    private bool TryFetchPatiently(Mapping mapping, ulong pageId)
+    {
+        if (Volatile.Read(ref _unreadablePages) < UnreadablePagesAwaited)
+        {
+            foreach (TimeSpan pause in SectorReader.Pauses)
+            {
+                if (mapping.TryFetch(pageId, 1))
+                {
+                    return true;
+                }
+
+                _file.Pause(pause);
+            }
+        }
+
+        if (mapping.TryFetch(pageId, 1))
+        {
+            return true;
+        }
+
+        Interlocked.Increment(ref _unreadablePages);
+        return false;
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
+using Microsoft.Win32.SafeHandles;
 
 namespace HarmonyDB.Faults.Platform;
 
@@ -18,6 +19,9 @@ internal static class PlatformCases
     /// <summary>Reads a store whose file somebody else cut short.</summary>
     public const string ReadCutFile = "read-cut-file";
 
+    /// <summary>Uses the disk while the process can open nothing more.</summary>
+    public const string OutOfDescriptors = "out-of-descriptors";
+
     /// <summary>What a case says when it was refused as it should be.</summary>
     public const string Refused = "refused";
 
@@ -33,6 +37,7 @@ internal static class PlatformCases
         HoldLock => Hold(Path.Combine(folder, "lock")),
         ReadAfterEnd => UseAfterEnd(Path.Combine(folder, "store.hdb")),
         ReadCutFile => Cut(Path.Combine(folder, "store.hdb")),
+        OutOfDescriptors => OpenTooMuch(folder),
         _ => throw new FormatException($"'{name}' is no case."),
     };
 
@@ -84,6 +89,53 @@ internal static class PlatformCases
 
         Console.WriteLine(Count(reader));
         return 0;
+    }
+
+    private static int OpenTooMuch(string folder)
+    {
+        var disk = new SystemDisk();
+        disk.Open(Path.Combine(folder, "first"), DiskFileMode.OpenOrCreate).Dispose();
+        disk.FlushDirectory(folder);
+        Console.WriteLine("ready");
+
+        // Begun now, for the runtime needs descriptors for a thread, and ends the process without.
+        using var isFull = new ManualResetEventSlim();
+        var hasBegun = false;
+        var flush = new Thread(() =>
+        {
+            isFull.Wait();
+            Volatile.Write(ref hasBegun, true);
+            disk.FlushDirectory(folder);
+        });
+        flush.Start();
+        var taken = new List<SafeFileHandle>();
+        try
+        {
+            while (true)
+            {
+                taken.Add(File.OpenHandle("/dev/null"));
+            }
+        }
+        catch (IOException)
+        {
+            // That was the last one.
+        }
+
+        try
+        {
+            disk.Open(Path.Combine(folder, "second"), DiskFileMode.OpenOrCreate);
+        }
+        catch (TooManyOpenFilesException)
+        {
+            // Others close some while the next call waits.
+            isFull.Set();
+            SpinWait.SpinUntil(() => Volatile.Read(ref hasBegun) && flush.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
+            taken.ForEach(handle => handle.Dispose());
+            flush.Join();
+            Console.WriteLine(Refused);
+        }
+
+        return disk.Failure is null ? 0 : 1;
     }
 
     private static Store CreateStore(string path)

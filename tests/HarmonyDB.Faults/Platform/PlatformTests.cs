@@ -55,10 +55,26 @@ public sealed class PlatformTests : IDisposable
         Assert.Equal(Aborted, process.ExitCode);
     }
 
-    private Process Start(string name, bool locksFiles = true)
+    [Fact]
+    public async Task ProcessWithTooManyOpenFiles_WaitsForOthersToClose_AndTheDiskHasNotFailed()
     {
+        if (OperatingSystem.IsWindows())
+        {
+            return;
+        }
+
+        using var process = Start(PlatformCases.OutOfDescriptors, openFilesMaximum: 400);
+        Assert.Equal($"ready\n{PlatformCases.Refused}\n", await process.StandardOutput.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        Assert.Equal(0, process.ExitCode);
+    }
+
+    private Process Start(string name, bool locksFiles = true, int? openFilesMaximum = null)
+    {
+        string[] arguments = ["exec", Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Faults.dll"), PlatformCases.Verb, "--case", name, "--folder", _folder];
         var start = new ProcessStartInfo(
-            "dotnet", ["exec", Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Faults.dll"), PlatformCases.Verb, "--case", name, "--folder", _folder])
+            openFilesMaximum is null ? "dotnet" : "/bin/sh",
+            openFilesMaximum is null ? arguments : ["-c", $"ulimit -n {openFilesMaximum}; exec dotnet \"$@\"", "sh", .. arguments])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

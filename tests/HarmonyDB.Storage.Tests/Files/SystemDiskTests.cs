@@ -92,6 +92,24 @@ public sealed class SystemDiskTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(DiskFileMode.OpenOrCreate)]
+    [InlineData(DiskFileMode.ReadOnly)]
+    public void B24_MappingLongerThanItsFile_IsSeenBeforeItIsTouched(DiskFileMode mode)
+    {
+        var path = Path.Combine(_directory, "file");
+        var half = 8L * Environment.SystemPageSize;
+        File.WriteAllBytes(path, new byte[half]);
+        using var file = _disk.Open(path, mode);
+        using var mapping = file.Map(2 * half);
+        Assert.True(mapping.TryFetch(0, half));
+
+        // Linux tells since 5.14; older ones, and other systems, end the process when it is touched.
+        var canTell = OperatingSystem.IsLinux() && Environment.OSVersion.Version >= new Version(5, 14);
+        Assert.Equal(canTell, !mapping.TryFetch(half, 1));
+        Assert.Equal(canTell, !mapping.TryFetch(0, 2 * half));
+    }
+
     [Fact]
     public unsafe void N6_MapAfterDispose_GivesNoPointer()
     {

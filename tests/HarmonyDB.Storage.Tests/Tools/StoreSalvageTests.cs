@@ -37,6 +37,19 @@ public sealed class StoreSalvageTests
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void B24_Salvage_PagesThatTheDeviceCannotRead_CopiesAllOthers(bool areMetasUnreadable)
+    {
+        byte[] file = CreateFile("t");
+        int leaf = new DamagedFile(file).NewestLeaves()[3];
+        SalvageReport report = Salvage(file, out Dictionary<string, int> values, areMetasUnreadable ? [0, 1, leaf] : [leaf]);
+        Assert.Equal(!areMetasUnreadable, report.HasMeta);
+        Assert.False(report.IsComplete);
+        Assert.InRange(values.Values.Count(static version => version == 2), 1900, 1999);
+    }
+
+    [Theory]
     [InlineData(1, 1)]
     [InlineData(2, 4)]
     [InlineData(3, 12)]
@@ -209,11 +222,16 @@ public sealed class StoreSalvageTests
         return report;
     }
 
-    private static SalvageReport Salvage(byte[] file, out Dictionary<string, int> values)
+    private static SalvageReport Salvage(byte[] file, out Dictionary<string, int> values, params ReadOnlySpan<int> unreadablePages)
     {
         using SimulatedDisk disk = StoreCrashTests.WithFile(file);
+        foreach (int page in unreadablePages)
+        {
+            disk.MakeUnreadable(StoreFixture.StorePath, page * 8);
+        }
+
         SalvageReport report = StoreSalvage.Run(StoreFixture.StorePath, TargetPath, disk);
-        Assert.Equal(file, StoreCrashTests.ReadFile(disk));
+        Assert.True(unreadablePages.Length > 0 || file.AsSpan().SequenceEqual(StoreCrashTests.ReadFile(disk)));
         values = [];
         using var store = Store.Open(TargetPath, new StoreOptions { Disk = disk });
         StoreFixture.AssertHealthy(store);

@@ -84,8 +84,19 @@ internal sealed class MapFaultDisk(Disk inner) : Disk
         public IDiskMapping Map(long lengthBytes)
         {
             disk.BeforeMapping();
-            return disk.FailsToMap ? throw new IOException("Cannot allocate memory.") : inner.Map(lengthBytes);
+            return disk.FailsToMap ? throw new IOException("Cannot allocate memory.") : new MapFaultMapping(disk, inner.Map(lengthBytes));
         }
+
+        public void Dispose() => inner.Dispose();
+    }
+
+    private sealed unsafe class MapFaultMapping(MapFaultDisk disk, IDiskMapping inner) : IDiskMapping
+    {
+        public byte* Pointer => inner.Pointer;
+
+        public long LengthBytes => inner.LengthBytes;
+
+        public bool TryFetch(long offset, long lengthBytes) => disk.Outage <= TimeSpan.Zero && inner.TryFetch(offset, lengthBytes);
 
         public void Dispose() => inner.Dispose();
     }

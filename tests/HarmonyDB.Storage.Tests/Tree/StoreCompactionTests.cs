@@ -34,6 +34,33 @@ public sealed class StoreCompactionTests
     }
 
     [Fact]
+    public void CompactStep_LeafWithManyLargeValues_TakesSeveralSteps()
+    {
+        const int ValuePages = 8;
+        using SimulatedDisk disk = StoreFixture.CreateDisk();
+        using Store store = StoreFixture.Open(disk);
+        StoreFixture.Fill(store, 0, 4000, 300);
+        StoreFixture.Put(store, Durability.Flushed, [.. Enumerable.Range(5000, 40).Select(i => (StoreFixture.Key(i), StoreFixture.Bytes(30_000, (byte)i)))]);
+        using (WriteTransaction transaction = store.BeginWrite())
+        {
+            transaction.OpenTree(StoreFixture.TreeName).DeleteRange(StoreFixture.Key(0), StoreFixture.Key(4000));
+            transaction.Commit(Durability.Flushed);
+        }
+
+        CompactionProgress progress;
+        do
+        {
+            progress = store.CompactStep(16);
+            Assert.InRange(progress.MovedPages, 0, 16 + ValuePages + 8);
+        }
+        while (!progress.IsFinished);
+
+        Assert.All(Enumerable.Range(5000, 40), i => Assert.Equal(StoreFixture.Bytes(30_000, (byte)i), StoreFixture.Get(store, StoreFixture.Key(i))));
+        Assert.True(store.Statistics.PageCount < 40 * (ValuePages + 2));
+        StoreFixture.AssertHealthy(store);
+    }
+
+    [Fact]
     public void CompactStep_ReadersAtOldStates_KeepTheirPagesAndTheFileEnd()
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();

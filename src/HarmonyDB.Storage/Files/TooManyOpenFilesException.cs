@@ -1,0 +1,16 @@
+namespace HarmonyDB.Storage.Files;
+
+/// <summary>This process, or all of them together, had as many open files and connections as the system allows, for some seconds. The disk has not failed.</summary>
+public sealed class TooManyOpenFilesException : IOException
+{
+    /// <summary>Creates the exception.</summary>
+    /// <param name="path">What could not be opened.</param>
+    public TooManyOpenFilesException(string path)
+        : base($"Cannot open '{path}': too many files and connections are open already. Raise the limit (ulimit -n, LimitNOFILE=), or find out who keeps them open.")
+    {
+        Path = path;
+    }
+
+    /// <summary>What could not be opened.</summary>
+    public string Path { get; }
+}
