@@ -64,7 +64,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     {
         if (options.Configuration is { } configuration)
         {
-            _own = ActorSystem.Create(HarmonySettings.From(configuration).ActorSystemName, HarmonyConfig.ForActorSystem(configuration));
+            _own = HarmonyConfig.CreateActorSystem(configuration);
         }
 
         try

@@ -19,7 +19,10 @@ public static class HarmonyDbServices
         ArgumentNullException.ThrowIfNull(services);
         var options = new HarmonyDbHostOptions();
         configure?.Invoke(options);
-        services.AddSingleton(provider => new HarmonyDbHost(options, provider.GetService<ActorSystem>(), provider.GetService<ILoggerFactory>()));
+
+        // Resolved only when it is needed: its factory may itself ask for the database.
+        services.AddSingleton(provider => new HarmonyDbHost(
+            options, options.Configuration is null ? provider.GetService<ActorSystem>() : null, provider.GetService<ILoggerFactory>()));
         services.AddSingleton(provider => provider.GetRequiredService<HarmonyDbHost>().Database);
         services.AddSingleton<IHarmonyDb>(provider => provider.GetRequiredService<HarmonyDbHost>().Database);
         services.AddSingleton(options);

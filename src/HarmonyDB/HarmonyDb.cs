@@ -174,8 +174,15 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(read);
-        ThrowIfStopped();
-        return _reads.ReadAsync(key, state, read, consistency, cancellationToken);
+        try
+        {
+            ThrowIfStopped();
+            return _reads.ReadAsync(key, state, read, consistency, cancellationToken);
+        }
+        catch (Exception failure)
+        {
+            return ValueTask.FromException<TResult>(failure);
+        }
     }
 
     /// <inheritdoc/>
@@ -188,8 +195,15 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(read);
-        ThrowIfStopped();
-        return _reads.ReadRangeAsync(key, rangeEnd, state, read, consistency, cancellationToken);
+        try
+        {
+            ThrowIfStopped();
+            return _reads.ReadRangeAsync(key, rangeEnd, state, read, consistency, cancellationToken);
+        }
+        catch (Exception failure)
+        {
+            return ValueTask.FromException<long>(failure);
+        }
     }
 
     /// <inheritdoc/>
@@ -233,19 +247,19 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     public Task<RevokeLeaseResult> RevokeLeaseAsync(long id, CancellationToken cancellationToken = default) => _leases.RevokeAsync(id, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
+    public async Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
-        return NodeActivities.TraceAsync("LeaseKeepAlive", (Leases: _leases, id, cancellationToken), static call => call.Leases.KeepAliveAsync(call.id, call.cancellationToken));
+        return await NodeActivities.TraceAsync("LeaseKeepAlive", (Leases: _leases, id, cancellationToken), static call => call.Leases.KeepAliveAsync(call.id, call.cancellationToken)).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
-    public Task<TimeToLiveResult> TimeToLiveAsync(TimeToLiveRequest request, CancellationToken cancellationToken = default)
+    public async Task<TimeToLiveResult> TimeToLiveAsync(TimeToLiveRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         ThrowIfStopped();
-        return NodeActivities.TraceAsync(
-            "LeaseTimeToLive", (Leases: _leases, request, cancellationToken), static call => call.Leases.TimeToLiveAsync(call.request, call.cancellationToken));
+        return await NodeActivities.TraceAsync(
+            "LeaseTimeToLive", (Leases: _leases, request, cancellationToken), static call => call.Leases.TimeToLiveAsync(call.request, call.cancellationToken)).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -254,35 +268,14 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     /// <inheritdoc/>
     public Task<NodeStatus> StatusAsync(CancellationToken cancellationToken = default)
     {
-        ThrowIfStopped();
-        NodeLife life = _node.Life;
-        ReplicaView view = _node.View;
-        StoreStatistics statistics;
         try
         {
-            statistics = life.Files.ReadStatistics();
+            return Task.FromResult(Status());
         }
-        catch (ObjectDisposedException e)
+        catch (HarmonyException failure)
         {
-            throw life.IsOver(e);
+            return Task.FromException<NodeStatus>(failure);
         }
-
-        return Task.FromResult(new NodeStatus
-        {
-            Header = _node.Header(life.Files.Keyspace.Revision),
-            Name = Settings.Name,
-            Role = view.Role?.ToString() ?? "Blank",
-            Leader = view.Leader.Value,
-            RaftIndex = view.LastIndex.Value,
-            CommitIndex = view.Commit.Value,
-            AppliedIndex = life.Files.Keyspace.AppliedIndex,
-            IsDiskFull = view.IsDiskFull,
-            Alarms = AlarmAdministration.KnownTo(life, view),
-            StoreBytes = statistics.FileBytes,
-            StoreBytesInUse = (statistics.PageCount - statistics.FreePageCount) * statistics.PageSizeBytes,
-            Members = view.Configuration is null ? []
-                : [.. view.Configuration.Members.Select(MemberAdministration.ToMember)],
-        });
     }
 
     /// <inheritdoc/>
@@ -326,10 +319,10 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
         ChangeAsync(new UpdateMember(new MemberId(memberId), raftAddress), cancellationToken);
 
     /// <inheritdoc/>
-    public Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken = default)
+    public async Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
-        return _members.MoveLeaderAsync(memberId, cancellationToken);
+        await _members.MoveLeaderAsync(memberId, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -342,22 +335,29 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     /// <inheritdoc/>
     public Task<StateHashResult> HashAsync(CancellationToken cancellationToken = default)
     {
-        ThrowIfStopped();
-        return Task.FromResult(_maintenance.Hash());
+        try
+        {
+            ThrowIfStopped();
+            return Task.FromResult(_maintenance.Hash());
+        }
+        catch (HarmonyException failure)
+        {
+            return Task.FromException<StateHashResult>(failure);
+        }
     }
 
     /// <inheritdoc/>
-    public Task<KeyspaceHashResult> HashKeyspaceAsync(long revision, CancellationToken cancellationToken = default)
+    public async Task<KeyspaceHashResult> HashKeyspaceAsync(long revision, CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
-        return _maintenance.HashKeyspaceAsync(revision, cancellationToken);
+        return await _maintenance.HashKeyspaceAsync(revision, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
-    public Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default)
+    public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
-        return _maintenance.DefragmentAsync(cancellationToken);
+        return await _maintenance.DefragmentAsync(cancellationToken).ConfigureAwait(false);
     }
 
     // As in etcd: reads that all do without a quorum do so together, too.
@@ -369,11 +369,11 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
             : ReadConsistency.Serializable;
     }
 
-    private Task<MemberChangeResult> ChangeAsync(MemberChange change, CancellationToken cancellationToken)
+    private async Task<MemberChangeResult> ChangeAsync(MemberChange change, CancellationToken cancellationToken)
     {
         ThrowIfStopped();
-        return NodeActivities.TraceAsync(
-            "MemberChange", (Members: _members, change, cancellationToken), static call => call.Members.ChangeAsync(call.change, call.cancellationToken));
+        return await NodeActivities.TraceAsync(
+            "MemberChange", (Members: _members, change, cancellationToken), static call => call.Members.ChangeAsync(call.change, call.cancellationToken)).ConfigureAwait(false);
     }
 
     private PutResult ToPutResult(CommandResult result)
@@ -410,6 +410,39 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     {
         await _requests.ConfirmReadAsync(consistency, cancellationToken).ConfigureAwait(false);
         return _node.Read(transaction => TxnApplier.Read(txn, new KeyspaceView(transaction, KeyspaceReader.State(transaction)), share));
+    }
+
+    private NodeStatus Status()
+    {
+        ThrowIfStopped();
+        NodeLife life = _node.Life;
+        ReplicaView view = _node.View;
+        StoreStatistics statistics;
+        try
+        {
+            statistics = life.Files.ReadStatistics();
+        }
+        catch (ObjectDisposedException e)
+        {
+            throw life.IsOver(e);
+        }
+
+        return new NodeStatus
+        {
+            Header = _node.Header(life.Files.Keyspace.Revision),
+            Name = Settings.Name,
+            Role = view.Role?.ToString() ?? "Blank",
+            Leader = view.Leader.Value,
+            RaftIndex = view.LastIndex.Value,
+            CommitIndex = view.Commit.Value,
+            AppliedIndex = life.Files.Keyspace.AppliedIndex,
+            IsDiskFull = view.IsDiskFull,
+            Alarms = AlarmAdministration.KnownTo(life, view),
+            StoreBytes = statistics.FileBytes,
+            StoreBytesInUse = (statistics.PageCount - statistics.FreePageCount) * statistics.PageSizeBytes,
+            Members = view.Configuration is null ? []
+                : [.. view.Configuration.Members.Select(MemberAdministration.ToMember)],
+        };
     }
 
     private void ThrowIfStopped() => _node.ThrowIfStopped();

@@ -13,7 +13,7 @@ namespace HarmonyDB;
 /// <remarks>
 /// A <see cref="WatchRequest"/> is answered again and again: with a <see cref="WatchResponse"/> at once, and with one more for each <see cref="WatchNext"/> that is sent
 /// to the sender of the responses, so that no more of them wait in a mailbox than were asked for. The watch ends with the actor that asked for it, when the sender of the
-/// responses gets a <see cref="PoisonPill"/>, or with a <see cref="Status.Failure"/>.
+/// responses gets a <see cref="PoisonPill"/>, or with a <see cref="Status.Failure"/>. It also ends with this actor: to notice, watch the sender of the responses.
 /// <para>
 /// It holds nothing and never waits: requests are under way side by side, as many as the database takes. Writes that one actor sends reach the database in their order;
 /// whoever needs one to be done before another waits for its answer. Requests are for actors of the same process: they have no serializer for the network.

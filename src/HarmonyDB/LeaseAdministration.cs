@@ -73,8 +73,10 @@ internal sealed class LeaseAdministration
     /// <summary>Renews a lease.</summary>
     public async Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken)
     {
+        // Taken before, as in etcd: at a revision that ended the lease it must not seem to go on.
+        ResponseHeader header = Here();
         LeaseAnswer answer = await AskAsync(id, renews: true, cancellationToken).ConfigureAwait(false);
-        return new LeaseResult(Here(), id, TimeSpan.FromSeconds(answer.TimeToLive));
+        return new LeaseResult(header, id, TimeSpan.FromSeconds(answer.TimeToLive));
     }
 
     /// <summary>What is left of a lease.</summary>

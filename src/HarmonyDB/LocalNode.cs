@@ -108,7 +108,7 @@ internal sealed class LocalNode
         try
         {
             var node = new LocalNode(system, settings, files, restore, factory, log) { PeerProblem = peerProblem };
-            node._supervisor = system.ActorOf(Props.Create(() => new HarmonySupervisor(node.Parts(node.Life, restore))), "harmony");
+            node._supervisor = system.ActorOf(Props.Create(() => new HarmonySupervisor(node.Parts(node.Life, restore))).WithMailbox(NodeDispatchers.Mailbox), "harmony");
             node.CatchUp(node.Life);
             return node;
         }
@@ -245,8 +245,9 @@ internal sealed class LocalNode
             return life.IsOver(damage);
         }
 
-        _supervisor.Tell(new PartFailed("The store is damaged", damage));
-        return new Client.NodeStoppedException($"The node stops, its store is damaged: {damage.Message}", damage);
+        string finding = damage.IsUnreadable ? "cannot be read" : "is damaged";
+        _supervisor.Tell(new PartFailed($"The store {finding}", damage));
+        return new Client.NodeStoppedException($"The node stops, its store {finding}: {damage.Message}", damage);
     }
 
     /// <summary>Whether a read may begin now without a question to anyone.</summary>

@@ -58,6 +58,11 @@ internal sealed class MemberAdministration
     /// <summary>Hands leadership over.</summary>
     public async Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken)
     {
+        if (_node.View is { IsLeader: true, Configuration: { } configuration } && configuration.Members.Count(m => !m.IsLearner) == 1)
+        {
+            throw new MembershipException(MembershipRefusal.BadTransferTarget, "This node is the only voter: there is nobody to lead instead. Add a member first.");
+        }
+
         ChangeAnswer answer = await AskAsync(_node.Life, timeout => new SubmitTransfer(new MemberId(memberId), timeout), cancellationToken).ConfigureAwait(false);
         if (answer.Outcome != ChangeOutcome.Done)
         {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using HarmonyDB.Configuration;
+using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
@@ -66,7 +67,7 @@ internal sealed class ClusterMembershipActor : ReceiveActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Props of the actor.</summary>
-    public static Props Props(ClusterMembershipSettings settings) => Akka.Actor.Props.Create(() => new ClusterMembershipActor(settings));
+    public static Props Props(ClusterMembershipSettings settings) => Akka.Actor.Props.Create(() => new ClusterMembershipActor(settings)).WithMailbox(NodeDispatchers.Mailbox);
 
     /// <inheritdoc/>
     protected override void PreStart()

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.Dispatch;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
@@ -34,6 +35,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     private ulong _lastProposal;
     private bool _isProposing;
     private bool _isScanning;
+    private bool _isSecondScan;
     private bool _hasFailed;
     private TimeSpan _checkedAt;
     private TimeSpan _scannedAt;
@@ -81,7 +83,8 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Props of this actor.</summary>
-    public static Props Props(HousekeepingSettings settings, IActorRef client) => Akka.Actor.Props.Create(() => new HousekeepingActor(settings, client));
+    public static Props Props(HousekeepingSettings settings, IActorRef client) =>
+        Akka.Actor.Props.Create(() => new HousekeepingActor(settings, client)).WithMailbox(NodeDispatchers.Mailbox);
 
     /// <inheritdoc/>
     protected override void PreStart() => Timers.StartPeriodicTimer("tick", ClockTick.Instance, TickInterval);
@@ -254,7 +257,19 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     private void Scanned(ScanDone scan)
     {
         _isScanning = false;
-        if (scan.Recorded.Value != scan.Computed.Value)
+        if (scan.Recorded.Value == scan.Computed.Value)
+        {
+            _isSecondScan = false;
+        }
+        else if (!_isSecondScan)
+        {
+            // A snapshot of the leader's may have taken the store's place meanwhile, or a bit of memory have flipped. What is in the store shows again.
+            _isSecondScan = true;
+            _log.ContentDoubted(scan.Index, $"{scan.Computed.Value:x16}", $"{scan.Recorded.Value:x16}");
+            _scannedAt = _settings.Clock() - _settings.HashCheck.ScanInterval;
+            Scan(_settings.Clock());
+        }
+        else
         {
             Fail(new PartFailed("The store is not what it should be", new StateDivergedException(
                 $"After entry {scan.Index} its content hashes to {scan.Computed.Value:x16}, and its record says {scan.Recorded.Value:x16}.")));

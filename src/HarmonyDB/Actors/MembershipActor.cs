@@ -1,4 +1,5 @@
 using Akka.Actor;
+using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Telemetry;
@@ -54,7 +55,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
 
     /// <summary>Props of the actor.</summary>
     public static Props Props(Func<ulong> clusterId, Func<TimeSpan> clock, Func<string, ICanTell> peerLocator) =>
-        Akka.Actor.Props.Create(() => new MembershipActor(clusterId, clock, peerLocator));
+        Akka.Actor.Props.Create(() => new MembershipActor(clusterId, clock, peerLocator)).WithMailbox(NodeDispatchers.Mailbox);
 
     /// <inheritdoc/>
     protected override void PostStop()

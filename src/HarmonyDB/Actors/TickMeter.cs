@@ -17,7 +17,7 @@ internal sealed class TickMeter
     private readonly NodeLog _log;
     private readonly TimeSpan _threshold;
     private TimeSpan _collectorPauses = GC.GetTotalPauseDuration();
-    private TimeSpan _runDelay = ReadRunDelay();
+    private TimeSpan _runDelay = ReadRunDelay(TimeSpan.Zero);
 
     /// <summary>Creates it.</summary>
     /// <param name="log">Where the line goes.</param>
@@ -35,7 +35,7 @@ internal sealed class TickMeter
     {
         TimeSpan late = now > due ? now - due : TimeSpan.Zero;
         TimeSpan collectorPauses = GC.GetTotalPauseDuration();
-        TimeSpan runDelay = ReadRunDelay();
+        TimeSpan runDelay = ReadRunDelay(_runDelay);
         NodeMetrics.Ticked(late);
         if (late >= _threshold)
         {
@@ -46,14 +46,22 @@ internal sealed class TickMeter
         _runDelay = runDelay;
     }
 
-    private static TimeSpan ReadRunDelay()
+    private static TimeSpan ReadRunDelay(TimeSpan last)
     {
         if (!HasSchedulerStatistics)
         {
             return TimeSpan.Zero;
         }
 
-        string[] numbers = File.ReadAllText(SchedulerStatistics).Split(' ');
-        return TimeSpan.FromMicroseconds(long.Parse(numbers[1], CultureInfo.InvariantCulture) / 1000);
+        try
+        {
+            string[] numbers = File.ReadAllText(SchedulerStatistics).Split(' ');
+            return TimeSpan.FromMicroseconds(long.Parse(numbers[1], CultureInfo.InvariantCulture) / 1000);
+        }
+        catch (IOException)
+        {
+            // The process has no more file descriptors, for now. The node goes on without knowing this.
+            return last;
+        }
     }
 }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using HarmonyDB.Client;
+using HarmonyDB.Dispatch;
 
 namespace HarmonyDB.Actors;
 
@@ -29,7 +30,7 @@ internal sealed class WatchSubscriptionActor : ReceiveActor
 
     /// <summary>How to create it.</summary>
     public static Props Props(Func<CancellationToken, IAsyncEnumerable<WatchResponse>> watch, IActorRef subscriber) =>
-        Akka.Actor.Props.Create(() => new WatchSubscriptionActor(watch, subscriber));
+        Akka.Actor.Props.Create(() => new WatchSubscriptionActor(watch, subscriber)).WithMailbox(NodeDispatchers.Mailbox);
 
     /// <inheritdoc/>
     protected override void PreStart()

@@ -6,7 +6,8 @@ namespace HarmonyDB.Client;
 /// their first answer. Safe for use from any thread. Memory passed in is copied before a method returns its task. Every failure is a
 /// <see cref="HarmonyException"/>, whose <see cref="HarmonyException.MayHaveHappened"/> says whether a write may have taken effect.
 /// A cancellation token gives up waiting: a write that was on its way may happen all the same. <see cref="HarmonyDb"/> is a node in this process; a client of nodes
-/// elsewhere has the same methods.
+/// elsewhere has the same methods. Besides what each method names, any may fail with a <see cref="NodeStoppedException"/>, a <see cref="TooManyRequestsException"/> (nothing happened; again in a
+/// moment), and for writes with a <see cref="DiskSpaceException"/> or <see cref="CorruptClusterException"/>; nothing happened then, either. A cancelled write may or may not have happened.
 /// <para>
 /// After an <see cref="OutcomeUnknownException"/> a new call is a new request, and may be the second to happen. What the node itself repeats within the deadline of one call is carried out
 /// once: so the safe way to retry is to let it, with a longer <see cref="WithTimeout"/>. Without a session, as over the network, nothing is repeated that may have happened. Safe there, too, is a
@@ -164,7 +165,11 @@ public interface IHarmonyDb
     /// </summary>
     /// <remarks>
     /// It tells what this node has applied, so it goes on across changes of the leader. A reader that is slow holds nobody back and takes a bounded amount of memory: it
-    /// reads the history at its own pace. To resume on another node, watch there from the last revision seen plus 1.
+    /// reads the history at its own pace. To resume on another node, watch there from <see cref="WatchResponse.ResumeFrom"/> of the last response.
+    /// <para>
+    /// It begins when it is enumerated, and each enumeration is a watch of its own. What happens after the first response is told; to miss nothing before that, give a
+    /// <see cref="WatchRequest.StartRevision"/>.
+    /// </para>
     /// </remarks>
     /// <param name="request">What to watch.</param>
     /// <param name="cancellationToken">Ends the watch.</param>

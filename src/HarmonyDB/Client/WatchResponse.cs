@@ -13,6 +13,12 @@ public sealed record WatchResponse(ResponseHeader Header, IReadOnlyList<WatchEve
     /// <summary>Whether more events of its revision follow in the next response: the change was too large for one. Otherwise a revision is never divided.</summary>
     public bool IsFragment { get; init; }
 
+    /// <summary>
+    /// The <see cref="WatchRequest.StartRevision"/> with which another watch goes on after this response, on any node, and misses nothing. After a fragment it is the fragment's own revision,
+    /// all of which comes again then.
+    /// </summary>
+    public long ResumeFrom { get; init; }
+
     /// <summary>Whether it says only how far the watch is.</summary>
     public bool IsProgress => Events.Count == 0 && !IsCreated;
 }

@@ -1,6 +1,8 @@
 using System.Text;
+using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Configuration.Hocon;
+using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Configuration;
 
@@ -79,6 +81,8 @@ public static class HarmonyConfig
               remote.dot-netty.tcp.batching.enabled = off
 
               remote.dot-netty.tcp {
+                # Else another node of this machine could listen at the same address, and peers reach either.
+                tcp-reuse-addr = off
                 hostname = "{{settings.Self.RaftAddress[..colon]}}"
                 port = {{settings.Self.RaftAddress[(colon + 1)..]}}
                 maximum-frame-size = {{Math.Max(LimitSettings.RequestBytesLargest, settings.Raft.AppendBytesMaximum) + (1 << 20)}}b
@@ -88,6 +92,18 @@ public static class HarmonyConfig
             }
             """;
         return config.WithFallback(ConfigurationFactory.ParseString(defaults)).WithFallback(Akka);
+    }
+
+    /// <summary>
+    /// Creates an ActorSystem for a node alone: with the name that its cluster's systems have (<c>harmony.cluster.actor-system</c>) and <see cref="ForActorSystem"/>. Unless the configuration
+    /// has <c>akka.loggers</c>, its log goes to the standard output, where what remoting says of a member that is not there comes once a minute instead of each second.
+    /// </summary>
+    /// <param name="config">As for <see cref="ForActorSystem"/>.</param>
+    /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
+    public static ActorSystem CreateActorSystem(Config config)
+    {
+        Config logged = config.WithFallback(ConfigurationFactory.ParseString($"akka.loggers = [\"{typeof(NodeLogger).AssemblyQualifiedName}\"]"));
+        return ActorSystem.Create(HarmonySettings.From(config).ActorSystemName, ForActorSystem(logged));
     }
 
     /// <summary>

@@ -32,8 +32,7 @@ internal static class SettingNames
         {
             if (!names.TryGetValue(key, out HoconValue? reference))
             {
-                string nearest = names.Keys.MinBy(k => (Distance(k, key), k))!;
-                problems.Add($"{path}.{key} is not a setting. The nearest one is {path}.{nearest}; hocon/reference.conf lists all.");
+                problems.Add($"{path}.{key} is not a setting. {Suggestion(path, key, names.Keys)}");
             }
             else if (reference.IsObject())
             {
@@ -48,6 +47,16 @@ internal static class SettingNames
             }
         }
     }
+
+    private static string Suggestion(string path, string key, IReadOnlyCollection<string> names)
+    {
+        string nearest = names.MinBy(name => (!IsPart(key, name), Distance(name, key), name))!;
+        return IsPart(key, nearest) || Distance(nearest, key) <= key.Length / 2
+            ? $"The nearest one is {path}.{nearest}; hocon/reference.conf lists all."
+            : $"{path} has {string.Join(", ", names.Order(StringComparer.Ordinal))}; hocon/reference.conf explains them.";
+    }
+
+    private static bool IsPart(string a, string b) => a.Contains(b, StringComparison.Ordinal) || b.Contains(a, StringComparison.Ordinal);
 
     // Levenshtein distance with one row; setting names are short.
     private static int Distance(string a, string b)

@@ -5,6 +5,7 @@ using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
+using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.DataFolder;
@@ -133,7 +134,7 @@ internal sealed class FolderRecovery
     }
 
     // Null if there is none to go on from, and why. Nothing is changed then.
-    private OpenStore? TryOpenStore(FolderIdentity identity, SegmentedLog log, out string damage)
+    private OpenStore? TryOpenStore(FolderIdentity identity, SegmentedLog log, out string damage, bool isSecondTry = false)
     {
         string path = NodeFiles.StorePath(Folder);
         damage = "The store was found damaged, or its content unlike the other members', while the node ran.";
@@ -164,6 +165,13 @@ internal sealed class FolderRecovery
         catch (StoreDamagedException e)
         {
             damage = e.Message;
+            if (e.IsUnreadable && StoreFileCheck.IsReadable(path, _disk, e.Page))
+            {
+                // The device was away for some seconds.
+                return isSecondTry
+                    ? throw new DataFolderException($"The device can read page {e.Page} of '{path}' now and then, but not always. Check the disk, then start this node again.", e)
+                    : TryOpenStore(identity, log, out damage, isSecondTry: true);
+            }
         }
 
         return null;
@@ -237,11 +245,12 @@ internal sealed class FolderRecovery
     {
         const string Remedy = "Put an undamaged copy of the whole folder back; harmony store salvage reads what can be read of a store.";
 
-        // Without those whom a change half done removes: the cluster goes on without them.
-        string[] others = [.. configuration?.ToMessage().Members.Where(m => m.MemberId != identity.MemberId).Select(m => m.RaftAddress) ?? []];
+        // Without those whom a change half done removes: the cluster goes on without them. And without learners, who cannot give a member its place again.
+        bool hasLearners = configuration?.Members.Any(m => m.IsLearner && m.Id.Value != identity.MemberId) ?? false;
+        string[] others = [.. configuration?.ToMessage().Members.Where(m => m.MemberId != identity.MemberId && !m.IsLearner).Select(m => m.RaftAddress) ?? []];
         if (identity.ClusterId == 0 || (configuration is not null && others.Length == 0))
         {
-            return $"No other member has the data. {Remedy}";
+            return hasLearners ? $"No other member has a vote: none could take this node in again. {Remedy}" : $"No other member has the data. {Remedy}";
         }
 
         if (!_settings.RejoinsWhenDamaged)

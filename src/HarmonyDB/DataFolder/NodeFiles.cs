@@ -288,7 +288,7 @@ internal sealed class NodeFiles : IDisposable
             // Once a snapshot has taken the store's place, a page found damaged may be one of the old store, which is gone. One of this is found again.
             if (cause is StateDivergedException || (cause is StoreDamagedException && !Volatile.Read(ref _wasSwapped)))
             {
-                Quarantine.MarkStore(_disk, _directory);
+                Quarantine.MarkStore(_disk, _directory, cause is StoreDamagedException { IsUnreadable: true } damage ? damage.Page : null);
                 return;
             }
         }

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Tools;
+using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.DataFolder;
 
@@ -20,11 +22,50 @@ internal static class Quarantine
     private const string FindingName = "damage.txt";
     private const int FindingBytesMaximum = 64 << 10;
 
-    /// <summary>Notes that a page of the store was found damaged while the node ran: the next start sets the store aside.</summary>
-    public static void MarkStore(Disk disk, string directory) => Mark(disk, directory, StoreMark);
+    /// <summary>Notes that the store was found damaged while the node ran: the next start sets it aside.</summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="directory">The data folder.</param>
+    /// <param name="unreadable">If that is all: the page that the device could not read. The next start tries again first.</param>
+    public static void MarkStore(Disk disk, string directory, PageId? unreadable = null)
+    {
+        if (unreadable is not { } page)
+        {
+            Mark(disk, directory, StoreMark);
+            return;
+        }
 
-    /// <summary>Whether the store was found damaged while the node ran.</summary>
-    public static bool IsStoreMarked(Disk disk, string directory) => disk.FileExists(Path.Combine(directory, StoreMark));
+        // Whole before it has its name: an empty mark condemns the store.
+        string unfinished = Path.Combine(directory, StoreMark + ".new");
+        using (IDiskFile mark = disk.Open(unfinished, DiskFileMode.OpenOrCreate))
+        {
+            mark.SetLength(0);
+            mark.Write(0, Encoding.ASCII.GetBytes($"{page}"));
+            mark.Flush();
+        }
+
+        disk.Rename(unfinished, Path.Combine(directory, StoreMark));
+        disk.FlushDirectory(directory);
+    }
+
+    /// <summary>Whether the store was found damaged while the node ran, and is so still.</summary>
+    /// <exception cref="DeviceFailedException">The device reads nothing of the store: nobody can tell.</exception>
+    public static bool IsStoreMarked(Disk disk, string directory)
+    {
+        string mark = Path.Combine(directory, StoreMark);
+        if (!disk.FileExists(mark))
+        {
+            return false;
+        }
+
+        string store = NodeFiles.StorePath(directory);
+        if (ReadPage(disk, mark) is not { } unreadable || !disk.FileExists(store) || !StoreFileCheck.IsReadable(store, disk, unreadable))
+        {
+            return true;
+        }
+
+        Unmark(disk, directory, StoreMark);
+        return false;
+    }
 
     /// <summary>Sets the store aside.</summary>
     /// <returns>Where it is now; null if it was gone already.</returns>
@@ -109,6 +150,13 @@ internal static class Quarantine
     }
 
     private static int Number(string name) => int.TryParse(name[..name.IndexOf('-')], NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : 0;
+
+    private static PageId? ReadPage(Disk disk, string mark)
+    {
+        using IDiskFile file = disk.Open(mark, DiskFileMode.ReadOnly);
+        Span<byte> digits = stackalloc byte[20];
+        return ulong.TryParse(digits[..file.Read(0, digits)], CultureInfo.InvariantCulture, out ulong page) ? new PageId(page) : null;
+    }
 
     // For an operator, and for this node should it have to stop in the end. Flushed before the mark, so that it is whole once the folder begins anew.
     private static void WriteFinding(Disk disk, string folder, string finding)

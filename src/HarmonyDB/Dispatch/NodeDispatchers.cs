@@ -24,18 +24,25 @@ internal static class NodeDispatchers
     /// <summary>For WatchActor.</summary>
     public const string Watch = "harmony-dispatchers.watch";
 
+    /// <summary>The mailbox of actors without a dispatcher of their own.</summary>
+    internal const string Mailbox = "harmony-mailbox";
+
     /// <summary>Their definitions, laid under the system's own configuration.</summary>
     public const string Definitions = $$"""
+        harmony-mailbox { mailbox-type = {{Unbounded}} }
         harmony-dispatchers {
-          raft { type = {{Pinned}}, throughput = 64 }
-          log { type = {{Pinned}}, throughput = 64 }
-          storage { type = {{Pinned}}, throughput = 64 }
-          snapshots { type = {{Pinned}}, throughput = 64 }
-          leases { type = {{Pinned}}, throughput = 64 }
-          client { type = {{Pinned}}, throughput = 64 }
-          watch { type = {{Pinned}}, throughput = 64 }
+          raft { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
+          log { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
+          storage { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
+          snapshots { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
+          leases { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
+          client { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
+          watch { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
         }
         """;
+
+    // Not the default of the system, to which an application may have given an order of its own: here it is that in which messages come.
+    private const string Unbounded = "\"Akka.Dispatch.UnboundedMailbox, Akka\"";
 
     private const string Pinned = "\"HarmonyDB.Dispatch.PinnedThreadConfigurator, HarmonyDB\"";
 }

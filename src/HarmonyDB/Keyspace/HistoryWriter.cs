@@ -14,6 +14,9 @@ namespace HarmonyDB.Keyspace;
 /// </remarks>
 internal sealed class HistoryWriter
 {
+    /// <summary>Values are read whole, and may have to come from the device: a part of a compaction is over after so much. The same on all members, for they must stop at the same event.</summary>
+    private const int SweptBytesMax = 4 << 20;
+
     private readonly TreeWriter _latest;
     private readonly TreeWriter _events;
     private readonly TreeWriter _deleted;
@@ -123,6 +126,7 @@ internal sealed class HistoryWriter
         var end = new HistoryKey(CompactedRevision, 0);
         Span<byte> from = stackalloc byte[HistoryKey.Bytes];
         Swept.Write(from);
+        long bytes = 0;
         using var cursor = _events.OpenCursor();
         for (var found = cursor.SeekCeiling(from); found; found = cursor.Next())
         {
@@ -132,19 +136,21 @@ internal sealed class HistoryWriter
                 break;
             }
 
-            if (eventsMax-- == 0)
+            if (eventsMax-- == 0 || bytes >= SweptBytesMax)
             {
                 Swept = at;
                 return;
             }
 
-            LetGo(EventRecord.Read(at, cursor.Value));
+            var value = cursor.Value;
+            bytes += value.Length + LetGo(EventRecord.Read(at, value));
         }
 
         Swept = end;
     }
 
-    private void LetGo(EventRecord @event)
+    // Returns how much it had to read of the latest version, in bytes.
+    private int LetGo(EventRecord @event)
     {
         // The event lies in pages that change below.
         Span<byte> key = stackalloc byte[KeyspaceLayout.KeyBytesMax];
@@ -161,10 +167,13 @@ internal sealed class HistoryWriter
             ForgetDelete(key);
         }
 
-        if (isDelete || (_latest.TryGet(key, out var stored) && KeyRecord.ReadLatest(stored).ModifiedAt == at))
+        ReadOnlySpan<byte> stored = default;
+        if (isDelete || (_latest.TryGet(key, out stored) && KeyRecord.ReadLatest(stored).ModifiedAt == at))
         {
             TryRemove(at);
         }
+
+        return stored.Length;
     }
 
     private bool TryRemove(HistoryKey at)

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
@@ -5,7 +6,7 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>Something the host must do, in the order given. The host reports back through an event of <see cref="Replica"/>.</summary>
-internal abstract record ReplicaEffect;
+internal abstract record ReplicaEffect : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Append to the log: hard state and entries in one write. Report <see cref="Replica.Appended"/> with the number when it and all before

@@ -61,6 +61,12 @@ internal sealed partial class NodeLog
         Message = "Whoever has a certificate of any of the {Authorities} authorities that this process trusts can be a peer. Let it trust none but the cluster's own.")]
     public partial void TrustsMany(int authorities);
 
+    /// <summary>The daily reading of the whole store found what may not be there the next time.</summary>
+    [LoggerMessage(
+        EventId = 25, Level = LogLevel.Warning,
+        Message = "After entry {Index} the store's content hashes to {Computed}, and its record says {Recorded}. It is read once more. If it is right then, look for a fault of this machine's memory.")]
+    public partial void ContentDoubted(ulong index, string computed, string recorded);
+
     /// <summary>The node stops by itself.</summary>
     [LoggerMessage(EventId = 1, Level = LogLevel.Error, Message = "The node stops: {Reason}")]
     public partial void Stops(string reason, Exception? failure);

@@ -90,7 +90,7 @@ internal sealed class NodeWatches : IDisposable
                         {
                             isCreated = true;
                             position = position == 0 ? notice.Revision + 1 : position;
-                            yield return new WatchResponse(_header(notice.Revision), []) { IsCreated = true };
+                            yield return new WatchResponse(_header(notice.Revision), []) { IsCreated = true, ResumeFrom = position };
                         }
 
                         for (var next = new HistoryKey(position, 0); next.Revision <= notice.Revision;)
@@ -99,7 +99,7 @@ internal sealed class NodeWatches : IDisposable
                             (next, position) = (part.Next, part.Next.Revision);
                             if (part.Events.Count > 0)
                             {
-                                yield return Response(part.Events) with { IsFragment = part.IsFragment };
+                                yield return Response(part.Events) with { IsFragment = part.IsFragment, ResumeFrom = position };
                             }
                         }
 
@@ -109,13 +109,13 @@ internal sealed class NodeWatches : IDisposable
                         position = Math.Max(position, notice.Revision + 1);
                         if (events.Count > 0)
                         {
-                            yield return Response(events);
+                            yield return Response(events) with { ResumeFrom = position };
                         }
 
                         break;
                     case WatchNoticeKind.Progress:
                         position = Math.Max(position, notice.Revision + 1);
-                        yield return new WatchResponse(_header(notice.Revision), []);
+                        yield return new WatchResponse(_header(notice.Revision), []) { ResumeFrom = position };
                         break;
                     default:
                         position = Math.Max(position, notice.Revision);

@@ -204,6 +204,16 @@ public sealed class HousekeepingActorTests : TestKit
     }
 
     [Fact]
+    public void Scan_FindsWhatIsNotInTheStoreAnyMore_IsNoFailure()
+    {
+        // Of a store in whose place a snapshot came meanwhile.
+        _keyspace.Put("a", "1");
+        _housekeeping.Tell(new ScanDone(1, new StateHash(1), new StateHash(2)));
+        _client.ExpectNoMsg(TimeSpan.FromMilliseconds(300));
+        Assert.False(_supervisor.HasMessages);
+    }
+
+    [Fact]
     public void Scan_GivenUpAsTheNodeStops_IsNoFailure()
     {
         _keyspace.Put("a", "1");

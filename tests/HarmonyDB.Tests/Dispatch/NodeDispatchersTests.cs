@@ -28,7 +28,7 @@ public sealed class NodeDispatchersTests : TestKit
     {
         Config definitions = ConfigurationFactory.ParseString(NodeDispatchers.Definitions);
         Assert.All(Paths, path => Assert.Equal(typeof(PinnedThreadConfigurator), Type.GetType(definitions.GetString($"{path}.type", "not defined"))));
-        Assert.Equal(Paths.Length, NodeDispatchers.Definitions.Split("type =").Length - 1);
+        Assert.Equal(Paths.Length, NodeDispatchers.Definitions.Split("{ type =").Length - 1);
     }
 
     [Fact]

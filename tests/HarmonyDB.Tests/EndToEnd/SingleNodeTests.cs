@@ -1,5 +1,8 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Dispatch;
+using Akka.Dispatch.MessageQueues;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
@@ -40,6 +43,52 @@ public sealed class SingleNodeTests : IAsyncLifetime
         Assert.Same(database, HarmonyDb.Get(system));
         Assert.Equal(2, (await database.PutAsync(new PutRequest(Bytes("a"), Bytes("1")))).Header.Revision);
         Assert.Equal("1", Text(Assert.Single((await database.RangeAsync(new RangeRequest(Bytes("a")))).KeyValues).Value));
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task Get_SystemWithADefaultMailboxOfItsOwn_NodeHasOthers()
+    {
+        ActorSystem system = System($"akka.actor.default-mailbox.mailbox-type = \"{typeof(ApplicationsMailbox).AssemblyQualifiedName}\"");
+        await HarmonyDb.Get(system).PutAsync(new PutRequest(Bytes("a"), Bytes("1")));
+        IActorRef other = system.ActorOf(Props.Empty, "other");
+        Assert.Equal(new ActorIdentity(1, other), await other.Ask<ActorIdentity>(new Identify(1)));
+        Assert.Contains(other.Path.Name, ApplicationsMailbox.Owners.Keys);
+        Assert.DoesNotContain("harmony", ApplicationsMailbox.Owners.Keys);
+        Assert.DoesNotContain("raft", ApplicationsMailbox.Owners.Keys);
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task Get_SystemThatSerializesEveryMessage_Serves()
+    {
+        var database = HarmonyDb.Get(System("akka.actor.serialize-messages = on"));
+        await database.PutAsync(new PutRequest(Bytes("a"), Bytes("1")));
+        Assert.Equal("1", Text(Assert.Single((await database.RangeAsync(new RangeRequest(Bytes("a")))).KeyValues).Value));
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task StoppedNode_FailsTheTasksThatItReturns_AndThrowsNothingAtOnce()
+    {
+        var database = HarmonyDb.Get(System());
+        await database.StopAsync();
+        Task[] failed =
+        [
+            database.PutAsync(new PutRequest(Bytes("a"), Bytes("1"))),
+            database.RangeAsync(new RangeRequest(Bytes("a"))),
+            database.ReadAsync(Bytes("a"), 0, static (_, _) => 0, ReadConsistency.Serializable).AsTask(),
+            database.ReadRangeAsync(Bytes("a"), default, 0, static (_, _) => true, ReadConsistency.Serializable).AsTask(),
+            database.KeepAliveAsync(1),
+            database.TimeToLiveAsync(new TimeToLiveRequest(1)),
+            database.StatusAsync(),
+            database.RemoveMemberAsync(1),
+            database.MoveLeaderAsync(1),
+            database.HashAsync(),
+            database.HashKeyspaceAsync(1),
+            database.DefragmentAsync(),
+        ];
+        foreach (Task task in failed)
+        {
+            await Assert.ThrowsAsync<NodeStoppedException>(() => task);
+        }
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -274,5 +323,17 @@ public sealed class SingleNodeTests : IAsyncLifetime
             """));
         _systems.Add(system);
         return system;
+    }
+
+    // One with priorities would change the order of the node's messages.
+    private sealed class ApplicationsMailbox(Settings settings, Config config) : MailboxType(settings, config)
+    {
+        public static ConcurrentDictionary<string, bool> Owners { get; } = [];
+
+        public override IMessageQueue Create(IActorRef owner, ActorSystem system)
+        {
+            Owners.TryAdd(owner?.Path.Name ?? "", true);
+            return new UnboundedMessageQueue();
+        }
     }
 }

@@ -113,6 +113,25 @@ public sealed class HistoryTests : IDisposable
     }
 
     [Fact]
+    public void Compact_LargeValues_TakesAnEntryForEachFewMebibytes()
+    {
+        for (var i = 0; i < 12; i++)
+        {
+            _keyspace.Put("a", new string('x', 1 << 20));
+        }
+
+        Assert.True(_keyspace.Compact(13).SweepUnfinished);
+        var steps = 1;
+        while (_keyspace.Sweep().SweepUnfinished)
+        {
+            steps++;
+        }
+
+        Assert.InRange(steps, 2, 4);
+        HistoryAssert.IsWhole(0, _keyspace);
+    }
+
+    [Fact]
     public void Compact_ThenOnlyPuts_IsDoneByAndBy()
     {
         for (var i = 0; i < 3; i++)

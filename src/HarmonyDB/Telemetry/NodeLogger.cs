@@ -1,0 +1,20 @@
+using Akka.Event;
+
+namespace HarmonyDB.Telemetry;
+
+/// <summary>
+/// Akka.NET's logger for the standard output, without what remoting repeats: while a member is not there, each attempt to reach it, one a second, has three lines that say the same.
+/// </summary>
+internal sealed class NodeLogger : DefaultLogger
+{
+    private readonly RemotingRepeats _repeats = new();
+
+    /// <inheritdoc/>
+    protected override void Print(LogEvent logEvent)
+    {
+        if (_repeats.IsDue(logEvent.LogSource, logEvent.Message.ToString() ?? "", logEvent.Timestamp))
+        {
+            base.Print(logEvent);
+        }
+    }
+}

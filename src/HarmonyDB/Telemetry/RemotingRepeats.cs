@@ -1,0 +1,38 @@
+namespace HarmonyDB.Telemetry;
+
+/// <summary>Lets what remoting repeats word for word through once a minute, and all else always. For one thread.</summary>
+internal sealed class RemotingRepeats
+{
+    /// <summary>Most lines that are known at a time. More different ones in a minute are let through again sooner.</summary>
+    public const int LinesMaximum = 1000;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
+
+    private readonly Dictionary<string, DateTime> _last = [];
+
+    /// <summary>Whether a line is to be written.</summary>
+    /// <param name="source">Who logs it, as Akka.NET names it.</param>
+    /// <param name="text">The line.</param>
+    /// <param name="at">When it came.</param>
+    public bool IsDue(string source, string text, DateTime at)
+    {
+        bool isRemoting = source.StartsWith("remoting", StringComparison.Ordinal) || source.Contains("/system/endpointManager/", StringComparison.Ordinal);
+        if (!isRemoting)
+        {
+            return true;
+        }
+
+        if (_last.TryGetValue(text, out DateTime last) && (at - last).Duration() < Interval)
+        {
+            return false;
+        }
+
+        if (_last.Count >= LinesMaximum)
+        {
+            _last.Clear();
+        }
+
+        _last[text] = at;
+        return true;
+    }
+}
