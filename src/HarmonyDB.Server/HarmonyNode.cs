@@ -100,7 +100,7 @@ public sealed class HarmonyNode : IAsyncDisposable
     {
         try
         {
-            return ActorSystem.Create(settings.ActorSystemName, HarmonyConfig.ForActorSystem(config));
+            return HarmonyConfig.CreateActorSystem(config);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

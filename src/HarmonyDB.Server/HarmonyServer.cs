@@ -167,7 +167,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         var invoker = new RpcInvoker(
             methods,
             EtcdErrors.ToStatus,
-            new RpcLimits(options.MaxMessageBytes, options.MaxPendingRequests, options.MaxStreams, options.SendTimeout),
+            new RpcLimits(options.MaxMessageBytes, options.MaxPendingRequests, options.MaxStreams, options.SendTimeout, options.MaxPendingBytes),
             pacer,
             new LeaderRequirement(database, options.NoLeaderTimeout, TimeProvider.System),
             stopping,

@@ -31,6 +31,9 @@ public sealed record HarmonyServerOptions
     /// <summary>Most gRPC calls at a time, streaming ones not counted; beyond it they are refused at once. 1 to 1,000,000. Default: 10,000.</summary>
     public int MaxPendingRequests { get; init; } = 10_000;
 
+    /// <summary>Most bytes of messages that have come only in part, on all connections together; beyond it their calls are refused. 1 MiB to 16 GiB. Default: 256 MiB.</summary>
+    public long MaxPendingBytes { get; init; } = 256L << 20;
+
     /// <summary>Most streaming calls at a time, such as watches; beyond it they are refused at once. 1 to 1,000,000. Default: 10,000.</summary>
     public int MaxStreams { get; init; } = 10_000;
 
@@ -101,6 +104,7 @@ public sealed record HarmonyServerOptions
             MaxStreams = settings.Server.StreamsMaximum,
             MaxAnswerBytes = settings.Server.AnswerBytesMaximum,
             MaxPendingRequests = settings.Limits.PendingRequestsMaximum,
+            MaxPendingBytes = settings.Limits.PendingBytesMaximum,
             LoggerFactory = database.LoggerFactory,
         };
     }
@@ -116,6 +120,7 @@ public sealed record HarmonyServerOptions
         ThrowUnless(Port is >= 0 and <= 65535, nameof(Port), "0 to 65535");
         ThrowUnless(MaxRequestBytes is >= 1024 and <= 16 * 1024 * 1024, nameof(MaxRequestBytes), "1 KiB to 16 MiB");
         ThrowUnless(MaxPendingRequests is >= 1 and <= 1_000_000, nameof(MaxPendingRequests), "1 to 1,000,000");
+        ThrowUnless(MaxPendingBytes is >= 1L << 20 and <= 16L << 30, nameof(MaxPendingBytes), "1 MiB to 16 GiB");
         ThrowUnless(MaxStreams is >= 1 and <= 1_000_000, nameof(MaxStreams), "1 to 1,000,000");
         ThrowUnless(MaxAnswerBytes is >= 1L << 20 and <= 1L << 40, nameof(MaxAnswerBytes), "1 MiB to 1 TiB");
         ThrowUnless(MaxConnections is >= 1 and <= 100_000, nameof(MaxConnections), "1 to 100,000");

@@ -19,7 +19,7 @@ public sealed class AlarmTests : ServerFixture
         Assert.Equal(["7 Nospace", "8 Corrupt"], (await SendAsync(new AlarmRequest())).Alarms.Select(a => $"{a.MemberID} {a.Alarm}"));
         Assert.Equal(8ul, Assert.Single((await SendAsync(new AlarmRequest { Alarm = AlarmType.Corrupt })).Alarms).MemberID);
         Assert.Empty((await SendAsync(new AlarmRequest { MemberID = 8, Alarm = AlarmType.Nospace })).Alarms);
-        Assert.Equal(["memberID:7 alarm:NOSPACE", "memberID:8 alarm:CORRUPT"], (await Client.StatusAsync(Server.Url)).Errors);
+        Assert.Equal(["memberID:7 alarm:NOSPACE ", "memberID:8 alarm:CORRUPT "], (await Client.StatusAsync(Server.Url)).Errors);
     }
 
     [Fact]

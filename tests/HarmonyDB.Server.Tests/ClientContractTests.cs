@@ -197,17 +197,21 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         await using var watch = Database.WatchAsync(request).GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync());
         Assert.True(watch.Current.IsCreated);
+        Assert.Equal(first.Header.Revision, watch.Current.ResumeFrom);
         await watch.MoveNextAsync();
         Assert.Equal("w1", Text(Assert.Single(watch.Current.Events).KeyValue.Key));
+        Assert.Equal(first.Header.Revision + 1, watch.Current.ResumeFrom);
         await Database.DeleteRangeAsync(new DeleteRangeRequest(Bytes("w1")));
         await watch.MoveNextAsync();
         var gone = Assert.Single(watch.Current.Events);
         Assert.Equal((WatchEventType.Delete, "a"), (gone.Type, Text(gone.Previous!.Value)));
+        Assert.Equal(gone.Revision + 1, watch.Current.ResumeFrom);
         var other = await Database.PutAsync(Bytes("x"), Bytes("not watched"));
         progress.Request();
         await watch.MoveNextAsync();
         Assert.True(watch.Current.IsProgress);
         Assert.Equal(other.Header.Revision, watch.Current.Header.Revision);
+        Assert.Equal(other.Header.Revision + 1, watch.Current.ResumeFrom);
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]

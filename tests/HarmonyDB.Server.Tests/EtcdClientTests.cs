@@ -35,6 +35,16 @@ public sealed class EtcdClientTests : ServerFixture
     }
 
     [Fact]
+    public async Task Put_WithTlsToANodeWithout_SaysWhatToUse()
+    {
+        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [$"https://{Server.Endpoint}"] });
+        var refused = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new Wire.PutRequest { Key = Text("fruit") }));
+        Assert.Contains("speaks clear text there: use http://", refused.Message, StringComparison.Ordinal);
+        Assert.False(refused.MayHaveHappened);
+        Assert.Equal(0, Database.Requests);
+    }
+
+    [Fact]
     public async Task Put_PrevKv_ReturnsWhatWasThere()
     {
         await PutAsync("fruit", "apple");

@@ -96,6 +96,14 @@ public sealed class GrpcWireTests : ServerFixture
         Assert.Contains("compress", status.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task CompressedMessage_IsToldWhichEncodingIsUnderstood()
+    {
+        using var request = GrpcRequest(EtcdApi.Range, Frame([1, 2, 3], compressed: 1));
+        using var response = await Http.SendAsync(request);
+        Assert.Equal("identity", response.Headers.GetValues("grpc-accept-encoding").Single());
+    }
+
     [Theory]
     [MemberData(nameof(MethodsNotServed))]
     public async Task MethodNotServed_IsUnimplementedByName(string path)

@@ -23,6 +23,16 @@ public sealed class HarmonyNodeTests
     }
 
     [Fact]
+    public async Task Start_AnotherNodeListensAtTheRaftAddress_IsRefused()
+    {
+        var address = $"127.0.0.1:{FreePorts.Take(1)[0]}";
+        var other = HarmonyConfig.CreateActorSystem(Settings(address));
+        var refused = await Assert.ThrowsAsync<ListenException>(() => HarmonyNode.StartAsync(Settings(address)));
+        Assert.Contains($"{address}: another program has the port", refused.Message, StringComparison.Ordinal);
+        await other.Terminate();
+    }
+
+    [Fact]
     public async Task Start_WrongAkkaSetting_IsNotToldAsAProblemOfAPort()
     {
         var config = ConfigurationFactory.ParseString("akka.loglevel = LOUD").WithFallback(Settings($"127.0.0.1:{FreePorts.Take(1)[0]}"));

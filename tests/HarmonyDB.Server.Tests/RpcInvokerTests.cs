@@ -18,7 +18,7 @@ public sealed class RpcInvokerTests
     {
         var requirement = new Requirement();
         var methods = new RpcMethodTable(RpcReflection.Descriptor.Services, [new StreamingMethod<WatchRequest, WatchResponse>(Path, WatchRequest.Parser, _ => Task.CompletedTask)]);
-        var invoker = new RpcInvoker(methods, _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1)), _pacer, requirement, default, NullLogger.Instance);
+        var invoker = new RpcInvoker(methods, _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, requirement, default, NullLogger.Instance);
         var call = new Call();
         await invoker.AnswerAsync(call, Path);
         Assert.Equal(GrpcStatus.Ok, call.End);
@@ -33,7 +33,7 @@ public sealed class RpcInvokerTests
         var requirement = new Requirement();
         var method = new WaitingMethod<PutRequest, PutResponse>("/etcdserverpb.KV/Put", PutRequest.Parser, (_, _) => Task.FromResult(new PutResponse()));
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1)), _pacer, requirement, default, NullLogger.Instance);
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, requirement, default, NullLogger.Instance);
         var call = new Call { Message = new TaskCompletionSource<IMessage>() };
         call.Message.SetResult(new PutRequest());
         await invoker.AnswerAsync(call, method.Path);
@@ -47,7 +47,7 @@ public sealed class RpcInvokerTests
         var never = new TaskCompletionSource();
         var method = new StreamingMethod<WatchRequest, WatchResponse>(Path, WatchRequest.Parser, stream => never.Task.WaitAsync(stream.Cancellation));
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1)), _pacer, new Requirement(), stopping.Token, NullLogger.Instance);
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), stopping.Token, NullLogger.Instance);
         var call = new Call();
         var answer = invoker.AnswerAsync(call, Path);
         Assert.False(answer.IsCompleted);
@@ -65,7 +65,7 @@ public sealed class RpcInvokerTests
             return new PutResponse();
         });
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1)), _pacer, new Requirement(), new CancellationToken(canceled: true), NullLogger.Instance);
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), new CancellationToken(canceled: true), NullLogger.Instance);
         var call = new Call { Message = new TaskCompletionSource<IMessage>(), Timeout = "10m" };
         call.Message.SetResult(new PutRequest());
         await invoker.AnswerAsync(call, method.Path).WaitAsync(TimeSpan.FromSeconds(30));
@@ -78,7 +78,7 @@ public sealed class RpcInvokerTests
         using var log = new RecordingLoggerFactory();
         var method = new StreamingMethod<WatchRequest, WatchResponse>(Path, WatchRequest.Parser, async stream => await stream.ReadAsync());
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1)), _pacer, new Requirement(), default, log.CreateLogger(""));
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), default, log.CreateLogger(""));
         var call = new Call { Failure = new IOException("The request stream was aborted.") };
         await invoker.AnswerAsync(call, Path);
         Assert.Equal(GrpcStatusCode.Cancelled, call.End!.Value.Code);
@@ -91,7 +91,7 @@ public sealed class RpcInvokerTests
         var answer = new TaskCompletionSource<PutResponse>();
         var method = new UnaryMethod<PutRequest, PutResponse>("/etcdserverpb.KV/Put", PutRequest.Parser, (_, _) => answer.Task);
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1)), _pacer, new Requirement(), default, NullLogger.Instance);
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), default, NullLogger.Instance);
         var call = new Call { Message = new TaskCompletionSource<IMessage>() };
         var ended = invoker.AnswerAsync(call, method.Path);
         Assert.False(_pacer.IsToWait(), "Its message is not here yet.");
@@ -127,7 +127,7 @@ public sealed class RpcInvokerTests
         }
     }
 
-    private sealed class Call() : RpcCall(new DefaultHttpContext())
+    private sealed class Call() : RpcCall(new DefaultHttpContext(), new ArrivingMessages(1024, System.Threading.Timeout.InfiniteTimeSpan))
     {
         public GrpcStatus? End { get; private set; }
 

@@ -40,6 +40,9 @@ internal static class GrpcHttp
     {
         _ when IsClearTextRefused(failure) => "the node speaks TLS there: use https://",
 
+        // What came was no TLS. .NET has no other sign of it.
+        { } cause when cause.Message.Contains("frame size", StringComparison.Ordinal) => "the node speaks clear text there: use http://",
+
         // What is above it says no more than that something failed.
         IOException cause => cause.Message,
         _ => failure.Message,

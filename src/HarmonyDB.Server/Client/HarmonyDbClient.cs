@@ -253,7 +253,7 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
         await using var _ = parts.ConfigureAwait(false);
         while (await CallAsync(parts.MoveNextAsync().AsTask(), RemoteFailures.OfOwnStore).ConfigureAwait(false))
         {
-            yield return new SnapshotPart(parts.Current.Header?.ToHeader() ?? default, parts.Current.Blob.Memory, (long)parts.Current.RemainingBytes);
+            yield return new SnapshotPart(parts.Current.Header.ToHeader(), parts.Current.Blob.Memory, (long)parts.Current.RemainingBytes);
         }
     }
 
@@ -278,9 +278,9 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default)
     {
         var endpoint = _etcd.Current;
-        var done = await CallAsync(_etcd.DefragmentAsync(endpoint, cancellationToken), RemoteFailures.OfOwnStore).ConfigureAwait(false);
+        await CallAsync(_etcd.DefragmentAsync(endpoint, cancellationToken), RemoteFailures.OfOwnStore).ConfigureAwait(false);
         var status = await CallAsync(_etcd.StatusAsync(endpoint, cancellationToken)).ConfigureAwait(false);
-        return new DefragmentResult(done.Header.ToHeader(), 0, status.DbSize);
+        return new DefragmentResult(status.Header.ToHeader(), 0, status.DbSize);
     }
 
     /// <summary>Closes the connections; requests under way fail, and watches end. One made by <see cref="WithTimeout"/> has none of its own, and this does nothing.</summary>
@@ -312,6 +312,7 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     {
         var responses = _etcd.WatchAsync(request, progress, cancellationToken).GetAsyncEnumerator(cancellationToken);
         await using var _ = responses.ConfigureAwait(false);
+        var resumeFrom = request.StartRevision;
         while (await CallAsync(responses.MoveNextAsync().AsTask()).ConfigureAwait(false))
         {
             var response = responses.Current;
@@ -322,7 +323,11 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
                     : RemoteFailures.OfCancelledWatch(response.CancelReason);
             }
 
-            yield return response.ToResponse();
+            // The header of an answer with events may have the revision that the node was at, and more events before that may follow.
+            resumeFrom = response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision + (response.Fragment ? 0 : 1)
+                : response.Created && resumeFrom > 0 ? resumeFrom
+                : Math.Max(resumeFrom, response.Header.Revision + 1);
+            yield return response.ToResponse() with { ResumeFrom = resumeFrom };
         }
     }
 

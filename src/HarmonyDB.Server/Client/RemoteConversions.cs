@@ -73,7 +73,9 @@ internal static class RemoteConversions
     /// <summary>What etcd has for the address at which a member's remoting listens.</summary>
     public static string PeerUrl(string raftAddress) => $"tcp://{raftAddress}";
 
-    public static ResponseHeader ToHeader(this Etcd.ResponseHeader header) => new(header.ClusterId, header.MemberId, header.Revision, header.RaftTerm);
+    /// <summary>The header; one of zeros where etcd sends none, as with what <c>Defragment</c> and <c>Snapshot</c> answer.</summary>
+    public static ResponseHeader ToHeader(this Etcd.ResponseHeader? header) =>
+        header is null ? default : new ResponseHeader(header.ClusterId, header.MemberId, header.Revision, header.RaftTerm);
 
     public static PutResult ToResult(this Etcd.PutResponse response) => response.ToResult(response.Header.ToHeader());
 
@@ -106,7 +108,7 @@ internal static class RemoteConversions
         RaftIndex = status.RaftIndex,
         CommitIndex = status.RaftAppliedIndex,
         AppliedIndex = status.RaftAppliedIndex,
-        IsDiskFull = status.Errors.Contains($"memberID:{status.Header.MemberId} alarm:NOSPACE"),
+        IsDiskFull = status.Errors.SelectMany(ToAlarms).Contains(new Alarm(status.Header.MemberId, AlarmKind.NoSpace)),
         Alarms = [.. status.Errors.SelectMany(ToAlarms)],
         StoreBytes = status.DbSize,
         StoreBytesInUse = status.DbSizeInUse,
@@ -117,7 +119,7 @@ internal static class RemoteConversions
     private static IEnumerable<Alarm> ToAlarms(string error)
     {
         const string Head = "memberID:";
-        var parts = error.Split(" alarm:");
+        var parts = error.TrimEnd().Split(" alarm:");
         if (parts.Length == 2 && parts[0].StartsWith(Head, StringComparison.Ordinal) && ulong.TryParse(parts[0].AsSpan(Head.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var member))
         {
             yield return new Alarm(member, parts[1] == "NOSPACE" ? AlarmKind.NoSpace : AlarmKind.Corrupt);

@@ -10,10 +10,10 @@ internal sealed class GrpcCall : RpcCall
 {
     private readonly GrpcMessageReader _requests;
 
-    public GrpcCall(HttpContext http, long messageBytesMax)
-        : base(http)
+    public GrpcCall(HttpContext http, long messageBytesMax, ArrivingMessages arriving)
+        : base(http, arriving)
     {
-        _requests = new GrpcMessageReader(http.Request.BodyReader, messageBytesMax, GrpcStatusCode.InvalidArgument);
+        _requests = new GrpcMessageReader(http.Request.BodyReader, messageBytesMax, GrpcStatusCode.InvalidArgument, arriving);
     }
 
     public override string? Header(string name) => Http.Request.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
@@ -23,7 +23,21 @@ internal sealed class GrpcCall : RpcCall
         => _requests.ReadAsync(parser, cancellationToken);
 
     public override ValueTask<TMessage> ReadOnlyMessageAsync<TMessage>(MessageParser<TMessage> parser)
-        => _requests.TryReadOnlyMessage(parser) is { } message ? new ValueTask<TMessage>(message) : base.ReadOnlyMessageAsync(parser);
+    {
+        try
+        {
+            if (_requests.TryReadOnlyMessage(parser) is { } message)
+            {
+                return new ValueTask<TMessage>(message);
+            }
+        }
+        catch (IOException exception) when (exception is not BadHttpRequestException)
+        {
+            throw new GrpcStatusException(GrpcStatus.CallerGone);
+        }
+
+        return base.ReadOnlyMessageAsync(parser);
+    }
 
     public override ValueTask StartAsync() => FlushAsync();
 
@@ -52,6 +66,12 @@ internal sealed class GrpcCall : RpcCall
 
     public override ValueTask EndAsync(GrpcStatus status)
     {
+        if (status.Code == GrpcStatusCode.Unimplemented && !Http.Response.HasStarted)
+        {
+            // Whoever sent a compressed message learns from it what is understood. (gRPC's document on compression)
+            Http.Response.Headers["grpc-accept-encoding"] = "identity";
+        }
+
         Http.Response.AppendTrailer(GrpcStatus.CodeHeader, ((int)status.Code).ToString(CultureInfo.InvariantCulture));
         if (status.Message.Length > 0)
         {

@@ -31,7 +31,6 @@ internal sealed class GrpcDispatcher
     public Task HandleAsync(HttpContext http)
     {
         http.Response.ContentType = ContentType;
-        http.Response.Headers["grpc-accept-encoding"] = "identity";
-        return _invoker.AnswerAsync(new GrpcCall(http, _invoker.MessageBytesMax), http.Request.Path.Value ?? "");
+        return _invoker.AnswerAsync(new GrpcCall(http, _invoker.MessageBytesMax, _invoker.Arriving), http.Request.Path.Value ?? "");
     }
 }

@@ -9,6 +9,8 @@ internal static class GrpcFrame
 {
     public const int PrefixBytes = 5;
 
+    private const int SmallBytesMax = 1024;
+
     /// <summary>Finds the first message in what has arrived.</summary>
     /// <returns>False when more must arrive first. Nothing is allocated for a message that may not come.</returns>
     /// <exception cref="GrpcStatusException">The message is compressed, or announced as longer than <paramref name="messageBytesMax"/>.</exception>
@@ -53,17 +55,31 @@ internal static class GrpcFrame
     public static int Write(IBufferWriter<byte> body, IMessage message)
     {
         var bytes = message.CalculateSize();
-        WritePrefix(body, bytes);
-        message.WriteTo(body);
+        if (bytes > SmallBytesMax)
+        {
+            WritePrefix(body, bytes);
+            message.WriteTo(body);
+            return bytes;
+        }
+
+        // In one piece: each one costs the connection's writer a lock and some counting.
+        var frame = body.GetSpan(PrefixBytes + bytes);
+        SetPrefix(frame, bytes);
+        message.WriteTo(frame.Slice(PrefixBytes, bytes));
+        body.Advance(PrefixBytes + bytes);
         return bytes;
     }
 
     /// <summary>Begins a message of a length.</summary>
     public static void WritePrefix(IBufferWriter<byte> body, int messageBytes)
     {
-        var prefix = body.GetSpan(PrefixBytes);
-        prefix[0] = 0;
-        BinaryPrimitives.WriteUInt32BigEndian(prefix[1..], checked((uint)messageBytes));
+        SetPrefix(body.GetSpan(PrefixBytes), messageBytes);
         body.Advance(PrefixBytes);
+    }
+
+    private static void SetPrefix(Span<byte> frame, int messageBytes)
+    {
+        frame[0] = 0;
+        BinaryPrimitives.WriteUInt32BigEndian(frame[1..], checked((uint)messageBytes));
     }
 }

@@ -10,12 +10,15 @@ internal sealed class GrpcMessageReader
     private readonly PipeReader _body;
     private readonly long _messageBytesMax;
     private readonly GrpcStatusCode _tooDeep;
+    private readonly ArrivingMessages? _arriving;
 
     /// <param name="body">Where the messages are.</param>
     /// <param name="messageBytesMax">Longest message, in bytes.</param>
     /// <param name="tooDeep">What it means that a message has more levels than protobuf reads.</param>
-    public GrpcMessageReader(PipeReader body, long messageBytesMax, GrpcStatusCode tooDeep = GrpcStatusCode.Internal)
+    /// <param name="arriving">Counts what has come of messages; null for nobody.</param>
+    public GrpcMessageReader(PipeReader body, long messageBytesMax, GrpcStatusCode tooDeep = GrpcStatusCode.Internal, ArrivingMessages? arriving = null)
     {
+        _arriving = arriving;
         _body = body;
         _messageBytesMax = messageBytesMax;
         _tooDeep = tooDeep;
@@ -26,14 +29,15 @@ internal sealed class GrpcMessageReader
     public async ValueTask<TMessage?> ReadAsync<TMessage>(MessageParser<TMessage> parser, CancellationToken cancellationToken)
         where TMessage : class, IMessage<TMessage>
     {
+        using var message = new ArrivingMessages.Message(_arriving, cancellationToken);
         while (true)
         {
-            var arrived = await _body.ReadAsync(cancellationToken);
+            var arrived = await message.ReadAsync(_body);
             if (GrpcFrame.TryRead(arrived.Buffer, _messageBytesMax, out var bytes))
             {
-                var message = Parse(parser, bytes);
+                var parsed = Parse(parser, bytes);
                 _body.AdvanceTo(bytes.End);
-                return message;
+                return parsed;
             }
 
             if (arrived.IsCompleted)
@@ -43,6 +47,7 @@ internal sealed class GrpcMessageReader
                     : throw new GrpcStatusException(GrpcStatusCode.Internal, "grpc: the body ends inside a message");
             }
 
+            message.Keep(arrived.Buffer.Length);
             _body.AdvanceTo(arrived.Buffer.Start, arrived.Buffer.End);
         }
     }

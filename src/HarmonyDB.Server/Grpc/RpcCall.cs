@@ -8,9 +8,12 @@ namespace HarmonyDB.Server.Grpc;
 /// <summary>One call, as a method sees it, however its messages are written: those that come, those that go, and when to give up.</summary>
 internal abstract class RpcCall
 {
-    protected RpcCall(HttpContext http)
+    private readonly ArrivingMessages _arriving;
+
+    protected RpcCall(HttpContext http, ArrivingMessages arriving)
     {
         Http = http;
+        _arriving = arriving;
     }
 
     /// <summary>The request that it came with.</summary>
@@ -83,15 +86,24 @@ internal abstract class RpcCall
         => ReadAsync(parser, Cancellation);
 
     /// <summary>The one message of a call that has one.</summary>
-    /// <exception cref="GrpcStatusException">There is none, or more than one.</exception>
+    /// <exception cref="GrpcStatusException">There is none, or more than one, or it takes too long to come.</exception>
     public virtual async ValueTask<TMessage> ReadOnlyMessageAsync<TMessage>(MessageParser<TMessage> parser)
         where TMessage : class, IMessage<TMessage>
     {
-        var request = await ReadAsync(parser)
-            ?? throw new GrpcStatusException(GrpcStatusCode.Internal, "grpc: the call has no message, and this method takes one");
-        return await ReadAsync(parser) is null
-            ? request
-            : throw new GrpcStatusException(GrpcStatusCode.Internal, "grpc: the call has more than one message, and this method takes one");
+        using var late = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
+        late.CancelAfter(_arriving.Timeout);
+        try
+        {
+            var request = await ReadAsync(parser, late.Token)
+                ?? throw new GrpcStatusException(GrpcStatusCode.Internal, "grpc: the call has no message, and this method takes one");
+            return await ReadAsync(parser, late.Token) is null
+                ? request
+                : throw new GrpcStatusException(GrpcStatusCode.Internal, "grpc: the call has more than one message, and this method takes one");
+        }
+        catch (OperationCanceledException) when (late.IsCancellationRequested && !Cancellation.IsCancellationRequested)
+        {
+            throw _arriving.Late();
+        }
     }
 
     /// <summary>The next message, or null when the caller has said its last.</summary>

@@ -1,7 +1,6 @@
 using HarmonyDB.Server.Http;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Server.Grpc;
@@ -9,7 +8,6 @@ namespace HarmonyDB.Server.Grpc;
 /// <summary>Carries a call to its method, whatever form it came in: deadline, limits, and what became of it as a status.</summary>
 internal sealed partial class RpcInvoker
 {
-    private static readonly GrpcStatus TooMany = new(GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests");
     private static readonly GrpcStatus Stopped = new(GrpcStatusCode.Unavailable, "etcdserver: server stopped");
 
     // A smaller answer leaves with the end of its call, which spares it a flush.
@@ -37,6 +35,7 @@ internal sealed partial class RpcInvoker
         Methods = methods;
         _toStatus = toStatus;
         _limits = limits;
+        Arriving = new ArrivingMessages(limits.ArrivingBytesMax, limits.SendTimeout + SendTimeout.TimeFor(limits.MessageBytesMax));
         _pacer = pacer;
         _requirement = requirement;
         _stopping = stopping;
@@ -48,6 +47,9 @@ internal sealed partial class RpcInvoker
 
     /// <summary>Longest message of a caller, in bytes.</summary>
     public long MessageBytesMax => _limits.MessageBytesMax;
+
+    /// <summary>Bounds what has come of messages in part.</summary>
+    public ArrivingMessages Arriving { get; }
 
     /// <summary>Makes a call and ends it. Whatever comes of it is a status.</summary>
     /// <param name="call">The call.</param>
@@ -75,7 +77,7 @@ internal sealed partial class RpcInvoker
                 await _requirement.ThrowIfUnmetAsync(method.IsLasting, call.Cancellation);
             }
 
-            status = TooMany;
+            status = GrpcStatus.TooManyRequests;
             if (method.IsLasting)
             {
                 status = await InvokeLastingAsync(call, method, isRequired);
@@ -147,12 +149,6 @@ internal sealed partial class RpcInvoker
 
     private async Task<GrpcStatus> InvokeLastingAsync(RpcCall call, RpcMethod method, bool isRequired)
     {
-        // Such a call says nothing for as long as it likes; pings tell whether its caller is still there.
-        if (call.Http.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } bodyRate)
-        {
-            bodyRate.MinDataRate = null;
-        }
-
         using var end = CancellationTokenSource.CreateLinkedTokenSource(call.Cancellation, _stopping);
         call.Cancellation = end.Token;
         GrpcStatus? unmet = null;
@@ -161,7 +157,7 @@ internal sealed partial class RpcInvoker
         {
             if (Interlocked.Increment(ref _streams) > _limits.StreamsMax)
             {
-                return TooMany;
+                return GrpcStatus.TooManyRequests;
             }
 
             watch = isRequired ? _requirement.Watch(status => End(status)) : null;
@@ -203,7 +199,7 @@ internal sealed partial class RpcInvoker
         OperationCanceledException when deadline is { IsCancellationRequested: true } => new GrpcStatus(GrpcStatusCode.DeadlineExceeded, "context deadline exceeded"),
         OperationCanceledException when _stopping.IsCancellationRequested => Stopped,
 
-        // The body came too slowly or not as HTTP has it.
+        // The body did not come as HTTP has it.
         BadHttpRequestException bad => new GrpcStatus(GrpcStatusCode.Internal, $"grpc: the request could not be read: {bad.Message}"),
         _ => _toStatus(exception) ?? Fault(path, exception),
     };

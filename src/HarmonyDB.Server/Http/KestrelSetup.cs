@@ -29,7 +29,13 @@ internal sealed class KestrelSetup(
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(loggers);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
-        builder.Services.Configure<SocketTransportOptions>(sockets => sockets.CreateBoundListenSocket = Listen);
+        builder.Services.Configure<SocketTransportOptions>(sockets =>
+        {
+            sockets.CreateBoundListenSocket = Listen;
+
+            // Else each read of a connection is two calls of the system. It costs a silent one 4 KiB.
+            sockets.WaitForDataBeforeAllocatingBuffer = false;
+        });
         return builder.Services.BuildServiceProvider();
     }
 
@@ -48,6 +54,9 @@ internal sealed class KestrelSetup(
 
         // One stream that is not read must not end the others of its connection. Pings end the connection of a peer that is not there.
         kestrel.Limits.MinResponseDataRate = null;
+
+        // Nor one whose message comes slowly, which Kestrel counts for a connection as a whole. ArrivingMessages has a limit for each.
+        kestrel.Limits.MinRequestBodyDataRate = null;
 
         // A peer that vanished without a word gives its connection back within a minute.
         kestrel.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(KeepAliveDelaySeconds);

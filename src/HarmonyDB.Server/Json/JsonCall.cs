@@ -18,15 +18,18 @@ internal sealed class JsonCall : RpcCall
 
     private readonly bool _isStreaming;
     private readonly long _bodyBytesMax;
+    private readonly ArrivingMessages _arriving;
     private JsonObjectEnd _end;
     private bool _hasRead;
 
     /// <param name="http">The request.</param>
     /// <param name="isStreaming">Whether the answer is a line for each message.</param>
     /// <param name="bodyBytesMax">Longest value in the body, in bytes.</param>
-    public JsonCall(HttpContext http, bool isStreaming, long bodyBytesMax)
-        : base(http)
+    /// <param name="arriving">Counts what has come of values.</param>
+    public JsonCall(HttpContext http, bool isStreaming, long bodyBytesMax, ArrivingMessages arriving)
+        : base(http, arriving)
     {
+        _arriving = arriving;
         _isStreaming = isStreaming;
         _bodyBytesMax = bodyBytesMax;
     }
@@ -39,9 +42,10 @@ internal sealed class JsonCall : RpcCall
         where TMessage : class
     {
         var body = Http.Request.BodyReader;
+        using var message = new ArrivingMessages.Message(_arriving, cancellationToken);
         while (true)
         {
-            var arrived = await body.ReadAsync(cancellationToken);
+            var arrived = await message.ReadAsync(body);
             var examined = arrived.Buffer.Start;
             var consumed = arrived.Buffer.Start;
             try
@@ -62,6 +66,8 @@ internal sealed class JsonCall : RpcCall
                     _hasRead = true;
                     return Parse(parser, value);
                 }
+
+                message.Keep(bytes);
             }
             finally
             {

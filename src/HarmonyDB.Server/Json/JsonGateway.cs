@@ -52,7 +52,7 @@ internal sealed class JsonGateway
         }
 
         var isStreaming = _invoker.Methods.IsStreaming(method);
-        await _invoker.AnswerAsync(new JsonCall(http, isStreaming, BodyBytesMax), method);
+        await _invoker.AnswerAsync(new JsonCall(http, isStreaming, BodyBytesMax, _invoker.Arriving), method);
     }
 
     /// <summary>What the caller said beside its messages, under the name that etcd's gateway has for it, too.</summary>

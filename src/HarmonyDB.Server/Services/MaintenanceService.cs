@@ -43,8 +43,8 @@ internal sealed class MaintenanceService
             response.Errors.Add(EtcdErrors.NoLeader.Message);
         }
 
-        // As etcd words an alarm there.
-        response.Errors.AddRange(status.Alarms.Select(alarm => $"memberID:{alarm.MemberId} alarm:{(alarm.Kind == Db.AlarmKind.NoSpace ? "NOSPACE" : "CORRUPT")}"));
+        // As etcd words an alarm there, with the space at the end.
+        response.Errors.AddRange(status.Alarms.Select(alarm => $"memberID:{alarm.MemberId} alarm:{(alarm.Kind == Db.AlarmKind.NoSpace ? "NOSPACE" : "CORRUPT")} "));
         return response;
     }
 
