@@ -117,6 +117,19 @@ public sealed class CommandLineTests
         Assert.Equal("", run.Error);
     }
 
+    [Theory]
+    [InlineData("start --help", "--endpoints", false)]
+    [InlineData("start --help", "--write-out", false)]
+    [InlineData("store check --help", "--timeout", false)]
+    [InlineData("store check --help", "--write-out", true)]
+    [InlineData("put --help", "--endpoints", true)]
+    public async Task Help_ShowsOnlyOptionsThatTheCommandTakes(string line, string option, bool isShown)
+    {
+        var run = new CommandRun();
+        await run.RunAsync(line.Split(' '));
+        Assert.Equal(isShown, run.Output.Contains(option, StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Help_HiddenOption_IsNotShown()
     {

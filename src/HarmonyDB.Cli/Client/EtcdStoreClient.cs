@@ -180,7 +180,7 @@ internal sealed class EtcdStoreClient : IStoreClient
             StoreBytesInUse = response.DbSizeInUse,
             IsLearner = response.IsLearner,
             Version = response.Version,
-            Errors = [.. response.Errors],
+            Errors = [.. response.Errors.Select(error => error.TrimEnd())],
         };
     });
 

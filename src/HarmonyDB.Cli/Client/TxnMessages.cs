@@ -32,7 +32,8 @@ internal static class TxnMessages
         Failure = { request.Failure.Select(ToWire) },
     };
 
-    public static ResponseHeader ToResult(this Etcd.ResponseHeader header) => new(header.ClusterId, header.MemberId, header.Revision, header.RaftTerm);
+    public static ResponseHeader ToResult(this Etcd.ResponseHeader? header) =>
+        header is null ? default : new ResponseHeader(header.ClusterId, header.MemberId, header.Revision, header.RaftTerm);
 
     public static KeyValue ToResult(this Mvcc.KeyValue pair) =>
         new(pair.Key.Memory, pair.Value.Memory, pair.CreateRevision, pair.ModRevision, pair.Version, pair.Lease);

@@ -21,6 +21,7 @@ internal sealed class GlobalOptions
     private readonly Option<TimeSpan> _timeout;
     private readonly Option<string> _writeOut;
     private readonly TlsOptions _tls;
+    private readonly Dictionary<Command, Option[]> _refused = [];
 
     public GlobalOptions(CommandHost host)
     {
@@ -75,6 +76,9 @@ internal sealed class GlobalOptions
     /// <summary>Makes a command that works on a file refuse the options about a cluster.</summary>
     public void RefuseClusterIn(Command command) => Refuse(command, [_endpoints, _timeout, .. _tls.All]);
 
+    /// <summary>The options that a command refuses.</summary>
+    public IReadOnlyList<Option> RefusedBy(Command command) => _refused.GetValueOrDefault(command, []);
+
     /// <summary>The endpoints to use, at least one.</summary>
     /// <exception cref="CommandException">The environment variable names none.</exception>
     public IReadOnlyList<Uri> Endpoints(ParseResult result)
@@ -109,16 +113,20 @@ internal sealed class GlobalOptions
         }
     }
 
-    private static void Refuse(Command command, Option[] options) => command.Validators.Add(result =>
+    private void Refuse(Command command, Option[] options)
     {
-        foreach (var option in options)
+        _refused[command] = options;
+        command.Validators.Add(result =>
         {
-            if (result.GetResult(option) is { Implicit: false })
+            foreach (var option in options)
             {
-                result.AddError($"Option '{option.Name}' has no meaning for '{command.Name}'.");
+                if (result.GetResult(option) is { Implicit: false })
+                {
+                    result.AddError($"Option '{option.Name}' has no meaning for '{command.Name}'.");
+                }
             }
-        }
-    });
+        });
+    }
 
     private static IReadOnlyList<Uri> ParseEndpoints(string text, string scheme, Action<string> addError)
     {

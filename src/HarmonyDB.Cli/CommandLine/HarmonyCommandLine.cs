@@ -86,7 +86,7 @@ internal sealed class HarmonyCommandLine
         // These may be keys or values.
         help.Aliases.Remove("/h");
         help.Aliases.Remove("/?");
-        help.Action = new HelpWithExamples((HelpAction)help.Action!, _help);
+        help.Action = new HelpWithExamples((HelpAction)help.Action!, _help, _globals);
     }
 
     /// <summary>Parses and runs one command line.</summary>

@@ -9,9 +9,11 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
 {
     private readonly HelpAction _help;
     private readonly IReadOnlyDictionary<Command, (string Notes, string[] Examples)> _examples;
+    private readonly GlobalOptions _globals;
 
-    public HelpWithExamples(HelpAction help, IReadOnlyDictionary<Command, (string Notes, string[] Examples)> examples)
+    public HelpWithExamples(HelpAction help, IReadOnlyDictionary<Command, (string Notes, string[] Examples)> examples, GlobalOptions globals)
     {
+        _globals = globals;
         _help = help;
         _examples = examples;
     }
@@ -22,7 +24,7 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
     /// <inheritdoc/>
     public override int Invoke(ParseResult parseResult)
     {
-        var exitCode = _help.Invoke(parseResult);
+        var exitCode = InvokeWithout(_globals.RefusedBy(parseResult.CommandResult.Command), parseResult);
         if (_examples.TryGetValue(parseResult.CommandResult.Command, out var more))
         {
             var output = parseResult.InvocationConfiguration.Output;
@@ -40,6 +42,23 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
             }
 
             output.WriteLine();
+        }
+
+        return exitCode;
+    }
+
+    private int InvokeWithout(IReadOnlyList<Option> refused, ParseResult parseResult)
+    {
+        // All commands share these.
+        foreach (var option in refused)
+        {
+            option.Hidden = true;
+        }
+
+        var exitCode = _help.Invoke(parseResult);
+        foreach (var option in refused)
+        {
+            option.Hidden = false;
         }
 
         return exitCode;
