@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using HarmonyDB.Client;
 
@@ -25,22 +26,37 @@ internal sealed class Election
     }
 
     /// <summary>Waits until this candidate is elected.</summary>
-    /// <returns>What it holds until it is disposed, or lost.</returns>
+    /// <returns>What it holds until it gives it up or loses it. Run <see cref="Leadership.KeepAsync"/> from now on.</returns>
     public async Task<Leadership> CampaignAsync(CancellationToken cancellationToken)
     {
+        var asked = Stopwatch.GetTimestamp();
         var lease = await _database.GrantLeaseAsync(new GrantLeaseRequest(TimeToLive), cancellationToken);
+        try
+        {
+            return await CampaignAsync(lease.Id, asked, cancellationToken);
+        }
+        catch
+        {
+            // It may have been elected without learning of it: nobody else could lead until the lease ends.
+            await Leadership.TryRevokeAsync(_database, lease.Id);
+            throw;
+        }
+    }
+
+    private async Task<Leadership> CampaignAsync(long lease, long renewed, CancellationToken cancellationToken)
+    {
         while (true)
         {
             var txn = await _database.TxnAsync(
                 new TxnRequest
                 {
                     Compares = [TxnCompare.Version(_key, TxnCompareResult.Equal, 0)],
-                    Success = [new PutRequest(_key, _name) { Lease = lease.Id }],
+                    Success = [new PutRequest(_key, _name) { Lease = lease }],
                 },
                 cancellationToken);
             if (txn.Succeeded)
             {
-                return new Leadership(_database, _key, lease.Id, txn.Header.Revision);
+                return new Leadership(_database, _key, lease, TimeToLive, renewed, txn.Header.Revision);
             }
 
             // From the very next revision on: the deletion cannot come between the transaction and the watch. The lease is kept alive meanwhile.
@@ -51,7 +67,9 @@ internal sealed class Election
                 while (await Task.WhenAny(gone, Task.Delay(TimeToLive / 4, cancellationToken)) != gone)
                 {
                     cancellationToken.ThrowIfCancellationRequested();
-                    await _database.KeepAliveAsync(lease.Id, cancellationToken);
+                    var asked = Stopwatch.GetTimestamp();
+                    await _database.KeepAliveAsync(lease, cancellationToken);
+                    renewed = asked;
                 }
 
                 await gone;

@@ -33,7 +33,7 @@ for (var round = 0; round < 2; round++)
     var leader = elections[elected];
     if (former is not null)
     {
-        var late = new Leadership(leader.Services.GetRequiredService<HarmonyDB.Client.IHarmonyDb>(), "/election/worker"u8.ToArray(), 0, former.Token);
+        var late = new Leadership(leader.Services.GetRequiredService<HarmonyDB.Client.IHarmonyDb>(), "/election/worker"u8.ToArray(), 0, default, 0, former.Token);
         isFenced = !await late.PutAsync("/work/result"u8.ToArray(), "late"u8.ToArray(), CancellationToken.None);
         Console.WriteLine($"a write with the token {former.Token} is {(isFenced ? "refused" : "ACCEPTED")}");
     }

@@ -9,6 +9,7 @@ namespace HarmonyDB.Samples.LeaderElection;
 internal sealed class Worker : BackgroundService
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(1);
     private static readonly byte[] ResultKey = "/work/result"u8.ToArray();
 
     private readonly HarmonyDb _database;
@@ -33,32 +34,43 @@ internal sealed class Worker : BackgroundService
             {
                 var leadership = await election.CampaignAsync(stoppingToken);
                 Console.WriteLine($"{_database.Settings.Name} is elected, token {leadership.Token}");
-                await WorkAsync(leadership, stoppingToken);
+                await LeadAsync(leadership, stoppingToken);
             }
             catch (HarmonyException failure) when (failure is not NodeStoppedException)
             {
                 Console.WriteLine($"{_database.Settings.Name} campaigns again: {failure.Message}");
+                await Task.Delay(PauseAfterFailure, stoppingToken);
             }
         }
     }
 
-    private async Task WorkAsync(Leadership leadership, CancellationToken stoppingToken)
+    // The work ends when leadership does, and the other way round.
+    private async Task LeadAsync(Leadership leadership, CancellationToken stoppingToken)
     {
+        using var term = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
+        var kept = leadership.KeepAsync(term.Token);
+        var work = WorkAsync(leadership, term.Token);
         try
         {
-            var value = Encoding.UTF8.GetBytes(leadership.Token.ToString(CultureInfo.InvariantCulture));
-            while (await leadership.PutAsync(ResultKey, value, stoppingToken))
-            {
-                _elected.TrySetResult(leadership);
-                await Task.Delay(Pause, stoppingToken);
-                await leadership.KeepAsync(stoppingToken);
-            }
+            await await Task.WhenAny(kept, work);
         }
-        catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
+        finally
         {
-            // The host is stopping and the database is not yet: the next one need not wait.
-            await leadership.ResignAsync(CancellationToken.None);
-            throw;
+            await term.CancelAsync();
+            await Task.WhenAll(kept, work).ContinueWith(_ => { }, TaskScheduler.Default);
+
+            // The next one need not wait. The host may be stopping, and the database is not yet.
+            await leadership.ResignAsync();
+        }
+    }
+
+    private async Task WorkAsync(Leadership leadership, CancellationToken cancellationToken)
+    {
+        var value = Encoding.UTF8.GetBytes(leadership.Token.ToString(CultureInfo.InvariantCulture));
+        while (await leadership.PutAsync(ResultKey, value, cancellationToken))
+        {
+            _elected.TrySetResult(leadership);
+            await Task.Delay(Pause, cancellationToken);
         }
     }
 }
