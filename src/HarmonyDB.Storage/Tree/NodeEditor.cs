@@ -107,13 +107,20 @@ internal readonly unsafe struct NodeEditor
         return true;
     }
 
-    /// <summary>Overwrites a value whose header and length stay the same.</summary>
+    /// <summary>Overwrites a value whose header stays the same, or one in the leaf by another in the leaf if the page's free bytes make up for the difference.</summary>
     internal bool TryOverwrite(int index, uint valueHeader, ReadOnlySpan<byte> payload)
     {
         NodePage node = Node;
-        if (node.ValueHeader(index) != valueHeader)
+        uint before = node.ValueHeader(index);
+        if (before != valueHeader)
         {
-            return false;
+            int growthBytes = payload.Length - (int)before;
+            if (((before | valueHeader) & NodePage.OverflowFlag) != 0 || growthBytes > node.FreeBytes)
+            {
+                return false;
+            }
+
+            ResizeValue(index, payload.Length, growthBytes);
         }
 
         byte* target = (valueHeader & NodePage.OverflowFlag) == 0 ? node.Payload(index) : node.Payload(index) - sizeof(uint);
@@ -154,6 +161,26 @@ internal readonly unsafe struct NodeEditor
         {
             DropFirstKey();
         }
+    }
+
+    /// <summary>
+    /// Moves all cells before a value, and the key of its own, so that it ends where it did. To remove and insert the entry would leave a gap as large as it is, and few of those
+    /// make a page need compacting.
+    /// </summary>
+    private void ResizeValue(int index, int valueBytes, int growthBytes)
+    {
+        NodePage node = Node;
+        ushort* offsets = node.Offsets;
+        int own = offsets[index];
+        byte* cells = _page + node.CellsStart;
+        Move(cells, cells - growthBytes, (int)(node.Payload(index) - cells));
+        CellsStart = node.CellsStart - growthBytes;
+        for (int i = node.Count - 1; i >= 0; i--)
+        {
+            offsets[i] = (ushort)(offsets[i] <= own ? offsets[i] - growthBytes : offsets[i]);
+        }
+
+        *(ushort*)(_page + offsets[index] + sizeof(ushort)) = (ushort)valueBytes;
     }
 
     /// <summary>The new slot 0 of a branch stands for everything below slot 1.</summary>
