@@ -197,10 +197,15 @@ internal sealed class RaftLog
         }
     }
 
+    /// <summary>Lets go of entries in memory that nobody is known to need any more, until no more than so many bytes are left. They can be read back.</summary>
+    public void Release(LogIndex through, long keptBytes) => Evict(LogIndex.Min(through, DurableIndex), keptBytes);
+
     // What is not durable stays, whatever the bound: it cannot be read back. Its own bounds are the leader's and the peers' limits on bytes under way.
-    private void Evict()
+    private void Evict() => Evict(DurableIndex, _maximumTailBytes);
+
+    private void Evict(LogIndex through, long keptBytes)
     {
-        while (_tail.SizeBytes > _maximumTailBytes && _tail.Count > 0 && _tail.FirstIndex <= DurableIndex)
+        while (_tail.SizeBytes > keptBytes && _tail.Count > 0 && _tail.FirstIndex <= through)
         {
             _tail.DropFirst();
         }

@@ -301,6 +301,8 @@ public sealed partial class RaftNode
     {
         _applying.AppliedTo(index);
         _configurations.AppliedTo(index);
+        // Memory that is let go of soon costs a collector nothing. One message's worth stays, for a peer that is a little behind when this member is elected.
+        Log.Release(LogIndex.Min(index, _behavior.PeersHaveThrough), Options.MaximumAppendBytes);
         _behavior.Applied();
     }
 

@@ -306,6 +306,27 @@ public sealed class ReplicationTests
         Assert.Equal(leader.Node.LastIndex, cluster[3].Node.Applied);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Tail_ThatIsApplied_IsLetGo_ButNotByALeaderWhosePeerLacksIt(bool isOneAway)
+    {
+        var cluster = new TestCluster(3, options => options with { MaximumAppendBytes = 500 });
+        var leader = cluster.Elect(1);
+        if (isOneAway)
+        {
+            cluster[3].Crash();
+        }
+        for (var i = 0; i < 50; i++)
+        {
+            leader.Propose(new byte[100]);
+            cluster.Settle();
+        }
+
+        Assert.InRange(cluster[2].Node.Log.TailBytes, 100, 500);
+        Assert.InRange(leader.Node.Log.TailBytes, isOneAway ? 50 * 100 : 100, isOneAway ? long.MaxValue : 500);
+    }
+
     [Fact]
     public void Applying_SlowStateMachine_HoldsBackWhatItIsGiven()
     {

@@ -42,6 +42,9 @@ internal sealed class Leader : RoleBehavior
     /// <inheritdoc/>
     public override bool LeadsWithQuorum => _authority.IsConfirmedOfLate;
 
+    /// <inheritdoc/>
+    public override LogIndex PeersHaveThrough => _replication.LowestMatch;
+
     /// <summary>To whom leadership is being handed; <see cref="MemberId.None"/> when to nobody.</summary>
     public MemberId TransferTarget => _transfer.Target;
 

@@ -28,6 +28,20 @@ internal sealed class Replication(RaftNode node)
         }
     }
 
+    /// <summary>The last index that all peers are known to hold.</summary>
+    public LogIndex LowestMatch
+    {
+        get
+        {
+            var lowest = Log.LastIndex;
+            foreach (var peer in _peers)
+            {
+                lowest = LogIndex.Min(lowest, peer.Match);
+            }
+            return lowest;
+        }
+    }
+
     /// <summary>Whether <see cref="Send"/> has something to do.</summary>
     public bool IsDue { get; set; }
 

@@ -20,6 +20,9 @@ internal abstract class RoleBehavior(RaftNode node)
     /// <summary>Whether this member leads with a quorum behind it, and so need not let itself be deposed (Raft dissertation, section 4.2.3).</summary>
     public virtual bool LeadsWithQuorum => false;
 
+    /// <summary>Up to where this member need not send entries to anybody.</summary>
+    public virtual LogIndex PeersHaveThrough => Log.LastIndex;
+
     /// <summary>The member that has the role.</summary>
     protected RaftNode Node { get; } = node;
 
