@@ -183,19 +183,39 @@ internal sealed class ApplyBatch : IDisposable
         }
 
         var answers = AreAnswersAwaited ? new CommandResult[count] : [];
-        for (var i = 0; PlainPuts.TryTake(ref entry, out var key, out var value); i++)
+        var unawaited = new CommandResult();
+        for (var i = 0; PlainPuts.TryTake(ref entry, out var put); i++)
         {
-            _writer.Put(key, value, lease: 0, previous: null);
-            _writer.EndCommand();
+            var answer = ApplyPut(put, index, AreAnswersAwaited ? new CommandResult() : unawaited);
             if (AreAnswersAwaited)
             {
-                answers[i] = new CommandResult { Revision = _writer.Revision };
+                answers[i] = answer;
             }
         }
 
         results = answers;
         EndEntry(index, count);
         return true;
+    }
+
+    // Returns the first answer of a session's request that came before; else the one that it is given to fill in.
+    private CommandResult ApplyPut(in PlainPut put, ulong index, CommandResult result)
+    {
+        var isOfSession = put.Session.Id != 0;
+        if (isOfSession && Recall(put.Session, index) is { } first)
+        {
+            return first;
+        }
+
+        _writer.Put(put.Key, put.Value, lease: 0, previous: null);
+        _writer.EndCommand();
+        result.Revision = _writer.Revision;
+        if (isOfSession)
+        {
+            _writer.Sessions.Keep(put.Session, result);
+        }
+
+        return result;
     }
 
     // The entry has begun: whatever fails from here on leaves the batch broken.
@@ -209,7 +229,7 @@ internal sealed class ApplyBatch : IDisposable
             // A session keeps first answers in the state: what is in them must not depend on who waits, nor on the others of the entry.
             var own = AreAnswersAwaited ? Math.Max(room, KeyspaceLayout.SmallAnswerBytes) : 0;
             _writer.Answer.Begin(commands[i].Session is null ? own : KeyspaceLayout.AnswerBytesMax);
-            var result = commands[i].Session is { } request ? ApplyOnce(commands[i], request, index) : ApplyCommand(commands[i], index);
+            var result = commands[i].Session is { } request ? ApplyOnce(commands[i], SessionSequence.Of(request), index) : ApplyCommand(commands[i], index);
             var bytes = _writer.Answer.Bytes;
             if (bytes > own)
             {
@@ -242,11 +262,10 @@ internal sealed class ApplyBatch : IDisposable
     }
 
     // A request of a session is carried out once: who sends it again gets the first answer (R54).
-    private CommandResult ApplyOnce(Command command, SessionRequest request, ulong index)
+    private CommandResult ApplyOnce(Command command, SessionSequence request, ulong index)
     {
-        if (_writer.Sessions.TryAnswer(request, index, out var answer))
+        if (Recall(request, index) is { } answer)
         {
-            answer.Revision = answer.Revision == 0 ? _writer.Revision : answer.Revision;
             if (answer.Previous.Count > 0 || answer.Txn is not null)
             {
                 _writer.Answer.TryTake(answer.CalculateSize());
@@ -258,6 +277,17 @@ internal sealed class ApplyBatch : IDisposable
         var result = ApplyCommand(command, index);
         _writer.Sessions.Keep(request, result);
         return result;
+    }
+
+    private CommandResult? Recall(SessionSequence request, ulong index)
+    {
+        var answer = _writer.Sessions.Recall(request, index);
+        if (answer is { Revision: 0 })
+        {
+            answer.Revision = _writer.Revision;
+        }
+
+        return answer;
     }
 
     private CommandResult ApplyCommand(Command command, ulong index)

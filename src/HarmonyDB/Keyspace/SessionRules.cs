@@ -12,7 +12,7 @@ internal static class SessionRules
         operation is Command.OperationOneofCase.SessionRegister or Command.OperationOneofCase.SessionExpire or Command.OperationOneofCase.LeaseCheckpoint
             or Command.OperationOneofCase.HashCheck or Command.OperationOneofCase.HashReport
             ? $"{operation} that belongs to a session"
-            : request.Id == 0 || request.AnsweredThrough >= request.Sequence
+            : !SessionSequence.Of(request).IsPossible
                 ? $"that is request {request.Sequence} of session {request.Id:x}, which has all answers through {request.AnsweredThrough}"
                 : null;
 }

@@ -68,17 +68,15 @@ internal sealed class SessionWriter
         }
     }
 
-    /// <summary>Whether a request was carried out before, or cannot be told any more, and what is answered then.</summary>
+    /// <summary>What is answered to a request that was carried out before, or of which that cannot be told any more.</summary>
     /// <param name="request">The request.</param>
     /// <param name="index">The entry that has it.</param>
-    /// <param name="answer">The first answer, or a refusal.</param>
-    /// <returns>False when it is to be carried out now, and <see cref="Keep"/> to be told the answer.</returns>
-    public bool TryAnswer(SessionRequest request, ulong index, out CommandResult answer)
+    /// <returns>The first answer, or a refusal. Null when it is to be carried out now, and <see cref="Keep"/> to be told the answer.</returns>
+    public CommandResult? Recall(SessionSequence request, ulong index)
     {
-        answer = new CommandResult { Refusal = CommandRefusal.SessionExpired };
         if (Find(request.Id) is not { } session)
         {
-            return true;
+            return Expired();
         }
 
         if (session.UsedIn != index)
@@ -91,29 +89,23 @@ internal sealed class SessionWriter
         session.Record = record with { LastUsed = index, LetGoThrough = Math.Max(record.LetGoThrough, request.AnsweredThrough) };
         if (request.Sequence <= session.Record.LetGoThrough)
         {
-            return true;
+            return Expired();
         }
 
         if (request.Sequence > record.HighestSequence)
         {
-            return false;
+            return null;
         }
 
+        // There is none if it was overtaken by later ones.
         WriteRun(session);
-        if (FindAnswer(session.Id, request.Sequence) is not { } found)
-        {
-            // It was overtaken by later ones.
-            return false;
-        }
-
-        answer = found;
-        return true;
+        return FindAnswer(session.Id, request.Sequence);
     }
 
     /// <summary>Keeps the answer to a request that was just carried out.</summary>
-    /// <param name="request">A request that <see cref="TryAnswer"/> said is to be carried out.</param>
+    /// <param name="request">A request that <see cref="Recall"/> said is to be carried out.</param>
     /// <param name="answer">The answer. Of a large one it is only kept that the command was carried out.</param>
-    public void Keep(SessionRequest request, CommandResult answer)
+    public void Keep(SessionSequence request, CommandResult answer)
     {
         var session = Find(request.Id)!;
         if (answer.Refusal == CommandRefusal.NotRefused && answer.CalculateSize() > KeyspaceLayout.KeptAnswerBytesMax)
@@ -150,6 +142,8 @@ internal sealed class SessionWriter
         _registered = _registeredIn == index ? _registered : 0;
         _registeredIn = index;
     }
+
+    private static CommandResult Expired() => new() { Refusal = CommandRefusal.SessionExpired };
 
     private static void WriteAnswerKey(Span<byte> key, ulong session, ulong sequence)
     {
