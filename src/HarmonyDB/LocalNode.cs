@@ -327,6 +327,7 @@ internal sealed class LocalNode
                 now => new Replica(options, restore, random, now), Clock, tick, Locator("raft"), parts, view => Publish(life, view))
             {
                 LateTickThreshold = raft.ElectionTimeoutMinimum / 2,
+                CommitNoticeDelay = Settings.Raft.CommitNoticeDelay,
             }),
             Watch: storage => WatchActor.Props(files, storage, Settings.Watch.ProgressInterval, Settings.Watch.ToLimits()),
             Started: (parts, watch) => life.Started(new NodeActors(parts, watch)),

@@ -9,6 +9,16 @@ namespace HarmonyDB.Actors;
 internal sealed class PeerRoutes(Func<string, ICanTell> locate)
 {
     private readonly Dictionary<string, Route> _routes = new(StringComparer.Ordinal);
+    private readonly Dictionary<Route, object> _held = [];
+
+    /// <summary>
+    /// Whether a notice of what is committed waits for <see cref="SendHeld"/>. The next AppendEntries says the same, so if that comes first the notice is not sent: a third of the messages
+    /// of a client that writes one key after the other. To Raft it is a message that was late or lost.
+    /// </summary>
+    public bool HoldsNotices { get; set; }
+
+    /// <summary>Whether a notice waits.</summary>
+    public bool IsAnyHeld => _held.Count > 0;
 
     /// <summary>A message came from that address.</summary>
     public void Heard(string address, IActorRef peer)
@@ -19,10 +29,7 @@ internal sealed class PeerRoutes(Func<string, ICanTell> locate)
         }
     }
 
-    /// <summary>
-    /// Sends a message. By name remoting packs and copies it once more, so entries, and their answers, go to the actor that was heard last. Should that have ended, as when a node was begun anew in
-    /// its ActorSystem, they are lost; the next one answers the heartbeats, which go by name, and Raft sends again.
-    /// </summary>
+    /// <summary>Sends a message, after a notice that is held for the same peer, or in its place.</summary>
     public void Send(string address, object message, IActorRef sender)
     {
         if (!_routes.TryGetValue(address, out Route? route))
@@ -30,14 +37,42 @@ internal sealed class PeerRoutes(Func<string, ICanTell> locate)
             _routes.Add(address, route = new Route(locate(address)));
         }
 
-        ICanTell peer = message is PeerFrame { Message: AppendEntries { Entries.Count: > 0 } or AppendEntriesResponse } && route.LastHeard is { } heard ? heard : route.ByName;
-        peer.Tell(message, sender);
+        if (_held.Remove(route, out object? notice) && message is not PeerFrame { Message: AppendEntries })
+        {
+            route.Tell(notice, sender);
+        }
+
+        if (HoldsNotices && message is PeerFrame { Message: AppendEntries { IsNotice: true } })
+        {
+            _held.Add(route, message);
+        }
+        else
+        {
+            route.Tell(message, sender);
+        }
+    }
+
+    /// <summary>Sends the notices that are held.</summary>
+    public void SendHeld(IActorRef sender)
+    {
+        foreach ((Route route, object notice) in _held)
+        {
+            route.Tell(notice, sender);
+        }
+
+        _held.Clear();
     }
 
     private sealed class Route(ICanTell byName)
     {
-        public ICanTell ByName => byName;
-
         public IActorRef? LastHeard { get; set; }
+
+        // By name remoting packs and copies a message once more, so entries, and their answers, go to the actor that was heard last. Should that have ended, as when a node was begun anew in
+        // its ActorSystem, they are lost; the next one answers the heartbeats, which go by name, and Raft sends again.
+        public void Tell(object message, IActorRef sender)
+        {
+            ICanTell peer = message is PeerFrame { Message: AppendEntries { Entries.Count: > 0 } or AppendEntriesResponse } && LastHeard is { } heard ? heard : byName;
+            peer.Tell(message, sender);
+        }
     }
 }

@@ -18,6 +18,7 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
     private readonly PeerRoutes _peers;
     private readonly Replica _replica;
     private readonly TickMeter _meter;
+    private readonly CommitNoticeDelay _notices;
     private LeaderKnown? _announced;
     private Role? _role;
     private TimeSpan _tickAt = TimeSpan.MaxValue;
@@ -30,6 +31,7 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
         _peers = new PeerRoutes(settings.PeerLocator);
         _replica = settings.CreateReplica(settings.Clock());
         _meter = new TickMeter(_log, settings.LateTickThreshold);
+        _notices = new CommitNoticeDelay(_peers, Self, settings.CommitNoticeDelay);
         Become(Blank);
         CarryOut();
     }
@@ -65,8 +67,17 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
 
     private void Leader()
     {
-        On<ProposeBatch>(propose => _replica.Propose(propose.BatchId, propose.Payload, propose.OnlyIn, propose.Place));
+        On<ProposeBatch>(Propose);
         Common();
+    }
+
+    private void Propose(ProposeBatch propose)
+    {
+        _replica.Propose(propose.BatchId, propose.Payload, propose.OnlyIn, propose.Place);
+        if (propose.Place is { IsOwn: true })
+        {
+            _notices.ProposedOwn(_replica.View.LastIndex);
+        }
     }
 
     private void RefuseProposals() =>
@@ -77,6 +88,7 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
     {
         On<IPeerMessage>(Heard);
         On<ClockTick>(_ => Tick(_settings.Clock()));
+        Receive<CommitNoticeDelay>(_ => _peers.SendHeld(Self));
         On<LogAppended>(appended => _replica.Appended(appended.Number));
         On<EntriesApplied>(Applied);
         On<StoreCheckpointed>(checkpointed => _replica.StoreCheckpointed(checkpointed.OlderDurable));
@@ -139,6 +151,7 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
         IReadOnlyList<ReplicaEffect> effects = _replica.TakeEffects();
         ReplicaView view = _replica.View;
         _settings.Publish(view);
+        _notices.Before(view);
         foreach (ReplicaEffect effect in effects)
         {
             switch (effect)
@@ -170,6 +183,7 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
             }
         }
 
+        _notices.After();
         Announce(view);
     }
 
@@ -230,4 +244,7 @@ internal sealed record RaftActorSettings(
 {
     /// <summary>How late the timer may ring before that is told: near the shortest election timeout it explains elections.</summary>
     public TimeSpan LateTickThreshold { get; init; } = TimeSpan.FromMilliseconds(125);
+
+    /// <summary>How long a notice of what is committed may wait for the next entries; null for not at all.</summary>
+    public TimeSpan? CommitNoticeDelay { get; init; }
 }

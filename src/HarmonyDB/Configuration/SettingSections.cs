@@ -9,6 +9,9 @@ public sealed record RaftSettings
     /// <summary>Time between a leader's heartbeats.</summary>
     public required TimeSpan HeartbeatInterval { get; init; }
 
+    /// <summary>How long a leader waits for its next entries to tell followers what is committed; null for not at all.</summary>
+    public required TimeSpan? CommitNoticeDelay { get; init; }
+
     /// <summary>Shortest time without a leader after which a follower asks for votes.</summary>
     public required TimeSpan ElectionTimeoutMinimum { get; init; }
 
@@ -57,6 +60,7 @@ public sealed record RaftSettings
         return new RaftSettings
         {
             HeartbeatInterval = reader.Duration("harmony.raft.heartbeat-interval", TimeSpan.FromMilliseconds(5), TimeSpan.FromSeconds(10)),
+            CommitNoticeDelay = reader.DurationOrOff("harmony.raft.commit-notice-delay", TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(100)),
             ElectionTimeoutMinimum = reader.Duration("harmony.raft.election-timeout-min", TimeSpan.FromMilliseconds(15), minute),
             ElectionTimeoutMaximum = reader.Duration("harmony.raft.election-timeout-max", TimeSpan.FromMilliseconds(15), minute),
             AppendBytesMaximum = (int)reader.Bytes("harmony.raft.max-append-bytes", 4 << 10, 1 << 20),

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Dispatch;
 using Akka.Event;
@@ -7,11 +8,37 @@ namespace HarmonyDB.Dispatch;
 /// <summary>One thread that runs what it is given, in order, and sleeps while there is nothing.</summary>
 internal sealed class PinnedThread(string id, EventStream events) : ExecutorService(id)
 {
+    [ThreadStatic]
+    private static PinnedThread? _current;
+
     private readonly Queue<IRunnable> _work = new();
     private readonly WakeUp _wakeUp = new();
     private bool _isStarted;
     private bool _isIdle;
     private bool _isShutDown;
+
+    // These are the thread's own.
+    private IRunnable? _alarm;
+    private long _alarmAt;
+
+    /// <summary>The one that the caller runs on; null on any other thread.</summary>
+    public static PinnedThread? Current => _current;
+
+    /// <summary>
+    /// Runs something here after a delay, unless it is called off; only the thread itself may say so. It has one alarm, and one that is set stays as it is. For what is too short for
+    /// Akka.NET's scheduler, which looks at the clock every 10 ms, and is mostly called off: that wakes nobody.
+    /// </summary>
+    public void SetAlarm(TimeSpan delay, IRunnable run)
+    {
+        if (_alarm is null)
+        {
+            _alarm = run;
+            _alarmAt = Stopwatch.GetTimestamp() + (long)(delay.TotalSeconds * Stopwatch.Frequency);
+        }
+    }
+
+    /// <summary>Calls the alarm off, if it is set.</summary>
+    public void CancelAlarm() => _alarm = null;
 
     public override void Execute(IRunnable run)
     {
@@ -61,6 +88,7 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
 
     private void Work()
     {
+        _current = this;
         while (TryTake(out var run))
         {
             try
@@ -79,6 +107,13 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
     {
         while (true)
         {
+            TimeSpan? untilAlarm = _alarm is null ? null : Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _alarmAt);
+            if (untilAlarm <= TimeSpan.Zero)
+            {
+                (run, _alarm) = (_alarm!, null);
+                return true;
+            }
+
             lock (_work)
             {
                 if (_work.TryDequeue(out run))
@@ -94,8 +129,32 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
                 _isIdle = true;
             }
 
-            // Whoever wakes it has marked it as at work already.
-            _wakeUp.Wait();
+            Sleep(untilAlarm);
         }
+    }
+
+    // Whoever wakes it has marked it as at work already.
+    private void Sleep(TimeSpan? longest)
+    {
+        if (longest is { } timeout)
+        {
+            if (_wakeUp.TryWait(timeout))
+            {
+                return;
+            }
+
+            lock (_work)
+            {
+                if (_isIdle)
+                {
+                    _isIdle = false;
+                    return;
+                }
+            }
+
+            // Somebody is about to wake it, and that must not be left over for the next sleep.
+        }
+
+        _wakeUp.Wait();
     }
 }

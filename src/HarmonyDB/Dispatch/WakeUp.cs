@@ -46,6 +46,19 @@ internal sealed class WakeUp
         }
     }
 
+    /// <summary>Sleeps about so long at most: a signal ends it sooner, and if the system's clock is set back meanwhile only the next call of <see cref="One"/> does.</summary>
+    /// <returns>Whether it was woken.</returns>
+    public bool TryWait(TimeSpan timeout)
+    {
+        if (_portable is not null)
+        {
+            return _portable.Wait((int)Math.Ceiling(timeout.TotalMilliseconds));
+        }
+
+        (long seconds, long ticks) = Math.DivRem((DateTime.UtcNow + timeout - DateTime.UnixEpoch).Ticks, TimeSpan.TicksPerSecond);
+        return WaitUntil(ref _semaphore[0], new UnixTime((nint)seconds, (nint)(ticks * TimeSpan.NanosecondsPerTick))) == 0;
+    }
+
     private bool TryInitialize()
     {
         try
@@ -67,4 +80,10 @@ internal sealed class WakeUp
 
     [DllImport("libc", EntryPoint = "sem_wait")]
     private static extern int Wait(ref long semaphore);
+
+    [DllImport("libc", EntryPoint = "sem_timedwait")]
+    private static extern int WaitUntil(ref long semaphore, in UnixTime deadline);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct UnixTime(nint Seconds, nint Nanoseconds);
 }

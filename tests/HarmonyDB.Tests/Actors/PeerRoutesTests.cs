@@ -17,6 +17,9 @@ public sealed class PeerRoutesTests : TestKit
 
     private static readonly PeerFrame Answer = new(1, new AppendEntriesResponse(new MemberId(1), new MemberId(2), new Term(1), true, new LogIndex(1), default, default));
 
+    private static readonly PeerFrame Notice = new(
+        1, new AppendEntries(new MemberId(1), new MemberId(2), new Term(1), new LogIndex(1), new Term(1), [], new LogIndex(1)) { IsNotice = true });
+
     private readonly TestProbe _byName;
     private readonly PeerRoutes _routes;
 
@@ -41,6 +44,29 @@ public sealed class PeerRoutesTests : TestKit
             _routes.Send(Address, Answer, TestActor);
             incarnation.ExpectMsg(Answer);
         }
+    }
+
+    [Fact]
+    public void Notice_ThatIsHeld_IsNotSentIfEntriesComeFirst()
+    {
+        _routes.HoldsNotices = true;
+        _routes.Send(Address, Notice, TestActor);
+        _routes.Send(Address, Entries, TestActor);
+        _routes.SendHeld(TestActor);
+        _routes.Send(Address, Heartbeat, TestActor);
+
+        Assert.Equal([Entries, Heartbeat], _byName.ReceiveN(2));
+    }
+
+    [Fact]
+    public void R15_Notice_ThatIsHeld_IsOvertakenByNothingElse()
+    {
+        _routes.HoldsNotices = true;
+        _routes.Send(Address, Notice, TestActor);
+        _routes.Send(Address, Heartbeat, TestActor);
+
+        Assert.Equal([Notice, Heartbeat], _byName.ReceiveN(2));
+        Assert.False(_routes.IsAnyHeld);
     }
 
     [Fact]

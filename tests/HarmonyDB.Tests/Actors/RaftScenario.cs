@@ -75,6 +75,9 @@ public abstract class RaftScenario : TestKit
     /// <summary>What stands between the node and its disk; nothing unless set.</summary>
     internal Func<Disk, Disk> Wrap { get; set; } = disk => disk;
 
+    /// <summary>How long notices of commits wait, in real time; not at all unless set.</summary>
+    internal TimeSpan? CommitNoticeDelay { get; set; }
+
     internal IActorRef Raft { get; private set; } = ActorRefs.Nobody;
 
     internal ReplicaView View { get; private set; } = null!;
@@ -222,7 +225,10 @@ public abstract class RaftScenario : TestKit
 
     private RaftActorSettings Settings(PartRefs parts, ReplicaRestore restore, ReplicaOptions options) => new(
         now => new HarmonyDB.Replication.Replica(options, restore, new SeededRandomSource(7), now), () => _now, TimeSpan.FromHours(1),
-        address => address.EndsWith("4063", StringComparison.Ordinal) ? PeerTwo.Ref : PeerThree.Ref, parts, view => View = view);
+        address => address.EndsWith("4063", StringComparison.Ordinal) ? PeerTwo.Ref : PeerThree.Ref, parts, view => View = view)
+    {
+        CommitNoticeDelay = CommitNoticeDelay,
+    };
 
     /// <summary>Before LogActor; its failures are the node's.</summary>
     private sealed class Gate : ReceiveActor

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Akka.Actor;
 using Akka.Dispatch;
 using Akka.Event;
@@ -64,6 +65,52 @@ public sealed class PinnedThreadTests : TestKit
 
         goOn.Set();
         ExpectMsg("pinned", TimeSpan.FromMinutes(1));
+    }
+
+    [Fact]
+    public void Alarm_WakesTheThread_NoSoonerThanItsDelay_AndIsNotPutOffByAnother()
+    {
+        var delay = TimeSpan.FromMilliseconds(20);
+        Run(() =>
+        {
+            long began = Stopwatch.GetTimestamp();
+            PinnedThread.Current!.SetAlarm(delay, new ActionRunnable(() => TestActor.Tell((Thread.CurrentThread.Name, Stopwatch.GetElapsedTime(began) >= delay))));
+            PinnedThread.Current.SetAlarm(TimeSpan.FromHours(1), new ActionRunnable(() => TestActor.Tell("another")));
+        });
+
+        ExpectMsg<(string?, bool)>(("pinned", true), TimeSpan.FromMinutes(1));
+    }
+
+    [Fact]
+    public void Alarm_ThatIsDue_GoesBeforeOtherWork_UnlessItWasCalledOff()
+    {
+        Run(() =>
+        {
+            _thread.SetAlarm(TimeSpan.Zero, new ActionRunnable(() => TestActor.Tell("called off")));
+            _thread.CancelAlarm();
+            Run(() =>
+            {
+                Run(() => TestActor.Tell("work"));
+                _thread.SetAlarm(TimeSpan.Zero, new ActionRunnable(() => TestActor.Tell("alarm")));
+            });
+        });
+
+        Assert.Equal(["alarm", "work"], ReceiveN(2, TimeSpan.FromMinutes(1)));
+    }
+
+    [Fact]
+    public void Alarms_ThatRingJustAsWorkComes_LoseNeither()
+    {
+        using var done = new SemaphoreSlim(0);
+        var ring = new ActionRunnable(() => done.Release());
+        for (int i = 0; i < 2_000; i++)
+        {
+            var delay = TimeSpan.FromMicroseconds(i % 100);
+            Run(() => _thread.SetAlarm(delay, ring));
+            Thread.SpinWait(i);
+            Run(() => done.Release());
+            Assert.True(done.Wait(TimeSpan.FromMinutes(1)) && done.Wait(TimeSpan.FromMinutes(1)), $"Round {i}");
+        }
     }
 
     private void Run(Action action) => _thread.Execute(new ActionRunnable(action));

@@ -1,0 +1,77 @@
+using Akka.Actor;
+using HarmonyDB.Actors;
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+using HarmonyDB.Raft.Messages;
+using HarmonyDB.Replication;
+using Xunit;
+
+namespace HarmonyDB.Tests.Actors;
+
+/// <summary>When a follower is told that a write is committed.</summary>
+public sealed class CommitNoticeTests : RaftScenario
+{
+    private static readonly TimeSpan Never = TimeSpan.FromHours(1);
+
+    private Term _term;
+
+    [Fact]
+    public void OwnWrite_ThatAnotherFollows_IsToldWithThat()
+    {
+        Lead(Never);
+        Propose(3, isOwn: true);
+        Commit(3);
+        Propose(4, isOwn: true);
+
+        AppendEntries next = NextAtPeer();
+        Assert.Equal((1, new LogIndex(3)), (next.Entries.Count, next.LeaderCommit));
+    }
+
+    [Fact]
+    public void OwnWrite_ThatIsTheLast_IsToldWithoutAHeartbeat()
+    {
+        Lead(TimeSpan.FromMilliseconds(1));
+        Propose(3, isOwn: true);
+        Commit(3);
+
+        AssertNotice(3);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public void ForwardedWrite_IsToldAtOnce_WhateverIsCommittedWithIt(bool isFirstOwn, bool isSecondOwn)
+    {
+        Lead(Never);
+        Propose(3, isFirstOwn);
+        Propose(4, isSecondOwn);
+        Commit(4);
+
+        AssertNotice(4);
+    }
+
+    private void Lead(TimeSpan delay)
+    {
+        CommitNoticeDelay = delay;
+        Given(new HardState(new Term(1), MemberId.None, new LogIndex(1)));
+        Start();
+        _term = Elect();
+        AcknowledgeFirst(_term);
+        Expect<AppendEntries>(PeerTwo, append => append.IsNotice && append.LeaderCommit.Value == 2);
+    }
+
+    private void Propose(ulong index, bool isOwn) =>
+        Raft.Tell(new ProposeBatch(index, Batch("a", "1")) { Place = new BatchPlace(isOwn ? Client : PeerTwo, index, 0) { IsOwn = isOwn } });
+
+    private void Commit(ulong index)
+    {
+        Expect<AppendEntries>(PeerTwo, append => append.Entries is [.., { Index.Value: var last }] && last == index);
+        From(new AppendEntriesResponse(Two, Self, _term, true, new LogIndex(index), default, default));
+        Client.FishForMessage(message => message is AnswerBatchEffect { Outcome: BatchOutcome.Applied } answer && answer.BatchId == index);
+    }
+
+    private AppendEntries NextAtPeer() => Assert.IsType<AppendEntries>(PeerTwo.ExpectMsg<PeerFrame>().Message);
+
+    private void AssertNotice(ulong commit) => Assert.True(Expect<AppendEntries>(PeerTwo, append => append.LeaderCommit.Value == commit).IsNotice);
+}
