@@ -87,6 +87,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
             LogOpen(loggers.CreateLogger<HarmonyServer>(), endpoint);
         }
 
+        options = WithinOpenFileLimit(options, loggers.CreateLogger<HarmonyServer>());
         var pacer = new RequestPacer(options.MaxUnpacedCalls, TimeProvider.System, () => ThreadPool.PendingWorkItemCount);
         var services = new KestrelSetup(endpoint, options, pacer, certificates, loggers).CreateServices();
         var kestrel = services.GetRequiredService<IServer>();
@@ -131,6 +132,17 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         await _services.DisposeAsync();
         _pacer.Dispose();
         _certificates?.Dispose();
+    }
+
+    private static HarmonyServerOptions WithinOpenFileLimit(HarmonyServerOptions options, ILogger logger)
+    {
+        if (OpenFileLimit.Read() is not { } limit || (OpenFileLimit.ConnectionsWithin(limit, options.Tls is not null) is var room && room >= options.MaxConnections))
+        {
+            return options;
+        }
+
+        LogFewFiles(logger, limit, room, options.MaxConnections);
+        return options with { MaxConnections = (int)room };
     }
 
     private static async Task<IPAddress> ResolveAsync(string host, CancellationToken cancellationToken)
@@ -208,4 +220,9 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         EventId = 5, Level = LogLevel.Warning,
         Message = "Everyone who can reach {Endpoint} may read and write everything: harmony.server.tls.trusted-ca-file, which makes clients show a certificate, is not set")]
     private static partial void LogOpen(ILogger logger, IPEndPoint endpoint);
+
+    [LoggerMessage(
+        EventId = 7, Level = LogLevel.Warning,
+        Message = "This process may have {Limit} open files, so it takes {Connections} connections instead of {Wanted}. Raise the limit (ulimit -n, LimitNOFILE), or lower harmony.server.max-connections")]
+    private static partial void LogFewFiles(ILogger logger, long limit, long connections, int wanted);
 }

@@ -44,7 +44,7 @@ public sealed record HarmonyServerOptions
 
     /// <summary>
     /// Most connections; beyond it new ones are closed, but for 16 over HTTP/1.1 without TLS, so that probes are answered. With TLS as many more may be at their handshake; beyond that the oldest of
-    /// those are closed. 1 to 100,000. Default: 2,000.
+    /// those are closed. Fewer on Linux where they would leave less than 512 of the files that the process may have open. 1 to 100,000. Default: 2,000.
     /// </summary>
     public int MaxConnections { get; init; } = 2_000;
 

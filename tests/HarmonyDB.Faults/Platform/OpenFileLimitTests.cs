@@ -1,0 +1,41 @@
+using System.Net.Sockets;
+using Google.Protobuf;
+using HarmonyDB.Server.Etcd;
+using HarmonyDB.Testing;
+using Xunit;
+
+namespace HarmonyDB.Faults.Platform;
+
+public sealed class OpenFileLimitTests
+{
+    [Fact(Timeout = 120_000)]
+    public async Task S4_MoreConnectionsThanTheProcessMayHaveFiles_AreRefused_AndTheNodeServesOn()
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            return;
+        }
+
+        await using var cluster = new ClusterProcesses(new ClusterProcessesOptions { Nodes = 1, Wrapper = _ => ["/bin/sh", "-c", "ulimit -n 600; exec \"$@\"", "sh"] });
+        await cluster.StartAsync(CancellationToken.None);
+        var node = cluster.Nodes[0];
+        using var client = ClusterProcesses.Client(TimeSpan.FromMinutes(1), node);
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("key") };
+        var before = await client.PutAsync(put);
+        var flood = Enumerable.Range(0, 700).Select(_ => new Socket(SocketType.Stream, ProtocolType.Tcp)).ToList();
+        try
+        {
+            flood.ForEach(socket => socket.Connect(node.Host, node.ClientPort));
+
+            // Closed because there is no room, and not for its silence: then the first would be, too.
+            Assert.True(flood[^1].Poll(TimeSpan.FromMinutes(1), SelectMode.SelectRead));
+            Assert.False(flood[0].Poll(TimeSpan.Zero, SelectMode.SelectRead));
+            Assert.Equal(before.Header.Revision + 1, (await client.PutAsync(put)).Header.Revision);
+            Assert.Contains("600 open files, so it takes 88 connections", await File.ReadAllTextAsync(node.LogFile), StringComparison.Ordinal);
+        }
+        finally
+        {
+            flood.ForEach(socket => socket.Dispose());
+        }
+    }
+}
