@@ -8,7 +8,9 @@ using HarmonyDB.Testing;
 const string Usage = """
     usage: HarmonyDB.Benchmarks VERB [OPTION VALUE] ...
 
-      cluster   three processes on this machine beside three of etcd (if it is installed), in turn, under the same load
+      cluster   every figure of a cluster: requests, embedded, watch-fanout, memory, overload and bulk-elections, each with the options given, and one table at the end
+                (a quarter of an hour, and 50 GiB of disk)   --only FIGURE,...   --check exits with 1 if a figure misses its limit
+      requests  three processes on this machine beside three of etcd (if it is installed), in turn, under the same load
                 --seconds N (5) for each measurement   --rounds N (3)   --value-bytes N (256)   --only LOAD,...   --peer etcd|none (etcd)
                 --check exits with 1 if a figure misses its limit
       watch-fanout   three processes, watchers of every key on all of them, and puts at the leader
@@ -56,13 +58,15 @@ try
     switch (arguments.Verb)
     {
         case "cluster":
+            return await ClusterScorecard.RunAsync(only, arguments.Options.Where(option => option.Key != "--only"), args.Contains(Check));
+        case RequestsBenchmark.Verb:
             Console.CancelKeyPress += (_, pressed) =>
             {
                 pressed.Cancel = true;
                 stopping.Cancel();
             };
-            return await ClusterBenchmark.RunAsync(
-                new ClusterBenchmarkOptions(
+            return await RequestsBenchmark.RunAsync(
+                new RequestsBenchmarkOptions(
                     TimeSpan.FromSeconds(arguments.Number("--seconds", 5, 1, 3600)),
                     arguments.Number("--rounds", 3, 1, 1_000),
                     arguments.Number("--value-bytes", 256, 0, 1 << 20),

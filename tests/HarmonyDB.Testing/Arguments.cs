@@ -26,6 +26,9 @@ public sealed class Arguments
     /// <summary>What to do; empty when nothing was said.</summary>
     public string Verb { get; }
 
+    /// <summary>The options that were given, with their values.</summary>
+    public IReadOnlyDictionary<string, string> Options => _options;
+
     /// <summary>The value of an option.</summary>
     /// <param name="option">The option.</param>
     /// <param name="otherwise">Its value when it is not given.</param>

@@ -15,6 +15,9 @@ public sealed class Figures
     /// <param name="unit">Its unit, one word: <c>ms</c>, <c>writes</c>, <c>writes/s</c>.</param>
     public void Add(string name, double value, string unit) => _figures.Add((name, value, unit));
 
+    /// <summary>The value of a figure; null if it was not added.</summary>
+    public double? Find(string name) => _figures.Where(f => f.Name == name).Select(f => (double?)f.Value).FirstOrDefault();
+
     /// <summary>Prints the figures added so far.</summary>
     public void Print(TextWriter output)
     {

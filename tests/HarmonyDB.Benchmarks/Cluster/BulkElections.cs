@@ -68,14 +68,14 @@ internal static class BulkElections
         figures.Add("bulk-load-mib-per-second", mebibytes / loaded.TotalSeconds, "MiB/s");
         figures.Add("bulk-join-seconds", joined.TotalSeconds, "s");
         figures.Add("bulk-failures", failed, "operations");
-        figures.Print(Console.Out);
+        var exitCode = ClusterFigure.Report(figures, check);
         if (!wasLoading)
         {
             Console.WriteLine("FAILED: all was loaded before the node joined; ask for more with --mib");
             return 1;
         }
 
-        return failed > 0 || (check && last.Term > first.Term) ? 1 : 0;
+        return failed > 0 ? 1 : exitCode;
     }
 
     // The term can only grow: whoever stands for election, in vain or not, leaves a trace in it.

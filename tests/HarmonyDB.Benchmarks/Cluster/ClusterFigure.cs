@@ -1,29 +1,49 @@
 using System.Globalization;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary>A figure of HarmonyDB over that of etcd in the same run.</summary>
+/// <summary>A figure that a cluster is held to. Ratios are of HarmonyDB over etcd in the same run.</summary>
 /// <param name="Name">As in the table of docs/performance.md.</param>
+/// <param name="Verb">The benchmark that measures it.</param>
 /// <param name="Meaning">What is measured.</param>
 /// <param name="Limit">What it must reach.</param>
 /// <param name="IsCeiling">Whether it must not exceed the limit, rather than reach it.</param>
-internal sealed record ClusterFigure(string Name, string Meaning, double Limit, bool IsCeiling = false)
+internal sealed record ClusterFigure(string Name, string Verb, string Meaning, double Limit, bool IsCeiling = false)
 {
     /// <summary>All figures, in the order of the table.</summary>
     public static IReadOnlyList<ClusterFigure> All { get; } =
     [
-        new("put-1000", "puts per second, 1,000 in flight", 2.5),
-        new("put-cpu", "the same puts per processor second of all servers", 3.0),
-        new("put-1-p50", "median latency of puts, one client", 0.6, IsCeiling: true),
-        new("range-lin", "linearizable gets per second, 1,000 in flight", 2.5),
-        new("range-lin-cpu", "the same gets per processor second of all servers", 4.0),
-        new("range-ser-cpu", "serializable gets per processor second of all servers", 4.0),
-        new("mixed-p99", "half puts, half gets, at 70 % of etcd's peak, 99th percentile", 0.5, IsCeiling: true),
+        new("put-1000", "requests", "puts per second, 1,000 in flight, over etcd's", 2.5),
+        new("put-cpu", "requests", "the same per processor second of all servers", 3.0),
+        new("put-1-p50", "requests", "median latency of puts, one client, over etcd's", 0.6, IsCeiling: true),
+        new("range-lin", "requests", "linearizable gets per second, 1,000 in flight, over etcd's", 2.5),
+        new("range-lin-cpu", "requests", "the same per processor second of all servers", 4.0),
+        new("range-ser-cpu", "requests", "serializable gets per processor second, over etcd's", 4.0),
+        new("mixed-p99", "requests", "99th percentile of puts and gets at 70 % of etcd's peak, over etcd's", 0.5, IsCeiling: true),
+        new("embedded-put", "embedded", "puts per second in the leader's process, over etcd's put-1000", 8),
+        new("embedded-lease-read", "embedded", "reads per second by the leader's lease", 1_000_000),
+        new("watch-fanout", "watch-fanout", "events per second that reach their watchers", 200_000),
+        new("rss", "memory", "MiB of private memory of a node after a load", 150, IsCeiling: true),
+        new("overload", "overload", "puts that get through an overload, over the peak", 0.8),
+        new("bulk-elections", "bulk-elections", "elections during a bulk load and a snapshot", 0, IsCeiling: true),
     ];
+
+    /// <summary>The limit as text.</summary>
+    public string LimitText => string.Create(CultureInfo.InvariantCulture, $"{(IsCeiling ? "<=" : ">=")} {Limit}");
 
     /// <summary>Whether a value satisfies the limit.</summary>
     public bool IsReached(double value) => IsCeiling ? value <= Limit : value >= Limit;
 
-    /// <summary>The limit as text.</summary>
-    public string LimitText => string.Create(CultureInfo.InvariantCulture, $"{(IsCeiling ? "<=" : ">=")} {Limit}");
+    /// <summary>Prints figures, and a line for each that misses its limit.</summary>
+    /// <param name="figures">What was measured.</param>
+    /// <param name="check">Whether a missed limit is a failure.</param>
+    /// <returns>The exit code.</returns>
+    public static int Report(Figures figures, bool check)
+    {
+        figures.Print(Console.Out);
+        var missed = All.Where(figure => figures.Find(figure.Name) is { } value && !figure.IsReached(value)).ToList();
+        missed.ForEach(figure => Console.WriteLine($"missed: {figure.Name} must be {figure.LimitText}: {figure.Meaning}"));
+        return check && missed.Count > 0 ? 1 : 0;
+    }
 }

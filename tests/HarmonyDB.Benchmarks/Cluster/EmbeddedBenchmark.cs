@@ -16,8 +16,6 @@ namespace HarmonyDB.Benchmarks.Cluster;
 /// </summary>
 internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
 {
-    private const double LeastPutRatio = 8;
-    private const double LeastReadsPerSecond = 1_000_000;
     private const int Keys = 100_000;
     private const int KeyBytes = 16;
     private const int ReadsBetweenLooks = 256;
@@ -91,14 +89,7 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
 
         figures.Add("embedded-put-per-second", Median(puts), "puts/s");
         figures.Add("embedded-lease-read", Median(reads), "reads/s");
-        figures.Print(Console.Out);
-        var isMissed = Median(reads) < LeastReadsPerSecond || (ratios.Count > 0 && Median(ratios) < LeastPutRatio);
-        if (isMissed)
-        {
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"missed: embedded-put must be >= {LeastPutRatio}, embedded-lease-read >= {LeastReadsPerSecond:F0}"));
-        }
-
-        return options.Check && isMissed ? 1 : 0;
+        return ClusterFigure.Report(figures, options.Check);
     }
 
     private static async Task<HarmonyNode> StartAsync(ClusterProcesses others, CancellationToken cancellationToken)
@@ -162,10 +153,9 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
     private async Task<double> PutAsync(IHarmonyDb database, TimeSpan duration, int keys, CancellationToken cancellationToken)
     {
         var next = 0;
-        var random = new Random(next);
         var began = Stopwatch.GetTimestamp();
         long acknowledged = 0;
-        async Task ClientAsync()
+        async Task ClientAsync(Random random)
         {
             var key = new byte[KeyBytes];
             while (duration > TimeSpan.Zero ? Stopwatch.GetElapsedTime(began) < duration : Volatile.Read(ref next) < keys)
@@ -177,7 +167,7 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
             }
         }
 
-        await Task.WhenAll(Enumerable.Range(0, options.InFlight).Select(_ => Task.Run(ClientAsync, cancellationToken)));
+        await Task.WhenAll(Enumerable.Range(0, options.InFlight).Select(seed => Task.Run(() => ClientAsync(new Random(seed)), cancellationToken)));
         return acknowledged / Stopwatch.GetElapsedTime(began).TotalSeconds;
     }
 

@@ -10,7 +10,6 @@ namespace HarmonyDB.Benchmarks.Cluster;
 /// </summary>
 internal static class MemoryBenchmark
 {
-    private const double MostMebibytes = 150;
     private const int InFlight = 1_000;
 
     /// <summary>Runs it.</summary>
@@ -35,16 +34,9 @@ internal static class MemoryBenchmark
         Print(cluster, string.Create(CultureInfo.InvariantCulture, $"after {duration.TotalSeconds:F0} s more at {load.PerSecond:F0} puts/s"));
 
         var figures = new Figures();
-        var most = cluster.Nodes.Max(n => Mebibytes(n));
-        figures.Add("rss", most, "MiB");
+        figures.Add("rss", cluster.Nodes.Max(n => Mebibytes(n)), "MiB");
         figures.Add("failed-operations", failures.Values.Sum() + load.Failures.Values.Sum(), "operations");
-        figures.Print(Console.Out);
-        if (most > MostMebibytes)
-        {
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"missed: rss must be <= {MostMebibytes}"));
-        }
-
-        return failures.Count + load.Failures.Count > 0 || (check && most > MostMebibytes) ? 1 : 0;
+        return Math.Max(ClusterFigure.Report(figures, check), failures.Count + load.Failures.Count > 0 ? 1 : 0);
     }
 
     private static double Mebibytes(NodeProcess node) => ProcessTimes.PrivateBytes(node.ProcessId) / (double)(1 << 20);

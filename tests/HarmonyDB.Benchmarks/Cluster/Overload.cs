@@ -7,7 +7,6 @@ namespace HarmonyDB.Benchmarks.Cluster;
 /// <summary><c>overload</c>: what becomes of the puts that get through when many more are due than the servers manage.</summary>
 internal static class Overload
 {
-    private const double LeastShareOfPeak = 0.8;
     private const int Keys = 100_000;
     private const int InFlightAtPeak = 1_000;
 
@@ -54,8 +53,7 @@ internal static class Overload
         figures.Add("overload", Median(goodput), "ratio");
         figures.Add("overload-after", Median(after), "ratio");
         figures.Add("overload-p99-ms", Median(latencies), "ms");
-        figures.Print(Console.Out);
-        return check && Median(goodput) < LeastShareOfPeak ? 1 : 0;
+        return ClusterFigure.Report(figures, check);
     }
 
     private static double Median(List<double> values) => values.Order().ElementAt(values.Count / 2);

@@ -14,7 +14,6 @@ namespace HarmonyDB.Benchmarks.Cluster;
 /// </summary>
 internal static class WatchFanout
 {
-    private const double LeastPerSecond = 200_000;
     private const int Keys = 100_000;
 
     /// <summary>Runs it.</summary>
@@ -65,8 +64,7 @@ internal static class WatchFanout
         var figures = new Figures();
         figures.Add("watch-fanout", Median(perSecond), "events/s");
         figures.Add("watch-fanout-per-processor-second", Median(perProcessorSecond), "events/s");
-        figures.Print(Console.Out);
-        return check && Median(perSecond) < LeastPerSecond ? 1 : 0;
+        return ClusterFigure.Report(figures, check);
     }
 
     private static async Task CountAsync(EtcdClient client, Counter counter, CancellationToken cancellationToken)

@@ -5,24 +5,26 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
-/// <c>cluster</c>: three HarmonyDB processes and three of etcd, in turn, under the same load at their leaders. Clients and servers share this machine's
+/// <c>requests</c>: three HarmonyDB processes and three of etcd, in turn, under the same load at their leaders. Clients and servers share this machine's
 /// processors; the cluster that is not measured stands still.
 /// </summary>
-internal sealed class ClusterBenchmark
+internal sealed class RequestsBenchmark
 {
+    public const string Verb = "requests";
+
     private const int Keys = 100_000;
     private const int ManyInFlight = 1_000;
     private const string FirstPuts = "first-puts";
     private const double ShareOfPeak = 0.7;
     private const int LogFrameBytes = 64;
 
-    private readonly ClusterBenchmarkOptions _options;
+    private readonly RequestsBenchmarkOptions _options;
     private readonly Dictionary<(string Cluster, string Load), List<LoadResult>> _results = [];
     private readonly Dictionary<string, Workload> _loads;
     private readonly Workload _fill;
     private long _failures;
 
-    private ClusterBenchmark(ClusterBenchmarkOptions options)
+    private RequestsBenchmark(RequestsBenchmarkOptions options)
     {
         _options = options;
         var value = new byte[options.ValueBytes];
@@ -49,7 +51,7 @@ internal sealed class ClusterBenchmark
         }
     }
 
-    public static async Task<int> RunAsync(ClusterBenchmarkOptions options, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(RequestsBenchmarkOptions options, CancellationToken cancellationToken)
     {
         var etcdVersion = options.HasPeer ? EtcdServers.TryVersion() : "without etcd, as asked";
         await using var harmony = new HarmonyServers();
@@ -59,7 +61,7 @@ internal sealed class ClusterBenchmark
             CultureInfo.InvariantCulture,
             $"three servers on {Environment.ProcessorCount} processors, values of {options.ValueBytes} bytes, {Keys:N0} keys, {options.Duration.TotalSeconds:F0} s each"));
         Console.WriteLine(etcdVersion ?? "etcd is not installed (Debian: etcd-server), so nothing is compared");
-        return await new ClusterBenchmark(options).RunAsync(clusters, cancellationToken);
+        return await new RequestsBenchmark(options).RunAsync(clusters, cancellationToken);
     }
 
     private async Task<int> RunAsync(IServerCluster[] clusters, CancellationToken cancellationToken)
@@ -140,18 +142,12 @@ internal sealed class ClusterBenchmark
     private int Report(IServerCluster[] clusters, double diskPerSecond)
     {
         var figures = new Figures();
-        var missed = new List<string>();
         if (clusters.Length > 1)
         {
-            foreach (var figure in ClusterFigure.All.Where(f => _results.ContainsKey((clusters[0].Name, MeasuredBy(f.Name).Load))))
+            foreach (var figure in ClusterFigure.All.Where(f => f.Verb == Verb && _results.ContainsKey((clusters[0].Name, MeasuredBy(f.Name).Load))))
             {
                 // The median of the rounds' ratios.
-                var ratio = Ratio(clusters[0].Name, clusters[1].Name, figure.Name);
-                figures.Add(figure.Name, ratio, "ratio");
-                if (!figure.IsReached(ratio))
-                {
-                    missed.Add(string.Create(CultureInfo.InvariantCulture, $"{figure.Name} {ratio:F3}, must be {figure.LimitText}: {figure.Meaning}"));
-                }
+                figures.Add(figure.Name, Ratio(clusters[0].Name, clusters[1].Name, figure.Name), "ratio");
             }
         }
 
@@ -169,13 +165,7 @@ internal sealed class ClusterBenchmark
 
         figures.Add("write-and-flush-per-second", diskPerSecond, "operations/s");
         figures.Add("failed-operations", _failures, "operations");
-        figures.Print(Console.Out);
-        foreach (var line in missed)
-        {
-            Console.WriteLine($"missed: {line}");
-        }
-
-        return _failures > 0 || (_options.Check && missed.Count > 0) ? 1 : 0;
+        return Math.Max(ClusterFigure.Report(figures, _options.Check), _failures > 0 ? 1 : 0);
     }
 
     private double Ratio(string ours, string theirs, string figure)
@@ -210,4 +200,4 @@ internal sealed class ClusterBenchmark
 /// <param name="Only">Loads to run; none for all.</param>
 /// <param name="HasPeer">Whether etcd is measured beside.</param>
 /// <param name="Check">Whether a missed limit is a failure.</param>
-internal sealed record ClusterBenchmarkOptions(TimeSpan Duration, int Rounds, int ValueBytes, IReadOnlyList<string> Only, bool HasPeer, bool Check);
+internal sealed record RequestsBenchmarkOptions(TimeSpan Duration, int Rounds, int ValueBytes, IReadOnlyList<string> Only, bool HasPeer, bool Check);
