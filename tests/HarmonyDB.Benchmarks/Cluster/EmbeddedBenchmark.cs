@@ -99,8 +99,10 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
             other.Start();
         }
 
-        var node = await HarmonyNode.StartAsync(
-            ConfigurationFactory.ParseString(await File.ReadAllTextAsync(others.Nodes[0].ConfigurationFile, cancellationToken)), cancellationToken);
+        // Its log would be about its peers, which stand still while etcd is measured.
+        var configuration = ConfigurationFactory.ParseString("akka.loglevel = OFF")
+            .WithFallback(ConfigurationFactory.ParseString(await File.ReadAllTextAsync(others.Nodes[0].ConfigurationFile, cancellationToken)));
+        var node = await HarmonyNode.StartAsync(configuration, cancellationToken);
         try
         {
             await LeadAsync(node, others, cancellationToken);

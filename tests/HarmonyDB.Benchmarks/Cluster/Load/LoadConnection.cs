@@ -159,7 +159,7 @@ internal sealed class LoadConnection : IDisposable
 
         var now = Stopwatch.GetTimestamp();
         var wait = now < end ? Stopwatch.GetElapsedTime(now, Math.Max(now, until)) : DrainTimeout;
-        return _socket.Poll(wait, SelectMode.SelectRead);
+        return SocketWait.ForInput(_socket, wait);
     }
 
     private Span<byte> Frame(int length, byte type, byte flags, int stream)
