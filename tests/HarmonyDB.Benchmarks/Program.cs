@@ -9,7 +9,7 @@ const string Usage = """
     usage: HarmonyDB.Benchmarks VERB [OPTION VALUE] ...
 
       cluster   every figure of a cluster: requests, embedded, watch-fanout, memory, overload and bulk-elections, each with the options given, and one table at the end
-                (a quarter of an hour, and 50 GiB of disk)   --only FIGURE,...   --check exits with 1 if a figure misses its limit
+                (a quarter of an hour, and tens of GiB of disk)   --only FIGURE,...   --check exits with 1 if a figure misses its limit
       requests  three processes on this machine beside three of etcd (if it is installed), in turn, under the same load
                 --seconds N (5) for each measurement   --rounds N (3)   --value-bytes N (256)   --only LOAD,...   --peer etcd|none (etcd)
                 --check exits with 1 if a figure misses its limit
