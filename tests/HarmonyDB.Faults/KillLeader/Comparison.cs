@@ -50,6 +50,14 @@ internal static class Comparison
         return (lost.Count, wrong.Count, checksums.Count);
     }
 
+    /// <summary>How far writes are acknowledged. A leader that was just elected may not have applied all that yet: only a linearizable read knows.</summary>
+    public static async Task<long> CommittedRevisionAsync(NodeProcess leader, CancellationToken cancellationToken)
+    {
+        using var client = ClusterProcesses.Client(ReadTimeout, leader);
+        var first = ByteString.CopyFrom(0);
+        return (await client.RangeAsync(new RangeRequest { Key = first }, cancellationToken)).Header.Revision;
+    }
+
     // A node that does not answer is to say how it stands before its folder is gone.
     private static async Task<KeySpaceContent> ReadAsync(
         EtcdClient client, NodeProcess node, IReadOnlyList<NodeProcess> nodes, bool isSerializable, long revision, CancellationToken cancellationToken)
@@ -81,14 +89,6 @@ internal static class Comparison
         {
             return exception.Message;
         }
-    }
-
-    // A leader that was just elected may not have applied what its predecessor acknowledged: only a linearizable read knows how far that goes.
-    private static async Task<long> CommittedRevisionAsync(NodeProcess leader, CancellationToken cancellationToken)
-    {
-        using var client = ClusterProcesses.Client(ReadTimeout, leader);
-        var first = ByteString.CopyFrom(0);
-        return (await client.RangeAsync(new RangeRequest { Key = first }, cancellationToken)).Header.Revision;
     }
 
     private static string Examples(IReadOnlyList<string> keys) => keys.Count == 0 ? "" : $"({string.Join(", ", keys.Take(5))})";

@@ -8,12 +8,13 @@ namespace HarmonyDB.Faults.Kills;
 
 /// <summary>
 /// <c>kills</c>: SIGKILL to the leader, to followers, to two at once or to all, again and again, under clients. A killed node is started again at once,
-/// and may be killed again while it recovers. At the end every acknowledged write must be there, and all that clients were told about registers must
+/// and may be killed again while it recovers. Now and then all must catch up. At the end every acknowledged write must be there, and all that clients were told about registers must
 /// be linearizable.
 /// </summary>
 internal static class KillsProgram
 {
     private const int WriterCount = 6;
+    private const int CaughtUpOneIn = 4;
     private static readonly TimeSpan WriterPause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan RegisterPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan StayingTimeout = TimeSpan.FromSeconds(5);
@@ -47,6 +48,10 @@ internal static class KillsProgram
                     CultureInfo.InvariantCulture,
                     $"  {began.Elapsed.TotalSeconds,5:F0} s: {string.Join(", ", victims.Select(v => v == leader ? $"{v.Name} (leader)" : v.Name)),-24} "
                     + $"{killed,4} killed, {history.AcknowledgedCount} acknowledged"));
+                if (random.Next(CaughtUpOneIn) == 0)
+                {
+                    await Progress.AllCaughtUpAsync(cluster, deadline.Token);
+                }
             }
 
             await writers.StopAsync();

@@ -38,6 +38,17 @@ internal static class Progress
         }
     }
 
+    /// <summary>Waits until every member has applied what the leader has now. Writes go on without one that stays behind, and its next kill would hide it.</summary>
+    /// <exception cref="TimeoutException">One did not.</exception>
+    public static async Task AllCaughtUpAsync(ClusterProcesses cluster, CancellationToken cancellationToken)
+    {
+        var revision = await Comparison.CommittedRevisionAsync(await cluster.LeaderAsync(cluster.Nodes, cancellationToken), cancellationToken);
+        foreach (var node in cluster.Nodes)
+        {
+            await cluster.RevisionAppliedAsync(node, revision, cancellationToken);
+        }
+    }
+
     /// <summary>The node that says it leads, in the highest term that any says so for; null when none does.</summary>
     public static async Task<NodeProcess?> TryFindLeaderAsync(ClusterProcesses cluster, CancellationToken cancellationToken)
     {
