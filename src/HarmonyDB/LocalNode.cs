@@ -98,10 +98,7 @@ internal sealed class LocalNode
 
         ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
         var log = new NodeLog(factory.CreateLogger(NodeLog.Category));
-        if (NodeRequirements.CountPeerAuthorities(system.Settings.Config) is > NodeRequirements.OwnAuthoritiesMaximum and var authorities)
-        {
-            log.TrustsMany(authorities);
-        }
+        NodeRequirements.Warn(system.Settings.Config, settings, log);
 
         string? peerProblem = NodeRequirements.PeerProblemOf(system, settings);
         (NodeFiles files, ReplicaRestore restore) = Open(settings, log, peerProblem);

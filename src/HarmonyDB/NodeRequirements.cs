@@ -4,6 +4,7 @@ using Akka.Configuration;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Replication;
+using HarmonyDB.Telemetry;
 
 namespace HarmonyDB;
 
@@ -14,8 +15,8 @@ internal static class NodeRequirements
     private const int AnswerBytesLargest = 4 << 20;
     private const string NoRemoting = "This ActorSystem has no remoting, and so can have no other members. Set akka.actor.provider = cluster, or remote.";
 
-    /// <summary>Authorities that a cluster may have of its own, old and new ones. An operating system brings more than a hundred.</summary>
-    public const int OwnAuthoritiesMaximum = 4;
+    // Authorities that a cluster may have of its own, old and new ones. An operating system brings more than a hundred.
+    private const int OwnAuthoritiesMaximum = 4;
 
     /// <exception cref="ConfigurationProblemException">The system is not as the settings say.</exception>
     public static void Require(ExtendedActorSystem system, HarmonySettings settings)
@@ -31,7 +32,7 @@ internal static class NodeRequirements
             RequireCluster(system, settings);
         }
 
-        if ((settings.Members.Count > 1 || settings.Discovery.IsOn) && PeerProblemOf(system, settings) is { } problem)
+        if (HasPeers(settings) && PeerProblemOf(system, settings) is { } problem)
         {
             throw new ConfigurationProblemException(problem);
         }
@@ -47,6 +48,20 @@ internal static class NodeRequirements
             throw new ConfigurationProblemException(
                 $"This member's raft-address is {settings.Self.RaftAddress}, but its Akka.Remote is at {own.Host}:{own.Port}: no other member would reach it. Make both the same on this node, "
                 + "and in harmony.cluster.members on all (akka.remote.dot-netty.tcp.hostname or public-hostname, and port).");
+        }
+    }
+
+    /// <summary>Tells of the system's settings that a node runs with, but should not.</summary>
+    public static void Warn(Config config, HarmonySettings settings, NodeLog log)
+    {
+        if (CountPeerAuthorities(config) is > OwnAuthoritiesMaximum and var authorities)
+        {
+            log.TrustsMany(authorities);
+        }
+
+        if (HasPeers(settings) && config.GetBoolean("akka.remote.use-passive-connections"))
+        {
+            log.PassiveConnections();
         }
     }
 
@@ -82,6 +97,8 @@ internal static class NodeRequirements
     /// <param name="limits">This node's limits.</param>
     public static int AnswerBytesMaximum(Config config, LimitSettings limits) =>
         (int)Math.Clamp(FrameBytes(config) - NodeFiles.RequestOverheadBytes, limits.RequestBytesMaximum, Math.Max(AnswerBytesLargest, limits.RequestBytesMaximum));
+
+    private static bool HasPeers(HarmonySettings settings) => settings.Members.Count > 1 || settings.Discovery.IsOn;
 
     // 0 without remoting.
     private static long FrameBytes(Config config) => config.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size") ?? 0;

@@ -4,6 +4,8 @@ using Akka.Configuration;
 using Akka.TestKit.Xunit2;
 using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
+using HarmonyDB.Telemetry;
+using HarmonyDB.Tests.Telemetry;
 using Xunit;
 
 namespace HarmonyDB.Tests;
@@ -74,6 +76,20 @@ public sealed class NodeRequirementsTests : TestKit
         int authorities = NodeRequirements.CountPeerAuthorities(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}"));
         using var trusted = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
         Assert.Equal(count ? trusted.Certificates.Count : 0, authorities);
+    }
+
+    [Theory]
+    [InlineData(TwoMembers, "on", true)]
+    [InlineData(TwoMembers, "off", false)]
+    [InlineData("cluster.members = [{ name = n1, raft-address = \"127.0.0.1:1\" }]", "on", false)]
+    public void A5_PassiveConnections_AreWarnedOfWhereThereArePeers(string cluster, string passive, bool isWarned)
+    {
+        Config config = Settings(cluster).WithFallback(ConfigurationFactory.ParseString($"akka.remote.use-passive-connections = {passive}"));
+        var logger = new RecordingLogger();
+
+        NodeRequirements.Warn(config, HarmonySettings.From(config), new NodeLog(logger));
+
+        Assert.Equal(isWarned, logger.Lines.Any(line => line.StartsWith("Warning PassiveConnections", StringComparison.Ordinal)));
     }
 
     protected override void AfterAll()

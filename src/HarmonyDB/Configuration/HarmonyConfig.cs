@@ -68,6 +68,9 @@ public static class HarmonyConfig
               # Less than a request waits: a peer that is back after a failure is asked in time.
               remote.retry-gate-closed-for = 1s
 
+              # Each node writes only to connections that it has opened. Else, when two connect to each other at once, one may write for ever to one that the other reads no more.
+              remote.use-passive-connections = off
+
               # A connection that nothing comes through is made anew. TCP alone would try again only after as long as a partition has lasted.
               remote.transport-failure-detector {
                 implementation-class = "HarmonyDB.Dispatch.RunningTimeFailureDetector, HarmonyDB"

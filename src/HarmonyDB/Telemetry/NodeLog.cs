@@ -61,6 +61,12 @@ internal sealed partial class NodeLog
         Message = "Whoever has a certificate of any of the {Authorities} authorities that this process trusts can be a peer. Let it trust none but the cluster's own.")]
     public partial void TrustsMany(int authorities);
 
+    /// <summary>Akka.Remote answers through connections that peers have opened.</summary>
+    [LoggerMessage(
+        EventId = 26, Level = LogLevel.Warning,
+        Message = "akka.remote.use-passive-connections is on: after a restart or a lost connection, one member may not hear another until one of them is restarted. Set it to off on every node.")]
+    public partial void PassiveConnections();
+
     /// <summary>The daily reading of the whole store found what may not be there the next time.</summary>
     [LoggerMessage(
         EventId = 25, Level = LogLevel.Warning,

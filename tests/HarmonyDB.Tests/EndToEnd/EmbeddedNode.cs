@@ -37,6 +37,7 @@ internal sealed class EmbeddedNode
               stdout-loglevel = OFF
               log-dead-letters = off
               remote.retry-gate-closed-for = 200ms
+              remote.use-passive-connections = off
               remote.dot-netty.tcp {
                 hostname = "{{settings.Self.RaftAddress[..colon]}}"
                 port = {{settings.Self.RaftAddress[(colon + 1)..]}}
