@@ -13,6 +13,8 @@ const string Usage = """
       requests  three processes on this machine beside three of etcd (if it is installed), in turn, under the same load
                 --seconds N (5) for each measurement   --rounds N (3)   --value-bytes N (256)   --only LOAD,...   --peer etcd|none (etcd)
                 --check exits with 1 if a figure misses its limit
+      builds    what a change is worth: clusters of two or more builds under the loads of requests, in many short turns, each over the first
+                --of FOLDER,FOLDER,... each with a harmony.dll   --seconds N (2)   --rounds N (15)   --value-bytes N (256)   --only LOAD,...
       watch-fanout   three processes, watchers of every key on all of them, and puts at the leader
                 --seconds N (5)   --rounds N (3)   --watchers N (100)   --in-flight N (256)   --value-bytes N (256)
                 --check exits with 1 if the figure misses its limit
@@ -53,18 +55,14 @@ try
     var arguments = new Arguments(
         [.. args.Where(argument => argument is not (Check or CheckAllocation))],
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib", "--entries", "--peer",
-        "--watchers", "--in-flight", "--readers", "--times");
+        "--watchers", "--in-flight", "--readers", "--times", "--of");
     string[] only = arguments.Text("--only", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     switch (arguments.Verb)
     {
         case "cluster":
             return await ClusterScorecard.RunAsync(only, arguments.Options.Where(option => option.Key != "--only"), args.Contains(Check));
         case RequestsBenchmark.Verb:
-            Console.CancelKeyPress += (_, pressed) =>
-            {
-                pressed.Cancel = true;
-                stopping.Cancel();
-            };
+            StopInGoodOrder();
             return await RequestsBenchmark.RunAsync(
                 new RequestsBenchmarkOptions(
                     TimeSpan.FromSeconds(arguments.Number("--seconds", 5, 1, 3600)),
@@ -74,6 +72,12 @@ try
                     HasPeer(arguments),
                     args.Contains(Check)),
                 stopping.Token);
+        case "builds":
+            StopInGoodOrder();
+            return await new BuildsBenchmark(
+                new StandardLoads(arguments.Number("--value-bytes", 256, 0, 1 << 20), only),
+                TimeSpan.FromSeconds(arguments.Number("--seconds", 2, 1, 3600)),
+                arguments.Number("--rounds", 15, 1, 1_000)).RunAsync(arguments.Text("--of", "").Split(',', StringSplitOptions.RemoveEmptyEntries), stopping.Token);
         case "watch-fanout":
             return await WatchFanout.RunAsync(
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 5, 1, 3600)),
@@ -151,6 +155,13 @@ catch (Exception exception) when (exception is TimeoutException or InvalidOperat
     Console.Error.WriteLine($"FAILED: {exception.Message}");
     return 1;
 }
+
+// Servers that stand still would not notice the end of this process.
+void StopInGoodOrder() => Console.CancelKeyPress += (_, pressed) =>
+{
+    pressed.Cancel = true;
+    stopping.Cancel();
+};
 
 static bool HasPeer(Arguments arguments) => arguments.Text("--peer", "etcd") switch
 {

@@ -191,7 +191,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
 
             """);
         string[] wrapper = [.. _options.Network?.Wrapper(position) ?? [], .. _options.Wrapper(folder)];
-        return new NodeProcess(name, folder, dataFolder, ClientHost(position), _ports[(2 * position) + 1], configurationFile, wrapper);
+        return new NodeProcess(name, folder, dataFolder, ClientHost(position), _ports[(2 * position) + 1], configurationFile, _options.ProgramFolder, wrapper);
     }
 
     // As in an application that has a cluster already. A member is missed soon, so that whoever took that for a reason to vote without it would be seen to.

@@ -12,6 +12,9 @@ public sealed record ClusterProcessesOptions
     /// <summary>A folder on the disk that is to be used; null for the system's temporary folder. What is created in it is deleted at the end.</summary>
     public string? ParentFolder { get; init; }
 
+    /// <summary>The folder with the build of <c>harmony</c> that is run; by default the one that was built with this program.</summary>
+    public string ProgramFolder { get; init; } = AppContext.BaseDirectory;
+
     /// <summary>HOCON lines added to every node's configuration.</summary>
     public string ExtraConfiguration { get; init; } = "";
 

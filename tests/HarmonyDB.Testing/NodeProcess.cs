@@ -7,13 +7,18 @@ namespace HarmonyDB.Testing;
 /// <remarks>For one thread. Disposing it kills the process if it runs; never any other.</remarks>
 public sealed class NodeProcess : IDisposable
 {
+    /// <summary>The file that is run.</summary>
+    public const string ProgramName = "harmony.dll";
+
     private const int ReportedLogBytes = 4096;
 
+    private readonly string _program;
     private Process? _process;
     private bool _wasKilled;
 
-    internal NodeProcess(string name, string folder, string dataFolder, string host, int clientPort, string configurationFile, IReadOnlyList<string> wrapper)
+    internal NodeProcess(string name, string folder, string dataFolder, string host, int clientPort, string configurationFile, string programFolder, IReadOnlyList<string> wrapper)
     {
+        _program = Path.Combine(programFolder, ProgramName);
         Name = name;
         Folder = folder;
         DataFolder = dataFolder;
@@ -76,8 +81,7 @@ public sealed class NodeProcess : IDisposable
             start.ArgumentList.Add(argument);
         }
 
-        var harmony = Path.Combine(AppContext.BaseDirectory, "harmony.dll");
-        foreach (var argument in (string[])[.. Wrapper, "dotnet", harmony, "start", "--config", ConfigurationFile, "--stop-on-stdin-close"])
+        foreach (var argument in (string[])[.. Wrapper, "dotnet", _program, "start", "--config", ConfigurationFile, "--stop-on-stdin-close"])
         {
             start.ArgumentList.Add(argument);
         }

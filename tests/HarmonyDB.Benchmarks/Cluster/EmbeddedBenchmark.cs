@@ -84,11 +84,11 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
         var figures = new Figures();
         if (ratios.Count > 0)
         {
-            figures.Add("embedded-put", Median(ratios), "ratio");
+            figures.Add("embedded-put", Quantile.Median(ratios), "ratio");
         }
 
-        figures.Add("embedded-put-per-second", Median(puts), "puts/s");
-        figures.Add("embedded-lease-read", Median(reads), "reads/s");
+        figures.Add("embedded-put-per-second", Quantile.Median(puts), "puts/s");
+        figures.Add("embedded-lease-read", Quantile.Median(reads), "reads/s");
         return ClusterFigure.Report(figures, options.Check);
     }
 
@@ -221,8 +221,6 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
         BinaryPrimitives.WriteInt32BigEndian(key[^sizeof(int)..], number);
         key[0] = (byte)'k';
     }
-
-    private static double Median(List<double> values) => values.Order().ElementAt(values.Count / 2);
 }
 
 /// <summary>How to measure.</summary>

@@ -50,11 +50,9 @@ internal static class Overload
         }
 
         var figures = new Figures();
-        figures.Add("overload", Median(goodput), "ratio");
-        figures.Add("overload-after", Median(after), "ratio");
-        figures.Add("overload-p99-ms", Median(latencies), "ms");
+        figures.Add("overload", Quantile.Median(goodput), "ratio");
+        figures.Add("overload-after", Quantile.Median(after), "ratio");
+        figures.Add("overload-p99-ms", Quantile.Median(latencies), "ms");
         return ClusterFigure.Report(figures, check);
     }
-
-    private static double Median(List<double> values) => values.Order().ElementAt(values.Count / 2);
 }

@@ -12,43 +12,19 @@ internal sealed class RequestsBenchmark
 {
     public const string Verb = "requests";
 
-    private const int Keys = 100_000;
-    private const int ManyInFlight = 1_000;
     private const string FirstPuts = "first-puts";
     private const double ShareOfPeak = 0.7;
     private const int LogFrameBytes = 64;
 
     private readonly RequestsBenchmarkOptions _options;
     private readonly Dictionary<(string Cluster, string Load), List<LoadResult>> _results = [];
-    private readonly Dictionary<string, Workload> _loads;
-    private readonly Workload _fill;
+    private readonly StandardLoads _loads;
     private long _failures;
 
     private RequestsBenchmark(RequestsBenchmarkOptions options)
     {
         _options = options;
-        var value = new byte[options.ValueBytes];
-        new Random(1).NextBytes(value);
-        var put = RequestTemplate.Put(value);
-        var get = RequestTemplate.Get(options.ValueBytes, serializable: false);
-        Workload Load(int inFlight, params RequestTemplate[] templates) => new() { Templates = templates, Keys = Keys, InFlight = inFlight };
-        _fill = Load(ManyInFlight, put) with { InOrder = true };
-        _loads = new Dictionary<string, Workload>
-        {
-            ["put-1000"] = Load(ManyInFlight, put),
-            ["put-1"] = Load(1, put),
-            ["range-lin"] = Load(ManyInFlight, get),
-            ["range-lin-1"] = Load(1, get),
-            ["range-ser"] = Load(ManyInFlight, RequestTemplate.Get(options.ValueBytes, serializable: true)),
-            ["mixed-peak"] = Load(ManyInFlight, put, get),
-        };
-        if (options.Only.Count > 0)
-        {
-            var unknown = options.Only.FirstOrDefault(name => !_loads.ContainsKey(name));
-            _loads = unknown is null
-                ? _loads.Where(load => options.Only.Contains(load.Key)).ToDictionary()
-                : throw new FormatException($"'{unknown}' is no load; there are {string.Join(", ", _loads.Keys)}.");
-        }
+        _loads = new StandardLoads(options.ValueBytes, options.Only);
     }
 
     public static async Task<int> RunAsync(RequestsBenchmarkOptions options, CancellationToken cancellationToken)
@@ -59,7 +35,7 @@ internal sealed class RequestsBenchmark
         IServerCluster[] clusters = etcdVersion is null || !options.HasPeer ? [harmony] : [harmony, etcd];
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"three servers on {Environment.ProcessorCount} processors, values of {options.ValueBytes} bytes, {Keys:N0} keys, {options.Duration.TotalSeconds:F0} s each"));
+            $"three servers on {Environment.ProcessorCount} processors, values of {options.ValueBytes} bytes, {StandardLoads.Keys:N0} keys, {options.Duration.TotalSeconds:F0} s each"));
         Console.WriteLine(etcdVersion ?? "etcd is not installed (Debian: etcd-server), so nothing is compared");
         return await new RequestsBenchmark(options).RunAsync(clusters, cancellationToken);
     }
@@ -70,7 +46,7 @@ internal sealed class RequestsBenchmark
         foreach (var cluster in clusters)
         {
             await cluster.StartAsync(cancellationToken);
-            var failures = LoadRun.Fill(cluster, _fill);
+            var failures = LoadRun.Fill(cluster, _loads.Fill);
             if (failures.Count > 0)
             {
                 Console.WriteLine($"  {cluster.Name}, while it was filled: {Text(failures)}");
@@ -86,16 +62,16 @@ internal sealed class RequestsBenchmark
         {
             // What a server does in its first seconds, while its compiler is at work, is told by itself, and is in no figure that compares.
             await cluster.ResumeAsync(cancellationToken);
-            Measure(cluster, FirstPuts, _fill with { InOrder = false }, LoadRun.WarmUpDuration, round: 0);
+            Measure(cluster, FirstPuts, _loads.Puts, LoadRun.WarmUpDuration, round: 0);
             cluster.Pause();
         }
 
-        await RoundsAsync(clusters, [.. _loads.Select(load => (load.Key, load.Value))], cancellationToken);
-        if (_loads.TryGetValue("mixed-peak", out var mixed))
+        await RoundsAsync(clusters, [.. _loads.Wanted.Select(load => (load.Key, load.Value))], cancellationToken);
+        if (_loads.Wanted.TryGetValue("mixed-peak", out var mixed))
         {
             // At a rate that both were seen to manage, or would have to.
             var peak = Median(clusters[^1].Name, "mixed-peak", r => r.PerSecond);
-            await RoundsAsync(clusters, [("mixed", mixed with { PerSecond = ShareOfPeak * peak, InFlight = 4 * ManyInFlight })], cancellationToken);
+            await RoundsAsync(clusters, [("mixed", mixed with { PerSecond = ShareOfPeak * peak, InFlight = 4 * StandardLoads.ManyInFlight })], cancellationToken);
         }
 
         var diskAfter = await DiskLimit.MeasureAsync(Path.GetTempPath(), _options.ValueBytes + LogFrameBytes, _options.Duration, cancellationToken);
@@ -171,7 +147,7 @@ internal sealed class RequestsBenchmark
     private double Ratio(string ours, string theirs, string figure)
     {
         var (load, value) = MeasuredBy(figure);
-        return Middle(_results[(ours, load)].Zip(_results[(theirs, load)], (a, b) => value(a) / value(b)));
+        return Quantile.Median(_results[(ours, load)].Zip(_results[(theirs, load)], (a, b) => value(a) / value(b)));
     }
 
     private static (string Load, Func<LoadResult, double> Value) MeasuredBy(string figure) => figure switch
@@ -184,13 +160,7 @@ internal sealed class RequestsBenchmark
         _ => ("range-ser", r => r.PerProcessorSecond),
     };
 
-    private double Median(string cluster, string load, Func<LoadResult, double> value) => Middle(_results[(cluster, load)].Select(value));
-
-    private static double Middle(IEnumerable<double> values)
-    {
-        double[] sorted = [.. values.Order()];
-        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
-    }
+    private double Median(string cluster, string load, Func<LoadResult, double> value) => Quantile.Median(_results[(cluster, load)].Select(value));
 }
 
 /// <summary>How to measure.</summary>

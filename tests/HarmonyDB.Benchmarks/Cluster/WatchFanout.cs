@@ -62,8 +62,8 @@ internal static class WatchFanout
         await Task.WhenAll(watches);
         clients.ForEach(c => c.Dispose());
         var figures = new Figures();
-        figures.Add("watch-fanout", Median(perSecond), "events/s");
-        figures.Add("watch-fanout-per-processor-second", Median(perProcessorSecond), "events/s");
+        figures.Add("watch-fanout", Quantile.Median(perSecond), "events/s");
+        figures.Add("watch-fanout-per-processor-second", Quantile.Median(perProcessorSecond), "events/s");
         return ClusterFigure.Report(figures, check);
     }
 
@@ -98,8 +98,6 @@ internal static class WatchFanout
     }
 
     private static long Sum(List<Counter> counters) => counters.Sum(c => Interlocked.Read(ref c.Events));
-
-    private static double Median(List<double> values) => values.Order().ElementAt(values.Count / 2);
 
     private sealed class Counter
     {

@@ -49,10 +49,10 @@ internal static class LogBenchmark
             figures.Add("log-batch", Math.Round(batch), "records/s");
             var unprepared = MeasureRollOver(Path.Combine(directory, "roll-over"), isPrepared: false);
             var prepared = MeasureRollOver(Path.Combine(directory, "roll-over"), isPrepared: true);
-            figures.Add("log-roll-over", Median(prepared), "ms");
-            figures.Add("log-roll-over-maximum", prepared[^1], "ms");
-            figures.Add("log-roll-over-unprepared", Median(unprepared), "ms");
-            figures.Add("log-roll-over-unprepared-maximum", unprepared[^1], "ms");
+            figures.Add("log-roll-over", Quantile.Median(prepared), "ms");
+            figures.Add("log-roll-over-maximum", prepared.Max(), "ms");
+            figures.Add("log-roll-over-unprepared", Quantile.Median(unprepared), "ms");
+            figures.Add("log-roll-over-unprepared-maximum", unprepared.Max(), "ms");
             var replay = MeasureReplay(Path.Combine(directory, "replay"), rounds, replayMebibytes);
             figures.Add("log-replay", replay, "MB/s");
             figures.Print(Console.Out);
@@ -101,10 +101,10 @@ internal static class LogBenchmark
             }
         }
 
-        var ratio = Median(ratios);
+        var ratio = Quantile.Median(ratios);
         figures.Add("log-append", ratio, "of-bare-loop");
-        figures.Add("log-append-rate", Median(logRates), "appends/s");
-        figures.Add("log-append-bare-rate", Median(bareRates), "appends/s");
+        figures.Add("log-append-rate", Quantile.Median(logRates), "appends/s");
+        figures.Add("log-append-bare-rate", Quantile.Median(bareRates), "appends/s");
         return ratio;
     }
 
@@ -136,7 +136,7 @@ internal static class LogBenchmark
             log.TruncatePrefix(log.LastIndex + 1);
         }
 
-        return Median(rates);
+        return Quantile.Median(rates);
     }
 
     // What the appends wait that find their segment full, over those before and after them.
@@ -199,7 +199,7 @@ internal static class LogBenchmark
             }
         }
 
-        return Median(rates);
+        return Quantile.Median(rates);
     }
 
     private static SegmentedLog OpenLog(SystemDisk disk, string directory) =>
@@ -230,11 +230,5 @@ internal static class LogBenchmark
         }
 
         return count / Stopwatch.GetElapsedTime(started).TotalSeconds;
-    }
-
-    private static double Median(List<double> values)
-    {
-        values.Sort();
-        return values[values.Count / 2];
     }
 }

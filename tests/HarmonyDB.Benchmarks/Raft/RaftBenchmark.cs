@@ -54,8 +54,8 @@ internal static class RaftBenchmark
             allocations.Add(((cluster.LeaderAllocatedBytes - allocated) / (double)entries) - MemoryCluster.EntryBytes);
         }
 
-        var rate = Median(rates);
-        var allocation = Median(allocations);
+        var rate = Quantile.Median(rates);
+        var allocation = Quantile.Median(allocations);
         var figures = new Figures();
         figures.Add("raft-core", Math.Round(rate), "entries/s");
         figures.Add("raft-alloc", Math.Round(allocation, 1), "bytes");
@@ -74,11 +74,5 @@ internal static class RaftBenchmark
         {
             cluster.Replicate(payloads);
         }
-    }
-
-    private static double Median(List<double> values)
-    {
-        values.Sort();
-        return values[values.Count / 2];
     }
 }

@@ -23,9 +23,9 @@ internal sealed class StoreReport
     public void AddPairs(string name, IReadOnlyList<Timing> ours, IReadOnlyList<Timing> theirs)
     {
         var ratios = ours.Zip(theirs, (own, other) => other.NanosecondsEach / own.NanosecondsEach).Order().ToArray();
-        var own = Median(ours.Select(timing => timing.NanosecondsEach));
-        var other = Median(theirs.Select(timing => timing.NanosecondsEach));
-        Line(StoreFigure.Named(name), Nanoseconds(own), Nanoseconds(other), Median(ratios), ratios[0], ratios[^1], Ratio);
+        var own = Quantile.Median(ours.Select(timing => timing.NanosecondsEach));
+        var other = Quantile.Median(theirs.Select(timing => timing.NanosecondsEach));
+        Line(StoreFigure.Named(name), Nanoseconds(own), Nanoseconds(other), Quantile.Median(ratios), ratios[0], ratios[^1], Ratio);
         _figures.Add($"{name}-ns", own, "ns");
         _figures.Add($"{name}-peer-ns", other, "ns");
     }
@@ -40,14 +40,14 @@ internal sealed class StoreReport
     /// <summary>Adds a value that has no peer.</summary>
     public void AddAlone(string name, IReadOnlyList<double> values, string unit)
     {
-        var median = Median(values);
+        var median = Quantile.Median(values);
         Line(StoreFigure.Named(name), string.Create(CultureInfo.InvariantCulture, $"{median:F2} {unit}"), "", median, values.Min(), values.Max(), unit);
     }
 
     /// <summary>Adds an absolute time for which there is nothing to compare.</summary>
     public void AddTime(string name, IReadOnlyList<Timing> ours)
     {
-        var own = Median(ours.Select(timing => timing.NanosecondsEach));
+        var own = Quantile.Median(ours.Select(timing => timing.NanosecondsEach));
         Console.WriteLine($"  {name,-12} {Nanoseconds(own),14} {"-",14}");
         Add($"{name}-ns", own, "ns");
     }
@@ -63,13 +63,6 @@ internal sealed class StoreReport
     public void PrintFigures() => _figures.Print(Console.Out);
 
     private static string Nanoseconds(double value) => string.Create(CultureInfo.InvariantCulture, $"{value:N1} ns");
-
-    private static double Median(IEnumerable<double> values)
-    {
-        var sorted = values.Order().ToArray();
-        var middle = sorted.Length / 2;
-        return sorted.Length % 2 == 1 ? sorted[middle] : (sorted[middle - 1] + sorted[middle]) / 2;
-    }
 
     private void Line(StoreFigure figure, string ours, string theirs, double value, double least, double most, string unit)
     {
