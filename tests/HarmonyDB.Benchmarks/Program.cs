@@ -1,4 +1,5 @@
 using HarmonyDB.Benchmarks.Cluster;
+using HarmonyDB.Benchmarks.Cluster.Bare;
 using HarmonyDB.Benchmarks.Keyspace;
 using HarmonyDB.Benchmarks.Log;
 using HarmonyDB.Benchmarks.Raft;
@@ -14,7 +15,8 @@ const string Usage = """
                 --seconds N (5) for each measurement   --rounds N (3)   --value-bytes N (256)   --only LOAD,...   --peer etcd|none (etcd)
                 --check exits with 1 if a figure misses its limit
       builds    what a change is worth: clusters of two or more builds under the loads of requests, in many short turns, each over the first
-                --of FOLDER,FOLDER,... each with a harmony.dll   --seconds N (2)   --rounds N (15)   --value-bytes N (256)   --only LOAD,...
+                --of BUILD,BUILD,... each a folder with a harmony.dll, or this, or etcd, or bare: Kestrel, Akka.Remote and flushes without any database
+                --seconds N (2)   --rounds N (15)   --value-bytes N (256)   --only LOAD,...
       watch-fanout   three processes, watchers of every key on all of them, and puts at the leader
                 --seconds N (5)   --rounds N (3)   --watchers N (100)   --in-flight N (256)   --value-bytes N (256)
                 --check exits with 1 if the figure misses its limit
@@ -55,7 +57,7 @@ try
     var arguments = new Arguments(
         [.. args.Where(argument => argument is not (Check or CheckAllocation))],
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib", "--entries", "--peer",
-        "--watchers", "--in-flight", "--readers", "--times", "--of");
+        "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports");
     string[] only = arguments.Text("--only", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     switch (arguments.Verb)
     {
@@ -138,6 +140,9 @@ try
                 Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath())),
                 arguments.Number("--mib", 1024, 1, 1 << 20),
                 args.Contains(Check));
+        case BareNode.Verb:
+            return await BareNode.RunAsync(
+                arguments.Number("--member", 0, 0, 2), [.. arguments.Text("--ports", "").Split(',').Select(int.Parse)], arguments.Text("--dir", Path.GetTempPath()));
         case KilledWriter.Verb:
             return KilledWriter.Write(arguments.Text("--file", ""), (long)arguments.Number("--mib", 1024, 1, 1 << 20) << 20);
         default:

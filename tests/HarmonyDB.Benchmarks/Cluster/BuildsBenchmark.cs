@@ -1,11 +1,12 @@
 using System.Globalization;
+using HarmonyDB.Benchmarks.Cluster.Bare;
 using HarmonyDB.Benchmarks.Cluster.Load;
 using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
-/// <c>builds</c>: clusters of several builds of <c>harmony</c> under the same loads, in many short turns. The machine changes its speed by more than most changes of the code do, so each
+/// <c>builds</c>: clusters of several builds of <c>harmony</c>, or of what it is compared with, under the same loads, in many short turns. The machine changes its speed by more than most changes of the code do, so each
 /// round is held against the first build's of the same seconds.
 /// </summary>
 /// <param name="loads">What is asked of them.</param>
@@ -23,23 +24,24 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
     private readonly Dictionary<(int Build, string Load), List<LoadResult>> _results = [];
 
     /// <summary>Runs it.</summary>
-    /// <param name="folders">Each with a <c>harmony.dll</c>.</param>
+    /// <param name="builds">Each a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>etcd</c> or <c>bare</c>.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <returns>The exit code: 1 if calls failed.</returns>
-    /// <exception cref="FormatException">The folders are not those of two builds or more.</exception>
-    public async Task<int> RunAsync(IReadOnlyList<string> folders, CancellationToken cancellationToken)
+    /// <exception cref="FormatException">They are not two builds or more.</exception>
+    public async Task<int> RunAsync(IReadOnlyList<string> builds, CancellationToken cancellationToken)
     {
-        if (folders.Count < 2 || !folders.All(folder => File.Exists(Path.Combine(folder, NodeProcess.ProgramName))))
+        if (builds.Count < 2)
         {
-            throw new FormatException($"--of takes two folders or more, each with a {NodeProcess.ProgramName}: copies of src/HarmonyDB.Cli/bin/Release/net10.0.");
+            throw new FormatException("--of takes two builds or more.");
         }
 
-        var clusters = folders.Select(folder => new HarmonyServers(new ClusterProcessesOptions { ProgramFolder = Path.GetFullPath(folder) })).ToList();
+        var clusters = new List<IServerCluster>();
         try
         {
-            foreach (var (folder, cluster) in folders.Zip(clusters))
+            clusters.AddRange(builds.Select(ClusterOf));
+            foreach (var (build, cluster) in builds.Zip(clusters))
             {
-                Console.WriteLine($"{folder} is filled and warmed up");
+                Console.WriteLine($"{build} is filled and warmed up");
                 await cluster.StartAsync(cancellationToken);
                 LoadRun.Fill(cluster, loads.Fill);
                 LoadRun.WarmUp(cluster, loads.Puts);
@@ -59,13 +61,23 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
             }
         }
 
-        Report(folders);
+        Report(builds);
         var failures = _results.Values.SelectMany(results => results).Sum(result => result.Failures.Values.Sum());
         Console.WriteLine($"{failures} calls failed");
         return failures > 0 ? 1 : 0;
     }
 
-    private async Task RoundAsync(List<HarmonyServers> clusters, int round, CancellationToken cancellationToken)
+    private IServerCluster ClusterOf(string build) => build switch
+    {
+        "this" => new HarmonyServers(),
+        "etcd" => EtcdServers.TryVersion() is null ? throw new FormatException("etcd is not installed (Debian: etcd-server).") : new EtcdServers(),
+        "bare" => loads.ArePuts ? new BareServers() : throw new FormatException("bare takes nothing but puts: --only put-1000,put-1."),
+        _ => File.Exists(Path.Combine(build, NodeProcess.ProgramName))
+            ? new HarmonyServers(new ClusterProcessesOptions { ProgramFolder = Path.GetFullPath(build) })
+            : throw new FormatException($"'{build}' has no {NodeProcess.ProgramName}; a copy of src/HarmonyDB.Cli/bin/Release/net10.0 has."),
+    };
+
+    private async Task RoundAsync(List<IServerCluster> clusters, int round, CancellationToken cancellationToken)
     {
         Console.Write($"round {round,2} of {rounds}, per second:");
         foreach (var (build, cluster) in round % 2 == 0 ? clusters.Index().Reverse() : clusters.Index())
@@ -83,21 +95,21 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
         Console.WriteLine(string.Concat(_results.Values.Select(results => string.Create(CultureInfo.InvariantCulture, $" {results[^1].PerSecond,7:F0}"))));
     }
 
-    private void Report(IReadOnlyList<string> folders)
+    private void Report(IReadOnlyList<string> builds)
     {
         Console.WriteLine($"\n  {"",-12} {"",-11} {"median",9} {"over the first",15} {"half of the rounds",19}");
         foreach (var load in loads.Wanted.Keys)
         {
             foreach (var (measure, of) in Measures)
             {
-                foreach (var (build, folder) in folders.Index())
+                foreach (var (build, name) in builds.Index())
                 {
                     var results = _results[(build, load)];
                     var ratios = results.Zip(_results[(0, load)], (own, first) => of(own) / of(first)).ToList();
                     Console.WriteLine(string.Create(
                         CultureInfo.InvariantCulture,
                         $"  {load,-12} {measure,-11} {Quantile.Of(results.Select(of), 0.5),9:F0} {Quantile.Of(ratios, 0.5),15:F3} "
-                        + $"{Quantile.Of(ratios, 0.25),11:F2} to {Quantile.Of(ratios, 0.75):F2}  {folder}"));
+                        + $"{Quantile.Of(ratios, 0.25),11:F2} to {Quantile.Of(ratios, 0.75):F2}  {name}"));
                 }
             }
         }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Testing;
@@ -11,15 +10,11 @@ internal sealed class EtcdServers : IServerCluster
 {
     private const string Program = "etcd";
     private const int Members = 3;
-
-    // Says which process the server is, and ends it when this program ends, however it ends: then the shell's input closes.
-    private const string Script = "out=$1; shift; \"$@\" </dev/null >>\"$out\" 2>&1 & echo $!; cat >/dev/null; kill -KILL $!; wait $!";
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    private readonly string _folder = Path.Combine(Path.GetTempPath(), $"harmony-etcd-{Environment.ProcessId}-{Guid.NewGuid():N}");
+    private readonly ServerProcesses _processes = new(Program);
     private readonly IReadOnlyList<int> _ports = FreePorts.Take(2 * Members);
-    private readonly List<(Process Shell, int ProcessId)> _servers = [];
     private readonly EtcdClient _observer;
 
     public EtcdServers()
@@ -38,7 +33,7 @@ internal sealed class EtcdServers : IServerCluster
     public Uri Endpoint { get; private set; } = new("http://127.0.0.1");
 
     /// <inheritdoc/>
-    public TimeSpan ProcessorTime => _servers.Aggregate(TimeSpan.Zero, (sum, server) => sum + ProcessTimes.Used(server.ProcessId));
+    public TimeSpan ProcessorTime => _processes.ProcessorTime;
 
     /// <summary>The version of the program that would be started; null if there is none.</summary>
     public static string? TryVersion() => SystemCommand.TryRun(Program, ["--version"], out var output) ? output.Split('\n')[0].Trim() : null;
@@ -46,61 +41,37 @@ internal sealed class EtcdServers : IServerCluster
     /// <inheritdoc/>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        Directory.CreateDirectory(_folder);
         var cluster = string.Join(',', Enumerable.Range(0, Members).Select(i => $"e{i}={PeerUrl(i)}"));
         for (var i = 0; i < Members; i++)
         {
-            string[] arguments =
+            string[] command =
             [
-                "-c", Script, "sh", Path.Combine(_folder, $"e{i}.log"), Program,
-                "--name", $"e{i}", "--data-dir", Path.Combine(_folder, $"e{i}"), "--logger", "zap", "--log-level", "error",
+                Program, "--name", $"e{i}", "--data-dir", Path.Combine(_processes.Folder, $"e{i}"), "--logger", "zap", "--log-level", "error",
                 "--listen-client-urls", Text(ClientUrl(i)), "--advertise-client-urls", Text(ClientUrl(i)),
                 "--listen-peer-urls", PeerUrl(i), "--initial-advertise-peer-urls", PeerUrl(i),
                 "--initial-cluster", cluster, "--initial-cluster-state", "new",
             ];
-            var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false, RedirectStandardInput = true, RedirectStandardOutput = true };
-            foreach (var argument in arguments)
-            {
-                start.ArgumentList.Add(argument);
-            }
-
-            var shell = Process.Start(start) ?? throw new InvalidOperationException("etcd did not start.");
-            var line = await shell.StandardOutput.ReadLineAsync(cancellationToken);
-            _servers.Add((shell, int.Parse(line ?? throw new InvalidOperationException("etcd did not start."), CultureInfo.InvariantCulture)));
+            await _processes.StartAsync(command, cancellationToken);
         }
 
         await FindLeaderAsync(cancellationToken);
     }
 
     /// <inheritdoc/>
-    public void Pause() => ProcessTimes.Signal("STOP", _servers.Select(s => s.ProcessId));
+    public void Pause() => _processes.Signal("STOP");
 
     /// <inheritdoc/>
     public Task ResumeAsync(CancellationToken cancellationToken)
     {
-        ProcessTimes.Signal("CONT", _servers.Select(s => s.ProcessId));
+        _processes.Signal("CONT");
         return FindLeaderAsync(cancellationToken);
     }
 
     /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _observer.Dispose();
-        foreach (var (shell, _) in _servers)
-        {
-            shell.StandardInput.Close();
-        }
-
-        foreach (var (shell, _) in _servers)
-        {
-            await shell.WaitForExitAsync();
-            shell.Dispose();
-        }
-
-        if (Directory.Exists(_folder))
-        {
-            Directory.Delete(_folder, recursive: true);
-        }
+        return _processes.DisposeAsync();
     }
 
     private static string Text(Uri url) => url.ToString().TrimEnd('/');
