@@ -14,9 +14,6 @@ internal sealed class PendingWrites
     // What protobuf adds to a command or a result inside a batch, with room to spare.
     private const int CommandOverheadBytes = 8;
 
-    // Enough for the members' disks and processors to work on one while others travel.
-    private const int BatchesUnderWay = 8;
-
     private readonly PendingWriteLimits _limits;
     private readonly ClientSession _session = new();
     private readonly LinkedList<PendingCommand> _waiting = new();
@@ -45,11 +42,9 @@ internal sealed class PendingWrites
     /// <summary>Whether a command waits for a leader.</summary>
     public bool AnyWaiting => _waiting.Count > 0;
 
-    /// <summary>
-    /// Whether enough waits to be worth a batch of its own while others are under way: an entry of the log costs every member the same work, however little is in it. With nothing
-    /// under way a single command is.
-    /// </summary>
-    public bool IsWorthBatch => (long)_waiting.Count * BatchesUnderWay >= _inflightCommands;
+    /// <summary>Whether enough waits to be worth a batch of its own while others are under way. One that is full gains nothing by waiting.</summary>
+    public bool IsWorthBatch =>
+        _waiting.Count >= _limits.BatchCommandsMaximum || _waitingBytes >= _limits.BatchBytesMaximum || Batching.IsWorthBatch(_waiting.Count, _inflightCommands);
 
     private long HeldBytes => _waitingBytes + _inflightBytes;
 

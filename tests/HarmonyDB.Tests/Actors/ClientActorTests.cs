@@ -170,8 +170,11 @@ public sealed class ClientActorTests : ClientScenario
         Assert.Equal(["c"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
     }
 
-    [Fact]
-    public void Write_MuchMoreIsUnderWay_WaitsForCompanyOrItsEnd()
+    [Theory]
+    [InlineData(16, 2)]
+    [InlineData(127, 16)]
+    [InlineData(128, 64)]
+    public void Write_MuchMoreIsUnderWay_WaitsForCompanyOrItsEnd(int underWay, int company)
     {
         IActorRef client = Create(Settings(""));
         void Write(string key)
@@ -186,24 +189,47 @@ public sealed class ClientActorTests : ClientScenario
             }
         }
 
-        for (int i = 0; i < 16; i++)
+        for (int i = 0; i < underWay; i++)
         {
             Write($"{i}");
         }
 
         client.Tell(new LeaderKnown(true, "127.0.0.1:4053", new Term(2)), Raft.Ref);
         ProposeBatch first = Raft.ExpectMsg<ProposeBatch>();
-        Assert.Equal(16, Keys(first.Payload).Count());
-        Write("a");
+        Assert.Equal(underWay, Keys(first.Payload).Count());
+        string[] keys = [.. Enumerable.Range(0, company).Select(i => $"a{i}")];
+        Array.ForEach(keys[..^1], Write);
         Raft.ExpectNoMsg(TimeSpan.Zero);
-        Write("b");
+        Write(keys[^1]);
         ProposeBatch second = Raft.ExpectMsg<ProposeBatch>();
-        Assert.Equal(["a", "b"], Keys(second.Payload));
+        Assert.Equal(keys, Keys(second.Payload));
 
         Write("c");
         Raft.ExpectNoMsg(TimeSpan.Zero);
-        Raft.Send(client, new AnswerBatchEffect(first.BatchId, BatchOutcome.Applied, [.. Enumerable.Range(0, 16).Select(_ => new CommandResult())]));
+        AnswerApplied(client, first);
+        AnswerApplied(client, second);
         Assert.Equal(["c"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
+    }
+
+    [Theory]
+    [InlineData("max-batch-commands = 4", 1)]
+    [InlineData("", 300_000)]
+    public void Write_FillsABatch_WaitsForNothing(string limits, int valueBytes)
+    {
+        const int Commands = 64;
+        IActorRef client = Create(Settings(limits));
+        for (int i = 0; i < Commands; i++)
+        {
+            Command put = Put($"{i}");
+            put.Put.Value = ByteString.CopyFrom(new byte[valueBytes]);
+            client.Tell(new SubmitCommand(put, Timeout), User.Ref);
+        }
+
+        client.Tell(new LeaderKnown(true, "127.0.0.1:4053", new Term(2)), Raft.Ref);
+        for (int commands = 0; commands < Commands;)
+        {
+            commands += Keys(Raft.ExpectMsg<ProposeBatch>().Payload).Count();
+        }
     }
 
     [Fact]
@@ -222,6 +248,7 @@ public sealed class ClientActorTests : ClientScenario
             ProposeBatch batch = Raft.ExpectMsg<ProposeBatch>();
             Assert.True(batch.Payload.Length <= settings.Limits.RequestBytesMaximum + NodeFiles.RequestOverheadBytes, $"{batch.Payload.Length} bytes");
             commands += Keys(batch.Payload).Count();
+            AnswerApplied(client, batch);
         }
     }
 
@@ -394,4 +421,7 @@ public sealed class ClientActorTests : ClientScenario
         Pass(Timeout);
         Assert.IsType<RequestTimeoutException>(User.ExpectMsg<ReadAnswer>().Failure);
     }
+
+    private void AnswerApplied(IActorRef client, ProposeBatch batch) =>
+        Raft.Send(client, new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, [.. Keys(batch.Payload).Select(_ => new CommandResult())]));
 }
