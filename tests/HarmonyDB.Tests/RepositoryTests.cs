@@ -11,6 +11,8 @@ public sealed partial class RepositoryTests
     // Each waits for something outside its process that reports nothing, and says so with a condition and a limit.
     private static readonly string[] MayDelay =
     [
+        "tests/HarmonyDB.Benchmarks/Cluster/Bare/BareNode.cs",
+        "tests/HarmonyDB.Benchmarks/Cluster/Bare/BareServers.cs",
         "tests/HarmonyDB.Benchmarks/Cluster/BulkElections.cs",
         "tests/HarmonyDB.Benchmarks/Cluster/EmbeddedBenchmark.cs",
         "tests/HarmonyDB.Benchmarks/Cluster/EtcdServers.cs",

@@ -19,6 +19,8 @@ internal static class BareNode
 {
     public const string Verb = "bare-node";
 
+    private const int ResolveAttempts = 30;
+
     // In gRPC's frame: a message with an empty header.
     private static readonly byte[] Answer = [0, 0, 0, 0, 2, 0x0A, 0];
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(1);
@@ -58,15 +60,15 @@ internal static class BareNode
 
     private static async Task<IActorRef> FindAsync(ActorSelection follower)
     {
-        while (true)
+        for (var attempt = 1; ; attempt++)
         {
             try
             {
                 return await follower.ResolveOne(ResolveTimeout);
             }
-            catch (ActorNotFoundException)
+            catch (ActorNotFoundException) when (attempt < ResolveAttempts)
             {
-                // Not up yet. Whoever started this process has a deadline.
+                // Not up yet.
                 await Task.Delay(ResolveTimeout);
             }
         }
