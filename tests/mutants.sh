@@ -35,13 +35,13 @@ mutant() {
 
 m() { printf 'Mutant.Is("%s")' "$1"; }
 
-mutant B1 Tree/PendingPages.cs B1_ \
+mutant B1 Tree/FreeSpace/PendingPages.cs B1_ \
     "s/^( +)Pages\.AddRange\(pages\);/&if ($(m B1)) { Pages.AddRange(pages); }/"
 mutant B3 Tree/Store.cs 'StoreCrash|StorePoison' \
     "s/^( +)_pins\.Add\(_durable\.Newest\.TxId\);/\1if (!$(m B3)) { _pins.Add(_durable.Newest.TxId); }/"
-mutant B4 Tree/Freelist.cs 'B4_|B38_' \
+mutant B4 Tree/FreeSpace/Freelist.cs 'B4_|B38_' \
     "s/^( +)Release\(page, 1\);/\1if (!$(m B4)) { Release(page, 1); }/"
-mutant B5 Tree/UncommittedPages.cs B5_ \
+mutant B5 Tree/Paging/UncommittedPages.cs B5_ \
     "s/^( +)_setAside\.Push\(pageId\);/&if ($(m B5)) { _setAside.Push(pageId); }/"
 mutant B6 Tree/Store.cs 'B6_' \
     "s/^( +)_readers\.AddPins\(_pins\);/\1if (!$(m B6)) { _readers.AddPins(_pins); }/"
@@ -49,7 +49,7 @@ mutant B10 Tree/Cursor.cs 'B10_' \
     "s/return isOnEntry && \(!isExact \|\| StepForward\(\)\);/return isOnEntry \&\& ((!isExact \&\& !$(m B10)) || StepForward());/"
 mutant B12 Tree/Cursor.cs 'B10_|Cursor_' \
     "s/if \(!IsStale \|\| SeekAtOrAfter/if ($(m B12) || !IsStale || SeekAtOrAfter/"
-mutant B13 Tree/Freelist.cs 'B13_' \
+mutant B13 Tree/FreeSpace/Freelist.cs 'B13_' \
     "s/int chunk = \(int\)\(page \/ /int chunk = (int)(($(m B13) ? (ushort)page : page) \/ /"
 mutant B16 Tree/TreeWriter.cs 'B16_' \
     "0,/^( +)ThrowIfKeyInvalid\(key\);/s//\1if (!$(m B16)) { ThrowIfKeyInvalid(key); }/"
@@ -63,7 +63,7 @@ mutant B28 Tree/Store.cs 'B28_' \
     "s/^( +)Interlocked\.CompareExchange\(ref _failure, exception, null\);/\1if (!$(m B28)) { Interlocked.CompareExchange(ref _failure, exception, null); }/"
 mutant B31 Tree/WriteTransaction.cs 'B31_' \
     "s/ObjectDisposedException\.ThrowIf\(_isEnded, this\);/ObjectDisposedException.ThrowIf(_isEnded \&\& !$(m B31), this);/"
-mutant B33 Tree/MappedPages.cs 'B33_|W19_' \
+mutant B33 Tree/Paging/MappedPages.cs 'B33_|W19_' \
     "s/if \(PageHeader\.Id\(page\) != pageId\)/if (PageHeader.Id(page) != pageId \&\& !$(m B33))/"
 mutant B38 Tree/WriteTransaction.cs 'B38_' \
     "s/^( +)_pages\.Abort\(\);/\1if (!$(m B38)) { _pages.Abort(); }/"
@@ -93,11 +93,11 @@ mutant W12 Log/LogReplay.cs W12_ \
     "s/SegmentHeader\.TryParseFileName\(name, SegmentHeader\.UnfinishedSuffix, out _, out _\)/$(m W12) || &/"
 mutant W13 Tree/StoreBackup.cs W13_ \
     "s/Crc32C\.Compute\(trailer\[\.\.60\], checksum\), /(Crc32C.Compute(trailer[..60], checksum)) \&\& !$(m W13), /"
-mutant W14 Tree/MetaPage.cs W14_ \
+mutant W14 Tree/Pages/MetaPage.cs W14_ \
     "s/^( +)\|\| (BinaryPrimitives\.ReadUInt32LittleEndian\(page\[ChecksumOffset\.\.\]\) != ComputeChecksum\(page, listed\))/\1|| (\2 \&\& !$(m W14))/"
-mutant W15 Tree/RecoveredMetas.cs W15_ \
+mutant W15 Tree/Checkpoints/RecoveredMetas.cs W15_ \
     "s/if \(newest\.Listed\.Count > 0 \&\& !IsWhole/if (newest.Listed.Count > 0 \&\& !$(m W15) \&\& !IsWhole/"
-mutant W17 Tree/DurableStates.cs 'W17_|W16_' \
+mutant W17 Tree/Checkpoints/DurableStates.cs 'W17_|W16_' \
     "s/_isNewestUnflushed = !metas\.IsFlushed;/_isNewestUnflushed = !metas.IsFlushed \&\& !$(m W17);/"
 mutant W5-delete Log/SegmentedLog.cs 'W5_DiskFullWhileDeleting' \
     "s/^( +)_disk\.Delete\(segment\.File\.Path\);/\1if ($(m W5-delete)) { _index.RemoveFirstSegment(); }\n&/"

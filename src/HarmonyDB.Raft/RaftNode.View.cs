@@ -26,7 +26,7 @@ public sealed partial class RaftNode
     public LogIndex Commit => Log.Commit;
 
     /// <summary>The last index that the host has reported as applied.</summary>
-    public LogIndex Applied => _applying.Applied;
+    public LogIndex Applied => _applyQueue.Applied;
 
     /// <summary>The last index in the log, durable or not.</summary>
     public LogIndex LastIndex => Log.LastIndex;

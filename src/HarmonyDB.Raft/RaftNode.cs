@@ -14,7 +14,7 @@ public sealed partial class RaftNode
 {
     private readonly ConfigurationHistory _configurations;
     private readonly Membership _membership;
-    private readonly Applying _applying;
+    private readonly ApplyQueue _applyQueue;
     private readonly Dictionary<DropReason, long> _dropped = [];
     private RoleBehavior _behavior;
     private HardState _emittedHardState;
@@ -48,7 +48,7 @@ public sealed partial class RaftNode
         _configurations.AppliedTo(restore.Applied);
         _membership = new Membership(this, _configurations);
         _membership.CommittedTo(Log.Commit);
-        _applying = new Applying(options, Log, restore.Applied);
+        _applyQueue = new ApplyQueue(options, Log, restore.Applied);
         _emittedHardState = restore.HardState;
         Numbers = new RequestNumbers(random);
         Ballot = new Ballot(this);
@@ -63,7 +63,7 @@ public sealed partial class RaftNode
     /// <summary>Whether <see cref="TakeReady"/> would return anything.</summary>
     public bool HasReady =>
         _behavior.HasWork || !Outbox.IsEmpty || Log.EmittedIndex < Log.LastIndex || CurrentHardState != _emittedHardState ||
-        _applying.HasEntries || _applying.NeedsRead || CurrentRole != _emittedRole || _snapshot is not null || IsRemoved != _removalEmitted;
+        _applyQueue.HasEntries || _applyQueue.NeedsRead || CurrentRole != _emittedRole || _snapshot is not null || IsRemoved != _removalEmitted;
 
     internal RaftOptions Options { get; }
 
@@ -244,9 +244,9 @@ public sealed partial class RaftNode
             throw new InvalidOperationException("Nothing is ready.");
         }
         _behavior.PrepareReady();
-        if (_applying.NeedsRead)
+        if (_applyQueue.NeedsRead)
         {
-            Outbox.Read(_applying.Read(Numbers.NextLogRead()));
+            Outbox.Read(_applyQueue.Read(Numbers.NextLogRead()));
         }
         var hardState = CurrentHardState;
         var hardStateChanged = hardState != _emittedHardState;
@@ -269,7 +269,7 @@ public sealed partial class RaftNode
             MustFlush = mustFlush,
             Messages = Outbox.TakeMessages(),
             MessagesAfterFlush = Outbox.TakeMessagesAfterFlush(),
-            CommittedEntries = _applying.Take(),
+            CommittedEntries = _applyQueue.Take(),
             LogReads = Outbox.TakeLogReads(),
             SnapshotsToSend = Outbox.TakeSnapshotRequests(),
             WasRemoved = IsRemoved != _removalEmitted,
@@ -299,7 +299,7 @@ public sealed partial class RaftNode
     /// <exception cref="ArgumentOutOfRangeException">The index was not handed out yet, or lies before one reported earlier.</exception>
     public void AppliedTo(LogIndex index)
     {
-        _applying.AppliedTo(index);
+        _applyQueue.AppliedTo(index);
         _configurations.AppliedTo(index);
         // Memory that is let go of soon costs a collector nothing. One message's worth stays, for a peer that is a little behind when this member is elected.
         Log.Release(LogIndex.Min(index, _behavior.PeersHaveThrough), Options.MaximumAppendBytes);
@@ -353,7 +353,7 @@ public sealed partial class RaftNode
         ArgumentNullException.ThrowIfNull(entries);
         if (request.Peer.IsNone)
         {
-            _applying.EntriesRead(request, entries);
+            _applyQueue.EntriesRead(request, entries);
             return;
         }
         _behavior.EntriesRead(request, entries);
@@ -434,7 +434,7 @@ public sealed partial class RaftNode
     {
         Log.Replace(snapshot.Index, snapshot.Term);
         _configurations.Replace(snapshot.ConfigurationIndex, snapshot.Configuration);
-        _applying.Replaced(snapshot.Index);
+        _applyQueue.Replaced(snapshot.Index);
         _snapshot = snapshot;
         _membership.CommittedTo(Log.Commit);
     }

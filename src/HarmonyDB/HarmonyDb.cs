@@ -1,15 +1,14 @@
 using Akka.Actor;
-using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
+using HarmonyDB.Node;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
-using HarmonyDB.Telemetry;
-using HarmonyDB.Watches;
 using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB;
@@ -415,7 +414,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     private NodeStatus Status()
     {
         ThrowIfStopped();
-        NodeLife life = _node.Life;
+        NodeIncarnation life = _node.Life;
         ReplicaView view = _node.View;
         StoreStatistics statistics;
         try
@@ -446,37 +445,4 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     }
 
     private void ThrowIfStopped() => _node.ThrowIfStopped();
-}
-
-/// <summary>Makes the extension; Akka.NET asks for it.</summary>
-public sealed class HarmonyDbProvider : ExtensionIdProvider<HarmonyDb>
-{
-    private readonly ILoggerFactory? _loggers;
-
-    /// <summary>For a node that logs to the ActorSystem's log.</summary>
-    public HarmonyDbProvider()
-    {
-    }
-
-    internal HarmonyDbProvider(ILoggerFactory? loggers)
-    {
-        _loggers = loggers;
-    }
-
-    /// <inheritdoc/>
-    public override HarmonyDb CreateExtension(ExtendedActorSystem system)
-    {
-        ArgumentNullException.ThrowIfNull(system);
-        var node = LocalNode.Start(system, _loggers);
-
-        // Late, so that the application's own tasks of the phases before can still read and write.
-        var shutdown = CoordinatedShutdown.Get(system);
-        shutdown.AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "harmony-stop", async () =>
-        {
-            node.IsDowned = shutdown.ShutdownReason is CoordinatedShutdown.ClusterDowningReason or CoordinatedShutdown.ClusterJoinUnsuccessfulReason;
-            await node.StopAsync(TimeSpan.FromSeconds(10)).ConfigureAwait(false);
-            return Akka.Done.Instance;
-        });
-        return new HarmonyDb(node);
-    }
 }

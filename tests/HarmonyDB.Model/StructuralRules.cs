@@ -12,7 +12,7 @@ internal static class StructuralRules
     // outstanding stand in their order, and a number given out once is never compared with anything else.
     private static readonly string[] IgnoredMembers =
     [
-        "RaftNode._readyNumber", "Durability.Number", "Pending.Number",
+        "RaftNode._readyNumber", "DurableIndexTracker.Number", "Pending.Number",
         "RequestNumbers._logRead",
         // Counters for the operator.
         "RaftNode._dropped",

@@ -19,7 +19,7 @@ public sealed class ConnectionLimitTests : ServerFixture
     [Fact]
     public async Task S5_ConnectionsOverTheCap_AreClosed()
     {
-        var sockets = await FillAsync(Options.MaxConnections + PlacesForProbes.Count);
+        var sockets = await FillAsync(Options.MaxConnections + ProbeConnectionReserve.Count);
         using var oneTooMany = await ConnectAsync();
         Assert.Empty(await ReadToEndAsync(oneTooMany));
         sockets.ForEach(socket => socket.Dispose());

@@ -50,7 +50,7 @@ public sealed class LockAndElectionTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Join_LeaseAsksAgainWhileItsEarlierCallGivesUp_KeepsItsPlace()
     {
-        var turns = new TurnQueue(Database);
+        var turns = new WaiterQueue(Database);
         byte[] name = [.. "job"u8];
         await turns.JoinAsync(name, _first, default, default);
         var earlier = await turns.JoinAsync(name, _second, default, default);

@@ -6,7 +6,7 @@ namespace HarmonyDB.Raft.Roles;
 internal sealed class Leader : RoleBehavior
 {
     private readonly Replication _replication;
-    private readonly Authority _authority;
+    private readonly LeaderLease _lease;
     private readonly LeadershipTransfer _transfer;
     private readonly ReadIndexQueue _reads;
     private readonly OutstandingEntries _uncommitted = new();
@@ -18,8 +18,8 @@ internal sealed class Leader : RoleBehavior
         : base(node)
     {
         _replication = new Replication(node);
-        _authority = new Authority(node, _replication.Peers);
-        _transfer = new LeadershipTransfer(node, _replication.Peers, _authority);
+        _lease = new LeaderLease(node, _replication.Peers);
+        _transfer = new LeadershipTransfer(node, _replication.Peers, _lease);
         _reads = new ReadIndexQueue(node.Options.MaximumPendingReads);
     }
 
@@ -32,7 +32,7 @@ internal sealed class Leader : RoleBehavior
         get
         {
             var deadline = Earlier(_heartbeatDeadline, Earlier(_transfer.Deadline, HandOverAt));
-            return Node.Options.CheckQuorum ? Earlier(deadline, _authority.LostAt) : deadline;
+            return Node.Options.CheckQuorum ? Earlier(deadline, _lease.LostAt) : deadline;
         }
     }
 
@@ -40,7 +40,7 @@ internal sealed class Leader : RoleBehavior
     public override bool HasWork => _replication.IsDue || _hasLostVote;
 
     /// <inheritdoc/>
-    public override bool LeadsWithQuorum => _authority.IsConfirmedOfLate;
+    public override bool LeadsWithQuorum => _lease.IsConfirmedOfLate;
 
     /// <inheritdoc/>
     public override LogIndex PeersHaveThrough => _replication.LowestMatch;
@@ -84,7 +84,7 @@ internal sealed class Leader : RoleBehavior
             HandOver();
             return;
         }
-        if (Node.Options.CheckQuorum && _authority.IsLost(isLate))
+        if (Node.Options.CheckQuorum && _lease.IsLost(isLate))
         {
             // Others may lead already; its clients must not wait here for what cannot be committed (R16, R35).
             Node.BecomeFollower();
@@ -120,8 +120,8 @@ internal sealed class Leader : RoleBehavior
                 _transfer.Urge(peer);
                 break;
             case HeartbeatResponse response when _replication.Find(response.From) is { } peer:
-                _replication.Confirmed(peer, Math.Min(response.Round, _authority.Round));
-                _authority.Confirmed();
+                _replication.Confirmed(peer, Math.Min(response.Round, _lease.Round));
+                _lease.Confirmed();
                 CompleteReads();
                 _transfer.Urge(peer);
                 break;
@@ -160,12 +160,12 @@ internal sealed class Leader : RoleBehavior
     }
 
     /// <inheritdoc/>
-    public override TimeSpan? LeaseUntil => HasCommittedInOwnTerm ? _authority.LeaseUntil : null;
+    public override TimeSpan? LeaseUntil => HasCommittedInOwnTerm ? _lease.LeaseUntil : null;
 
     /// <inheritdoc/>
     public override ReadIndexStatus ReadIndex(ulong requestId, bool mayUseLease)
     {
-        if (mayUseLease && HasCommittedInOwnTerm && _authority.HasLease)
+        if (mayUseLease && HasCommittedInOwnTerm && _lease.HasLease)
         {
             // Whatever was acknowledged before this moment was committed by this member: nobody else can have led since.
             Node.Outbox.Answer(new ReadState(requestId, Log.Commit));
@@ -267,7 +267,7 @@ internal sealed class Leader : RoleBehavior
     {
         var index = Append(EntryKind.Configuration, configuration.Payload, configuration);
         _replication.Reconfigure();
-        _authority.Reconfigured();
+        _lease.Reconfigured();
         // With fewer voters, what is in the log may be committed already.
         AdvanceCommit();
         return index;
@@ -348,19 +348,19 @@ internal sealed class Leader : RoleBehavior
     private void SendHeartbeats()
     {
         _heartbeatDeadline = Node.Now + Node.Options.HeartbeatInterval;
-        _authority.StartRound();
+        _lease.StartRound();
         if (HasCommittedInOwnTerm)
         {
-            _reads.StartRound(_authority.Round, Log.Commit);
+            _reads.StartRound(_lease.Round, Log.Commit);
         }
-        _replication.SendHeartbeats(_authority.Round);
-        _authority.Confirmed();
+        _replication.SendHeartbeats(_lease.Round);
+        _lease.Confirmed();
         CompleteReads();
     }
 
     private void CompleteReads()
     {
-        var confirmed = _authority.ConfirmedRound;
+        var confirmed = _lease.ConfirmedRound;
         while (_reads.TryComplete(confirmed, out var index, out var requests))
         {
             foreach (var request in requests)

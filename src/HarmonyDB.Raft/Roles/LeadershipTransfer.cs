@@ -6,7 +6,7 @@ namespace HarmonyDB.Raft.Roles;
 /// Hands leadership to another voter (Raft dissertation, section 3.10): proposals stop, the target is brought up to date, then told to stand for
 /// election at once. If it has not taken over within an election timeout the leader leads on (R12).
 /// </summary>
-internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Authority authority)
+internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, LeaderLease authority)
 {
     private TimeSpan _deadline = TimeSpan.MaxValue;
 

@@ -10,7 +10,7 @@ internal sealed class GrpcCall : RpcCall
 {
     private readonly GrpcMessageReader _requests;
 
-    public GrpcCall(HttpContext http, long messageBytesMax, ArrivingMessages arriving)
+    public GrpcCall(HttpContext http, long messageBytesMax, PartialMessageBudget arriving)
         : base(http, arriving)
     {
         _requests = new GrpcMessageReader(http.Request.BodyReader, messageBytesMax, GrpcStatusCode.InvalidArgument, arriving);

@@ -10,13 +10,13 @@ internal sealed class GrpcMessageReader
     private readonly PipeReader _body;
     private readonly long _messageBytesMax;
     private readonly GrpcStatusCode _tooDeep;
-    private readonly ArrivingMessages? _arriving;
+    private readonly PartialMessageBudget? _arriving;
 
     /// <param name="body">Where the messages are.</param>
     /// <param name="messageBytesMax">Longest message, in bytes.</param>
     /// <param name="tooDeep">What it means that a message has more levels than protobuf reads.</param>
     /// <param name="arriving">Counts what has come of messages; null for nobody.</param>
-    public GrpcMessageReader(PipeReader body, long messageBytesMax, GrpcStatusCode tooDeep = GrpcStatusCode.Internal, ArrivingMessages? arriving = null)
+    public GrpcMessageReader(PipeReader body, long messageBytesMax, GrpcStatusCode tooDeep = GrpcStatusCode.Internal, PartialMessageBudget? arriving = null)
     {
         _arriving = arriving;
         _body = body;
@@ -29,7 +29,7 @@ internal sealed class GrpcMessageReader
     public async ValueTask<TMessage?> ReadAsync<TMessage>(MessageParser<TMessage> parser, CancellationToken cancellationToken)
         where TMessage : class, IMessage<TMessage>
     {
-        using var message = new ArrivingMessages.Message(_arriving, cancellationToken);
+        using var message = new PartialMessageBudget.Message(_arriving, cancellationToken);
         while (true)
         {
             var arrived = await message.ReadAsync(_body);

@@ -20,7 +20,7 @@ internal static class RpcActivities
     ];
 
     /// <summary>Whether somebody listens.</summary>
-    public static bool AreHeard => Source.HasListeners();
+    public static bool HasListeners => Source.HasListeners();
 
     /// <summary>Begins the activity of a call.</summary>
     /// <param name="path">The method; null for one that the API does not declare, whose name could be anything.</param>

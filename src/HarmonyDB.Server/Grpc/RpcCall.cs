@@ -8,9 +8,9 @@ namespace HarmonyDB.Server.Grpc;
 /// <summary>One call, as a method sees it, however its messages are written: those that come, those that go, and when to give up.</summary>
 internal abstract class RpcCall
 {
-    private readonly ArrivingMessages _arriving;
+    private readonly PartialMessageBudget _arriving;
 
-    protected RpcCall(HttpContext http, ArrivingMessages arriving)
+    protected RpcCall(HttpContext http, PartialMessageBudget arriving)
     {
         Http = http;
         _arriving = arriving;

@@ -35,7 +35,7 @@ internal sealed partial class RpcInvoker
         Methods = methods;
         _toStatus = toStatus;
         _limits = limits;
-        Arriving = new ArrivingMessages(limits.ArrivingBytesMax, limits.SendTimeout + SendTimeout.TimeFor(limits.MessageBytesMax));
+        Arriving = new PartialMessageBudget(limits.ArrivingBytesMax, limits.SendTimeout + SendTimeout.TimeFor(limits.MessageBytesMax));
         _pacer = pacer;
         _requirement = requirement;
         _stopping = stopping;
@@ -49,7 +49,7 @@ internal sealed partial class RpcInvoker
     public long MessageBytesMax => _limits.MessageBytesMax;
 
     /// <summary>Bounds what has come of messages in part.</summary>
-    public ArrivingMessages Arriving { get; }
+    public PartialMessageBudget Arriving { get; }
 
     /// <summary>Makes a call and ends it. Whatever comes of it is a status.</summary>
     /// <param name="call">The call.</param>
@@ -62,7 +62,7 @@ internal sealed partial class RpcInvoker
             bodySize.MaxRequestBodySize = null;
         }
 
-        var activity = RpcActivities.AreHeard ? RpcActivities.Start(Methods.IsDeclared(path) ? path : null, call) : null;
+        var activity = RpcActivities.HasListeners ? RpcActivities.Start(Methods.IsDeclared(path) ? path : null, call) : null;
         CancellationTokenSource? deadline = null;
         GrpcStatus status;
         try
@@ -74,11 +74,11 @@ internal sealed partial class RpcInvoker
             var isRequired = _requirement.IsAskedFor(call);
             if (isRequired)
             {
-                await _requirement.ThrowIfUnmetAsync(method.IsLasting, call.Cancellation);
+                await _requirement.ThrowIfUnmetAsync(method.IsLongLived, call.Cancellation);
             }
 
             status = GrpcStatus.TooManyRequests;
-            if (method.IsLasting)
+            if (method.IsLongLived)
             {
                 status = await InvokeLastingAsync(call, method, isRequired);
             }

@@ -17,7 +17,7 @@ internal abstract class RpcMethod
     public virtual bool IsStreaming => false;
 
     /// <summary>Whether calls of it last for as long as the caller likes, so that they count apart and end when the server stops.</summary>
-    public virtual bool IsLasting => IsStreaming;
+    public virtual bool IsLongLived => IsStreaming;
 
     public abstract Task InvokeAsync(RpcCall call);
 }
@@ -96,7 +96,7 @@ internal sealed class WaitingMethod<TRequest, TResponse> : RpcMethod
         _handler = handler;
     }
 
-    public override bool IsLasting => true;
+    public override bool IsLongLived => true;
 
     public override async Task InvokeAsync(RpcCall call)
     {

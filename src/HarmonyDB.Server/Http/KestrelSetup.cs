@@ -46,7 +46,7 @@ internal sealed class KestrelSetup(
         // HttpVersionDetector makes Kestrel expect the scheme https, and clients without TLS name http.
         kestrel.AllowAlternateSchemes = true;
         kestrel.RequestHeaderEncodingSelector = UnreadText.ForHeader;
-        kestrel.Limits.MaxConcurrentConnections = certificates is null ? options.MaxConnections + PlacesForProbes.Count : null;
+        kestrel.Limits.MaxConcurrentConnections = certificates is null ? options.MaxConnections + ProbeConnectionReserve.Count : null;
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.MaxRequestBodySize = options.MaxMessageBytes;
         kestrel.Limits.RequestHeadersTimeout = options.RequestHeadersTimeout;
@@ -55,7 +55,7 @@ internal sealed class KestrelSetup(
         // One stream that is not read must not end the others of its connection. Pings end the connection of a peer that is not there.
         kestrel.Limits.MinResponseDataRate = null;
 
-        // Nor one whose message comes slowly, which Kestrel counts for a connection as a whole. ArrivingMessages has a limit for each.
+        // Nor one whose message comes slowly, which Kestrel counts for a connection as a whole. PartialMessageBudget has a limit for each.
         kestrel.Limits.MinRequestBodyDataRate = null;
 
         // A peer that vanished without a word gives its connection back within a minute.
@@ -78,7 +78,7 @@ internal sealed class KestrelSetup(
             listen.Use(next => new HttpVersionDetector(next, options.RequestHeadersTimeout).OnConnectionAsync);
             if (certificates is null)
             {
-                listen.Use(new PlacesForProbes(options.MaxConnections, loggers.CreateLogger<HarmonyServer>()).Keep);
+                listen.Use(new ProbeConnectionReserve(options.MaxConnections, loggers.CreateLogger<HarmonyServer>()).Keep);
             }
         });
     }

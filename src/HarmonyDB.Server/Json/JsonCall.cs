@@ -18,7 +18,7 @@ internal sealed class JsonCall : RpcCall
 
     private readonly bool _isStreaming;
     private readonly long _bodyBytesMax;
-    private readonly ArrivingMessages _arriving;
+    private readonly PartialMessageBudget _arriving;
     private JsonObjectEnd _end;
     private bool _hasRead;
 
@@ -26,7 +26,7 @@ internal sealed class JsonCall : RpcCall
     /// <param name="isStreaming">Whether the answer is a line for each message.</param>
     /// <param name="bodyBytesMax">Longest value in the body, in bytes.</param>
     /// <param name="arriving">Counts what has come of values.</param>
-    public JsonCall(HttpContext http, bool isStreaming, long bodyBytesMax, ArrivingMessages arriving)
+    public JsonCall(HttpContext http, bool isStreaming, long bodyBytesMax, PartialMessageBudget arriving)
         : base(http, arriving)
     {
         _arriving = arriving;
@@ -42,7 +42,7 @@ internal sealed class JsonCall : RpcCall
         where TMessage : class
     {
         var body = Http.Request.BodyReader;
-        using var message = new ArrivingMessages.Message(_arriving, cancellationToken);
+        using var message = new PartialMessageBudget.Message(_arriving, cancellationToken);
         while (true)
         {
             var arrived = await message.ReadAsync(body);

@@ -9,9 +9,9 @@ namespace HarmonyDB.Server.Services;
 internal sealed class ElectionService
 {
     private readonly Db.IHarmonyDb _database;
-    private readonly TurnQueue _turns;
+    private readonly WaiterQueue _turns;
 
-    public ElectionService(Db.IHarmonyDb database, TurnQueue turns)
+    public ElectionService(Db.IHarmonyDb database, WaiterQueue turns)
     {
         _database = database;
         _turns = turns;
@@ -73,7 +73,7 @@ internal sealed class ElectionService
             }
             else
             {
-                var all = TurnQueue.RangeOf(request.Name.Memory);
+                var all = WaiterQueue.RangeOf(request.Name.Memory);
                 await _turns.ChangedAsync(new Db.WatchRequest(all.Key, all.RangeEnd) { WithoutDeletes = true, StartRevision = first.Header.Revision + 1 }, stream.Cancellation);
             }
         }
@@ -86,12 +86,12 @@ internal sealed class ElectionService
 
     private static GrpcStatusException Refuse(GrpcStatus status) => new(status.Code, status.Message);
 
-    private async Task<TurnQueue.Place> ChangeAsync(TurnQueue.Place place, CampaignRequest request)
+    private async Task<WaiterQueue.Place> ChangeAsync(WaiterQueue.Place place, CampaignRequest request)
     {
         var changed = await _turns.WriteAsync(new Db.TxnRequest
         {
             Compares = [Db.TxnCompare.CreateRevision(place.Own.Key, Db.TxnCompareResult.Equal, place.Own.CreateRevision)],
-            Success = [new Db.PutRequest(place.Own.Key, request.Value.Memory) { Lease = place.Own.Lease }, TurnQueue.FirstKeyOf(place.Name)],
+            Success = [new Db.PutRequest(place.Own.Key, request.Value.Memory) { Lease = place.Own.Lease }, WaiterQueue.FirstKeyOf(place.Name)],
         });
         if (!changed.Succeeded)
         {
@@ -103,7 +103,7 @@ internal sealed class ElectionService
         return place with { Own = place.Own with { Value = request.Value.Memory, ModRevision = changed.Header.Revision }, IsFirst = isFirst, Header = changed.Header };
     }
 
-    private async Task LeaveAsync(TurnQueue.Place place, Task<TurnQueue.Place> changing)
+    private async Task LeaveAsync(WaiterQueue.Place place, Task<WaiterQueue.Place> changing)
     {
         try
         {

@@ -47,7 +47,7 @@ internal static class EtcdApi
     public static RpcMethodTable CreateMethods(IHarmonyDb database, AnswerBudget answers, TimeSpan sendTimeout)
     {
         // The node repeats what is written to the queue when a leader falls. All else is its caller's to repeat: an unlock that comes late would take the lock from whoever has it by then.
-        var turns = new TurnQueue(database);
+        var turns = new WaiterQueue(database);
         database = database is HarmonyDb node ? node.WithoutSession : database;
 
         var locks = new LockService(database, turns);

@@ -9,9 +9,9 @@ namespace HarmonyDB.Server.Services;
 internal sealed class LockService
 {
     private readonly Db.IHarmonyDb _database;
-    private readonly TurnQueue _turns;
+    private readonly WaiterQueue _turns;
 
-    public LockService(Db.IHarmonyDb database, TurnQueue turns)
+    public LockService(Db.IHarmonyDb database, WaiterQueue turns)
     {
         _database = database;
         _turns = turns;

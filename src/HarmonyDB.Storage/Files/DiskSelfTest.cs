@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
 /// Tries on the file system in use what all else relies on: that a lock keeps a second holder out, and that a flush of a file and of a directory succeeds and
 /// what was written can be read back. Some file systems, network and overlay ones above all, only pretend. A few milliseconds.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DiskSelfTest
 {
     private const int ProbeBytes = 4096;

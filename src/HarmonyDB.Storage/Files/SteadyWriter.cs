@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
@@ -5,6 +7,7 @@ namespace HarmonyDB.Storage.Files;
 /// whatever is flushed on the same device then, as a log, would wait for all of it: seconds that a cluster takes for a failed leader.
 /// </summary>
 /// <remarks>For one thread at a time.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SteadyWriter
 {
     /// <summary>After so many bytes it flushes: a device writes them in some hundredths of a second.</summary>

@@ -1,9 +1,9 @@
 using Akka.Actor;
 using HarmonyDB.Configuration;
-using HarmonyDB.DataFolder;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Actors;
@@ -51,10 +51,10 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         _slow = new SlowOperations(_log, settings.SlowOperationThreshold);
 
         // A batch is one log entry: no larger than the log takes, which the limit on requests decides.
-        int batchBytesMaximum = Math.Min(settings.Raft.AppendBytesMaximum, _limits.RequestBytesMaximum + NodeFiles.RequestOverheadBytes);
+        int batchBytesMaximum = Math.Min(settings.Raft.AppendBytesMaximum, _limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes);
         _writes = new PendingWrites(new PendingWriteLimits(
             _limits.PendingRequestsMaximum, _limits.PendingBytesMaximum, _limits.BatchCommandsMaximum, batchBytesMaximum,
-            NodeRequirements.AnswerBytesMaximum(Context.System.Settings.Config, _limits), 2 * settings.Raft.ElectionTimeoutMaximum))
+            RemotingFrames.MaxResponseBytes(Context.System.Settings.Config, _limits), 2 * settings.Raft.ElectionTimeoutMaximum))
         {
             Failed = command => _slow.Failed(command, _clock()),
         };
@@ -211,7 +211,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
 
         if (!IsSound(forwarded.Payload))
         {
-            Sender.Tell(new ForwardedBatchAnswer(forwarded.BatchId, BatchOutcome.Unsound, []));
+            Sender.Tell(new ForwardedBatchAnswer(forwarded.BatchId, BatchOutcome.Invalid, []));
             return;
         }
 

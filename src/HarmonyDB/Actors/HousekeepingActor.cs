@@ -6,6 +6,7 @@ using HarmonyDB.Dispatch;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
+using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Telemetry;
 

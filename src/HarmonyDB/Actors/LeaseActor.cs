@@ -8,6 +8,7 @@ using HarmonyDB.Leases;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Actors;
@@ -28,8 +29,8 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     private readonly LeaseActorSettings _settings;
     private readonly IActorRef _client;
     private readonly Lessor _lessor;
-    private readonly LessorQuestions<IActorRef> _questions;
-    private readonly PendingLeaseQuestions _pending;
+    private readonly LeaseRequests<IActorRef> _questions;
+    private readonly PendingLeaseRequests _pending;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
     // They wait for what is left of leases to be replicated; MembershipActor has few at a time.
@@ -50,8 +51,8 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         _settings = settings;
         _client = client;
         _lessor = new Lessor(settings.Lessor);
-        _questions = new LessorQuestions<IActorRef>(_lessor, settings.Limits.PendingRequestsMaximum);
-        _pending = new PendingLeaseQuestions(settings.Limits.PendingRequestsMaximum, 2 * settings.Lessor.FailoverExtension);
+        _questions = new LeaseRequests<IActorRef>(_lessor, settings.Limits.PendingRequestsMaximum);
+        _pending = new PendingLeaseRequests(settings.Limits.PendingRequestsMaximum, 2 * settings.Lessor.FailoverExtension);
 
         On<AskLease>(ask =>
         {

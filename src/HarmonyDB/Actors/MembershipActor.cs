@@ -2,6 +2,7 @@ using Akka.Actor;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Actors;

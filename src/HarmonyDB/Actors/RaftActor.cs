@@ -3,6 +3,7 @@ using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Actors;

@@ -29,8 +29,8 @@ public static class HarmonyConfig
           serializers.harmony-peers = "HarmonyDB.Messages.PeerSerializer, HarmonyDB"
           serialization-bindings {
             "HarmonyDB.Messages.PeerFrame, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.Greeting, HarmonyDB" = harmony-peers
-            "HarmonyDB.Messages.GreetingAnswer, HarmonyDB" = harmony-peers
+            "HarmonyDB.Messages.Hello, HarmonyDB" = harmony-peers
+            "HarmonyDB.Messages.HelloResponse, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.ForwardedBatch, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.ForwardedBatchAnswer, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.SnapshotChunk, HarmonyDB" = harmony-peers

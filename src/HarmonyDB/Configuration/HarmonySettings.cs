@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
-using HarmonyDB.DataFolder;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
@@ -163,7 +162,7 @@ public sealed partial record HarmonySettings
             ElectionTimeoutMinimum = Raft.ElectionTimeoutMinimum,
             ElectionTimeoutMaximum = Raft.ElectionTimeoutMaximum,
             MaximumAppendBytes = Raft.AppendBytesMaximum,
-            MaximumEntryBytes = Limits.RequestBytesMaximum + NodeFiles.RequestOverheadBytes,
+            MaximumEntryBytes = Limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes,
             MaximumInflightAppends = Raft.InflightAppendsMaximum,
             MaximumInflightBytes = Raft.InflightBytesMaximum,
             MaximumTailBytes = Raft.TailBytesMaximum,

@@ -152,6 +152,9 @@ public sealed record LimitSettings
     /// <summary>The largest that <see cref="RequestBytesMaximum"/> can be, in bytes. Other members may allow more than this one, or have: their entries are taken up to this size.</summary>
     internal const int RequestBytesLargest = 16 << 20;
 
+    /// <summary>Bytes reserved for the framing around the largest request, in the log and on the wire.</summary>
+    internal const int RequestOverheadBytes = 64 << 10;
+
     /// <summary>Longest key that can be put, in bytes.</summary>
     public required int KeyBytesMaximum { get; init; }
 

@@ -14,9 +14,6 @@ namespace HarmonyDB.DataFolder;
 /// <remarks>The log belongs to LogActor's thread and the store's writer to StorageActor's from the moment the node runs; reads may come from anywhere.</remarks>
 internal sealed class NodeFiles : IDisposable
 {
-    /// <summary>Room for the frame around the largest request, in the log and on the wire.</summary>
-    internal const int RequestOverheadBytes = 64 << 10;
-
     private readonly Disk _disk;
     private readonly string _directory;
     private readonly IDisposable _lock;

@@ -176,7 +176,7 @@ internal sealed class ApplyBatch : IDisposable
     private bool TryApplyPuts(ulong index, ReadOnlySpan<byte> entry, out IReadOnlyList<CommandResult> results)
     {
         results = [];
-        var count = _alarms.Alarms.All.Count == 0 ? PlainPuts.Count(entry) : 0;
+        var count = _alarms.Alarms.All.Count == 0 ? PutFastPath.Count(entry) : 0;
         if (count == 0)
         {
             return false;
@@ -184,7 +184,7 @@ internal sealed class ApplyBatch : IDisposable
 
         var answers = AreAnswersAwaited ? new CommandResult[count] : [];
         var unawaited = new CommandResult();
-        for (var i = 0; PlainPuts.TryTake(ref entry, out var put); i++)
+        for (var i = 0; PutFastPath.TryTake(ref entry, out var put); i++)
         {
             var answer = ApplyPut(put, index, AreAnswersAwaited ? new CommandResult() : unawaited);
             if (AreAnswersAwaited)
@@ -233,7 +233,7 @@ internal sealed class ApplyBatch : IDisposable
             var bytes = _writer.Answer.Bytes;
             if (bytes > own)
             {
-                (result, bytes) = (AnswerRoom.LeaveOut(result), 0);
+                (result, bytes) = (ResultBudget.LeaveOut(result), 0);
             }
 
             results[i] = result;

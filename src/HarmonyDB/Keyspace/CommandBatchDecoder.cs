@@ -4,7 +4,7 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>Reads a committed entry, strictly: what a node would not propose is refused. <see cref="Actors.CommandLimits"/> says what may be proposed.</summary>
+/// <summary>Reads a committed entry, strictly: what a node would not propose is refused. <c>CommandLimits</c> says what may be proposed.</summary>
 internal static class CommandBatchDecoder
 {
     private static readonly MessageParser<CommandBatch> Parser = CommandBatch.Parser.WithDiscardUnknownFields(true);

@@ -32,7 +32,7 @@ internal sealed class KeyspaceWriter
     public AlarmWriter? Alarms { get; init; }
 
     /// <summary>What there is room for in the answer to the command.</summary>
-    public AnswerRoom Answer { get; } = new();
+    public ResultBudget Answer { get; } = new();
 
     /// <summary>What the keyspace says of itself as it is now.</summary>
     public KeyspaceState State => new(

@@ -1,6 +1,9 @@
+using System.ComponentModel;
+
 namespace HarmonyDB.Messages;
 
 /// <summary>A message from a peer, or a configuration in the log, keeps to protobuf but breaks a rule of ours. It is refused whole.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MalformedMessageException : FormatException
 {
     /// <summary>Creates the exception.</summary>

@@ -10,10 +10,10 @@ internal interface IPeerMessage;
 internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMessage;
 
 /// <summary>Who a node is, told to a listed peer.</summary>
-internal sealed record Greeting(NodeIdentity Sender, IReadOnlyList<string> Listed) : IPeerMessage;
+internal sealed record Hello(NodeIdentity Sender, IReadOnlyList<string> Listed) : IPeerMessage;
 
-/// <summary>Answer to a <see cref="Greeting"/>: who the other is, and what follows from it.</summary>
-internal sealed record GreetingAnswer(NodeIdentity Sender, ClusterConfiguration? Configuration, string Refusal) : IPeerMessage
+/// <summary>Answer to a <see cref="Hello"/>: who the other is, and what follows from it.</summary>
+internal sealed record HelloResponse(NodeIdentity Sender, ClusterConfiguration? Configuration, string Refusal) : IPeerMessage
 {
     /// <summary>Where the configuration stands in the log: at 1 it is the one that the cluster was born with, and the greeter helps to found it.</summary>
     public LogIndex ConfigurationIndex { get; init; } = new(1);
@@ -60,7 +60,7 @@ internal enum BatchOutcome
     DiskFull,
 
     /// <summary>Not taken because the leader's limits, or its version, forbid one of its commands, or so many bytes at once: each may be handed over alone.</summary>
-    Unsound,
+    Invalid,
 }
 
 /// <summary>What holders of leases ask, on its way to the leader.</summary>

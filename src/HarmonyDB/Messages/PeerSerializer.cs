@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Actor;
 using Akka.Serialization;
 using Google.Protobuf;
@@ -9,11 +10,12 @@ namespace HarmonyDB.Messages;
 /// What travels between nodes, as protobuf under short manifests. The set is closed: no type name is ever read from the wire, and what
 /// is malformed or unknown is an exception of the transport that costs that one message (A11, A14).
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerSerializer : SerializerWithStringManifest
 {
     private const string FrameManifest = "raft1";
-    private const string GreetingManifest = "greet1";
-    private const string GreetingAnswerManifest = "greet-answer1";
+    private const string HelloManifest = "greet1";
+    private const string HelloResponseManifest = "greet-answer1";
     private const string ForwardedManifest = "forward1";
     private const string ForwardedAnswerManifest = "forward-answer1";
     private const string SnapshotChunkManifest = "snapshot1";
@@ -26,7 +28,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     /// <summary>All that travels.</summary>
     internal static IReadOnlyList<Type> Types { get; } =
     [
-        typeof(PeerFrame), typeof(Greeting), typeof(GreetingAnswer), typeof(ForwardedBatch), typeof(ForwardedBatchAnswer),
+        typeof(PeerFrame), typeof(Hello), typeof(HelloResponse), typeof(ForwardedBatch), typeof(ForwardedBatchAnswer),
         typeof(SnapshotChunk), typeof(SnapshotAnswer), typeof(ForwardedChange), typeof(ForwardedChangeAnswer),
         typeof(LeaseQuestions), typeof(LeaseAnswers),
     ];
@@ -44,8 +46,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     public override string Manifest(object o) => o switch
     {
         PeerFrame => FrameManifest,
-        Greeting => GreetingManifest,
-        GreetingAnswer => GreetingAnswerManifest,
+        Hello => HelloManifest,
+        HelloResponse => HelloResponseManifest,
         ForwardedBatch => ForwardedManifest,
         ForwardedBatchAnswer => ForwardedAnswerManifest,
         SnapshotChunk => SnapshotChunkManifest,
@@ -61,8 +63,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     public override byte[] ToBinary(object obj) => WireWriter.ToBytes(obj switch
     {
         PeerFrame frame => (IMessage)RaftMessageCodec.ToWire(frame),
-        Greeting greeting => ToWire(greeting),
-        GreetingAnswer answer => ToWire(answer),
+        Hello greeting => ToWire(greeting),
+        HelloResponse answer => ToWire(answer),
         ForwardedBatch batch => new ForwardedBatchMessage
         {
             ClusterId = batch.ClusterId,
@@ -90,8 +92,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     public override object FromBinary(byte[] bytes, string manifest) => manifest switch
     {
         FrameManifest => RaftMessageCodec.FromWire(WireParser.Parse(PeerFrameMessage.Parser, bytes)),
-        GreetingManifest => FromWire(WireParser.Parse(GreetingMessage.Parser, bytes)),
-        GreetingAnswerManifest => FromWire(WireParser.Parse(GreetingAnswerMessage.Parser, bytes)),
+        HelloManifest => FromWire(WireParser.Parse(HelloMessage.Parser, bytes)),
+        HelloResponseManifest => FromWire(WireParser.Parse(HelloResponseMessage.Parser, bytes)),
         ForwardedManifest => FromWire(WireParser.Parse(ForwardedBatchMessage.Parser, bytes)),
         ForwardedAnswerManifest => FromWire(WireParser.Parse(ForwardedBatchAnswerMessage.Parser, bytes)),
         SnapshotChunkManifest => SnapshotCodec.FromWire(WireParser.Parse(SnapshotChunkMessage.Parser, bytes)),
@@ -103,7 +105,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         _ => throw new MalformedMessageException($"A peer sent a message of an unknown kind \"{manifest}\"; it may be of a newer version."),
     };
 
-    private static GreetingMessage ToWire(Greeting greeting) => new()
+    private static HelloMessage ToWire(Hello greeting) => new()
     {
         Name = greeting.Sender.Name,
         RaftAddress = greeting.Sender.RaftAddress,
@@ -116,14 +118,14 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         ReplacesMemberId = greeting.Sender.Replaces.MemberId,
     };
 
-    private static Greeting FromWire(GreetingMessage wire) => new(
+    private static Hello FromWire(HelloMessage wire) => new(
         new NodeIdentity(wire.Name, wire.RaftAddress, [.. wire.ClientUrls], BirthId(wire.BirthId), wire.ClusterId, wire.MemberId)
         {
             Replaces = (wire.ReplacesClusterId, wire.ReplacesMemberId),
         },
         [.. wire.Listed]);
 
-    private static GreetingAnswerMessage ToWire(GreetingAnswer answer) => new()
+    private static HelloResponseMessage ToWire(HelloResponse answer) => new()
     {
         Name = answer.Sender.Name,
         RaftAddress = answer.Sender.RaftAddress,
@@ -150,7 +152,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         LeaseReads = settings.LeaseReads,
     };
 
-    private static GreetingAnswer FromWire(GreetingAnswerMessage wire) => new(
+    private static HelloResponse FromWire(HelloResponseMessage wire) => new(
         new NodeIdentity(wire.Name, wire.RaftAddress, [.. wire.ClientUrls], BirthId(wire.BirthId), wire.ClusterId, wire.MemberId)
         {
             Replaces = (wire.ReplacesClusterId, wire.ReplacesMemberId),

@@ -53,7 +53,7 @@ internal sealed class ClientRequests
                 break;
             case ProposeStatus.TooLarge:
                 // It comes from a node with higher limits. One by one its commands may fit.
-                _emit(new AnswerBatchEffect(batchId, BatchOutcome.Unsound, []));
+                _emit(new AnswerBatchEffect(batchId, BatchOutcome.Invalid, []));
                 break;
             default:
                 _emit(new AnswerBatchEffect(batchId, BatchOutcome.NotTaken, []));

@@ -18,7 +18,7 @@ internal sealed partial class Replica
 
     private readonly ReplicaOptions _options;
     private readonly IRandomSource _random;
-    private Birth _birth;
+    private Bootstrap _bootstrap;
     private List<ReplicaEffect> _effects = [];
     private List<ReplicaEffect> _taken = [];
     private readonly PeerDirectory _peers = new();
@@ -41,7 +41,7 @@ internal sealed partial class Replica
     private TimeSpan _peersShownFrom;
     private LogIndex _olderDurable;
     private LogIndex _truncatedTo;
-    private GreetingAnswer? _adopted;
+    private HelloResponse? _adopted;
     private Raft.Configuration? _decoded;
     private ClusterConfiguration? _configuration;
     private (Role? Role, Term Term, MemberId Leader) _announced;
@@ -57,7 +57,7 @@ internal sealed partial class Replica
         _truncatedTo = restore.OlderDurable == LogIndex.Zero ? LogIndex.Zero : restore.OlderDurable.Next;
         RaftOptions raft = options.RaftOptions(new MemberId(1));
         _lateAfter = raft.HeartbeatInterval;
-        _birth = new Birth(options.Members, options.BirthProbeInterval, random, ElectionSettings.From(raft), options.Joins, options.FindsMembers);
+        _bootstrap = new Bootstrap(options.Members, options.BirthProbeInterval, random, ElectionSettings.From(raft), options.Joins, options.FindsMembers);
         _writes = new WriteOrder(Emit);
         _clients = new ClientRequests(Emit);
         _sending = new SnapshotSending(Emit, Send, () => _identity.ClusterId, options.SnapshotPinTimeout, random);
@@ -90,7 +90,7 @@ internal sealed partial class Replica
     {
         get
         {
-            TimeSpan next = Greets ? _birth.NextDue(_identity, Configuration) : TimeSpan.MaxValue;
+            TimeSpan next = Greets ? _bootstrap.NextDue(_identity, Configuration) : TimeSpan.MaxValue;
             next = next < _sending.NextDeadline ? next : _sending.NextDeadline;
             if (_node is null && _rejoin is not null && _rejoin.NextDeadline < next)
             {
@@ -150,8 +150,8 @@ internal sealed partial class Replica
         _now = now;
         if (Greets)
         {
-            _effects.AddRange(_birth.Due(_identity, Configuration, now));
-            if (_birth.Remind(_identity, now) is { } reminder)
+            _effects.AddRange(_bootstrap.Due(_identity, Configuration, now));
+            if (_bootstrap.Remind(_identity, now) is { } reminder)
             {
                 _effects.Add(new NoticeEffect(NoticeKind.Membership, true, reminder));
             }
@@ -208,10 +208,10 @@ internal sealed partial class Replica
             case SnapshotAnswer answer when _node is not null && Admits(answer.ClusterId, answer.From, answer.To, from):
                 _sending.Answered(answer, _node, _now);
                 break;
-            case Greeting greeting:
+            case Hello greeting:
                 Answer(greeting);
                 break;
-            case GreetingAnswer answer:
+            case HelloResponse answer:
                 TakeAnswer(answer);
                 break;
         }
@@ -268,7 +268,7 @@ internal sealed partial class Replica
         if (_node is null)
         {
             // What makes this folder a member is in the log; now the folder may say so.
-            if (_adopted?.Configuration is not { } configuration || number != Adoption.AppendNumber)
+            if (_adopted?.Configuration is not { } configuration || number != InitialMembership.AppendNumber)
             {
                 throw new InvalidOperationException($"Append {number} was reported, but only the birth entry is appended before there is a cluster.");
             }
@@ -300,19 +300,19 @@ internal sealed partial class Replica
             return;
         }
 
-        GreetingAnswer adopted = _adopted!;
+        HelloResponse adopted = _adopted!;
         ClusterConfiguration configuration = adopted.Configuration!;
         _adopted = null;
         _identity = identity;
-        _birth.Joined();
-        Begin(Adoption.Restore(identity, adopted));
+        _bootstrap.Joined();
+        Begin(InitialMembership.Restore(identity, adopted));
         _peers.Remember(configuration);
         _effects.Add(new NoticeEffect(NoticeKind.Membership, false, $"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} with {configuration.Members.Count} members."));
 
         // The others learn of it at once instead of at their next greeting.
-        foreach (ClusterMember member in configuration.Members.Where(m => Adoption.Founds(adopted) && m.BirthId != _identity.BirthId))
+        foreach (ClusterMember member in configuration.Members.Where(m => InitialMembership.Founds(adopted) && m.BirthId != _identity.BirthId))
         {
-            _effects.Add(new SendEffect(member.RaftAddress, new GreetingAnswer(_identity, configuration, "")));
+            _effects.Add(new SendEffect(member.RaftAddress, new HelloResponse(_identity, configuration, "")));
         }
 
         Pump();
@@ -457,7 +457,7 @@ internal sealed partial class Replica
             _clients.LeaderLost(_node.Commit);
             if (!_announced.Leader.IsNone)
             {
-                _birth.LeaderLost(_now);
+                _bootstrap.LeaderLost(_now);
             }
         }
 

@@ -157,7 +157,7 @@ internal sealed partial class NodeLog
 
     /// <summary>The node's state was not that of the others: it makes its store anew.</summary>
     [LoggerMessage(EventId = 21, Level = LogLevel.Error, Message = "The node serves nothing until it has made its store anew: {Reason}")]
-    public partial void BeginsAnew(string reason);
+    public partial void Rebuilding(string reason);
 
     [LoggerMessage(EventId = 11, Level = LogLevel.Information, Message = "{Role} in term {Term}, leader is {Leader}.")]
     private partial void LeaderKnown(Role role, Term term, string leader);

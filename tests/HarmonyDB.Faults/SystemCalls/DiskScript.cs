@@ -61,7 +61,7 @@ internal static class DiskScript
         return log.LastIndex < logIndex ? $"LOST: the log ends at {log.LastIndex}, and {logIndex} was durable"
             : store.DurableMark < storeMark ? $"LOST: the store is at {store.DurableMark}, and {storeMark} was durable"
             : report.IsHealthy ? null
-            : $"UNSOUND: {string.Join("; ", report.Problems)}";
+            : $"INVALID: {string.Join("; ", report.Problems)}";
     }
 
     /// <summary>Does the work in a folder that exists and is empty.</summary>

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
-using HarmonyDB.DataFolder;
 
 namespace HarmonyDB.Simulation;
 
@@ -10,7 +9,7 @@ namespace HarmonyDB.Simulation;
 internal static class NodeSettings
 {
     /// <summary>Largest entry that the log takes.</summary>
-    public const int EntryBytesMaximum = (4 << 10) + NodeFiles.RequestOverheadBytes;
+    public const int EntryBytesMaximum = (4 << 10) + LimitSettings.RequestOverheadBytes;
 
     // Spare ones included.
     private const int NodesMaximum = 64;

@@ -4,10 +4,10 @@ using Google.Protobuf;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
-using HarmonyDB.DataFolder;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
@@ -144,13 +144,13 @@ public sealed class ClientActorTests : ClientScenario
         Follow(term: 2);
         ForwardedBatch both = Peer.ExpectMsg<ForwardedBatch>();
         Assert.Equal(["good", "bad"], Keys(both.Payload));
-        Peer.Reply(new ForwardedBatchAnswer(both.BatchId, BatchOutcome.Unsound, []));
+        Peer.Reply(new ForwardedBatchAnswer(both.BatchId, BatchOutcome.Invalid, []));
 
         ForwardedBatch good = Peer.ExpectMsg<ForwardedBatch>();
         Assert.Equal(["good"], Keys(good.Payload));
         ForwardedBatch bad = Peer.ExpectMsg<ForwardedBatch>();
         Assert.Equal(["bad"], Keys(bad.Payload));
-        Peer.Reply(new ForwardedBatchAnswer(bad.BatchId, BatchOutcome.Unsound, []));
+        Peer.Reply(new ForwardedBatchAnswer(bad.BatchId, BatchOutcome.Invalid, []));
         Assert.IsType<InvalidRequestException>(User.ExpectMsg<CommandAnswer>().Failure);
         Peer.Reply(new ForwardedBatchAnswer(good.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9 }]));
         Assert.Equal(9, User.ExpectMsg<CommandAnswer>().Result!.Revision);
@@ -246,7 +246,7 @@ public sealed class ClientActorTests : ClientScenario
         for (int commands = 0; commands < 200;)
         {
             ProposeBatch batch = Raft.ExpectMsg<ProposeBatch>();
-            Assert.True(batch.Payload.Length <= settings.Limits.RequestBytesMaximum + NodeFiles.RequestOverheadBytes, $"{batch.Payload.Length} bytes");
+            Assert.True(batch.Payload.Length <= settings.Limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes, $"{batch.Payload.Length} bytes");
             commands += Keys(batch.Payload).Count();
             AnswerApplied(client, batch);
         }
@@ -329,7 +329,7 @@ public sealed class ClientActorTests : ClientScenario
     [InlineData("maximum-frame-size = 17MiB", 4 << 20)]
     [InlineData("maximum-frame-size = 1GiB", 4 << 20)]
     public void A1_Forwarded_RoomForResults_IsThatOfAFrameAsFarAsAllNodesHaveIt(string tcp, int bytes) =>
-        Assert.Equal(bytes, NodeRequirements.AnswerBytesMaximum(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}"), Settings("").Limits));
+        Assert.Equal(bytes, RemotingFrames.MaxResponseBytes(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}"), Settings("").Limits));
 
     [Fact]
     public void A1_Write_WhatItReplacedCouldNotTravel_IsToldAsApplied()
@@ -344,7 +344,7 @@ public sealed class ClientActorTests : ClientScenario
 
     [Theory]
     [InlineData(0xBADul, "a", BatchOutcome.NotTaken)]
-    [InlineData(ClusterId, "", BatchOutcome.Unsound)]
+    [InlineData(ClusterId, "", BatchOutcome.Invalid)]
     internal void Forwarded_OtherClusterOrUnsoundBatch_IsNotTaken(ulong clusterId, string key, BatchOutcome outcome)
     {
         Lead();
@@ -360,7 +360,7 @@ public sealed class ClientActorTests : ClientScenario
         Lead();
         // A field 15 behind the commands: no member of this version could apply the entry, so it must not enter the log.
         Client.Tell(new ForwardedBatch(ClusterId, 5, (byte[])[.. Batch("a"), 15 << 3, 1]), User.Ref);
-        Assert.Equal((5ul, BatchOutcome.Unsound), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((5ul, BatchOutcome.Invalid), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
         Raft.ExpectNoMsg(TimeSpan.Zero);
     }
 

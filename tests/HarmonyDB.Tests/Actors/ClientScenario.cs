@@ -7,6 +7,7 @@ using HarmonyDB.Actors;
 using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using HarmonyDB.Requests;
 
 namespace HarmonyDB.Tests.Actors;
 

@@ -4,6 +4,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Tests.Keyspace;
 using Xunit;
 
@@ -232,7 +233,7 @@ public sealed class ClientSessionTests : ClientScenario
     [Theory]
     [InlineData(BatchOutcome.Overloaded)]
     [InlineData(BatchOutcome.DiskFull)]
-    [InlineData(BatchOutcome.Unsound)]
+    [InlineData(BatchOutcome.Invalid)]
     internal void LeaderRefusesLate_WhatWasHandedOverAgain_TheSecondAnswerDecides(BatchOutcome outcome)
     {
         Register();
@@ -305,7 +306,7 @@ public sealed class ClientSessionTests : ClientScenario
     [Theory]
     [InlineData(BatchOutcome.Overloaded)]
     [InlineData(BatchOutcome.DiskFull)]
-    [InlineData(BatchOutcome.Unsound)]
+    [InlineData(BatchOutcome.Invalid)]
     internal void Retry_IsRefused_IsUnknownForTheFirstTryMayHaveHappened(BatchOutcome outcome)
     {
         Register();
@@ -344,7 +345,7 @@ public sealed class ClientSessionTests : ClientScenario
 
     [Theory]
     [InlineData(BatchOutcome.Overloaded, typeof(TooManyRequestsException))]
-    [InlineData(BatchOutcome.Unsound, typeof(InvalidRequestException))]
+    [InlineData(BatchOutcome.Invalid, typeof(InvalidRequestException))]
     internal void Registration_LeaderRefusesIt_RequestsAreRefusedAtOnce(BatchOutcome outcome, Type failure)
     {
         Follow(term: 2);
@@ -359,7 +360,7 @@ public sealed class ClientSessionTests : ClientScenario
         Lead();
         var expire = new Command { SessionExpire = new SessionExpireCommand { UnusedSince = 5 } };
         Client.Tell(new ForwardedBatch(ClusterId, 5, new CommandBatch { Commands = { expire } }.ToByteArray()), User.Ref);
-        Assert.Equal((5ul, BatchOutcome.Unsound), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
+        Assert.Equal((5ul, BatchOutcome.Invalid), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
     }
 
     [Fact]

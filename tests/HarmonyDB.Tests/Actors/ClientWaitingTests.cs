@@ -4,6 +4,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using Xunit;
 
 namespace HarmonyDB.Tests.Actors;

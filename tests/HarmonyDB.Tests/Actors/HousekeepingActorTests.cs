@@ -8,6 +8,7 @@ using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Tests.Keyspace;
 using Xunit;

@@ -3,6 +3,7 @@ using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Raft.Messages;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using Xunit;
 
 namespace HarmonyDB.Tests.Actors;

@@ -9,6 +9,7 @@ using HarmonyDB.Leases;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 using Xunit;
 

@@ -5,6 +5,7 @@ using HarmonyDB.Actors;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using Xunit;
 
 namespace HarmonyDB.Tests.Actors;

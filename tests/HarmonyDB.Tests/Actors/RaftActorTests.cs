@@ -4,6 +4,7 @@ using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Raft.Messages;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Storage.Files;
 using Xunit;
 

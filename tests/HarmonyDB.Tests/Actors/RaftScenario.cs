@@ -7,9 +7,11 @@ using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
+using HarmonyDB.Node;
 using HarmonyDB.Raft;
 using HarmonyDB.Raft.Messages;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
 

@@ -4,7 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
-using HarmonyDB.Telemetry;
+using HarmonyDB.Requests;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 

@@ -5,6 +5,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
+using HarmonyDB.Node;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Testing;
 using HarmonyDB.Tests.Actors;

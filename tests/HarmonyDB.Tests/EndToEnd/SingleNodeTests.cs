@@ -8,6 +8,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Keyspace;
+using HarmonyDB.Node;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Testing;
 using Xunit;
@@ -132,7 +133,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
     {
         var system = (ExtendedActorSystem)System();
         var node = LocalNode.Start(system, null);
-        NodeLife before = node.Life;
+        NodeIncarnation before = node.Life;
         await Poll.UntilAsync("the node leads", () => node.View.IsLeader);
         ReportAsWrong(system);
         await Poll.UntilAsync("the node has begun anew", () => node.Life != before && node.Life.IsServing);

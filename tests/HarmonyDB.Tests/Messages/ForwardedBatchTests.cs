@@ -1,9 +1,9 @@
 using Google.Protobuf;
-using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
+using HarmonyDB.Requests;
 using HarmonyDB.Tests.Keyspace;
 using Xunit;
 

@@ -117,8 +117,8 @@ public sealed class PeerSerializerTests : TestKit
     public void FromBinary_BirthIdOfAnotherLength_IsRefused(int length)
     {
         ByteString birthId = ByteString.CopyFrom(new byte[length]);
-        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(new GreetingMessage { BirthId = birthId }.ToByteArray(), "greet1"));
-        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(new GreetingAnswerMessage { BirthId = birthId }.ToByteArray(), "greet-answer1"));
+        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(new HelloMessage { BirthId = birthId }.ToByteArray(), "greet1"));
+        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(new HelloResponseMessage { BirthId = birthId }.ToByteArray(), "greet-answer1"));
     }
 
     [Fact]

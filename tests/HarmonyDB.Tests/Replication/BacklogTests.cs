@@ -1,7 +1,7 @@
-using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using Xunit;
 
 namespace HarmonyDB.Tests.Replication;
@@ -17,7 +17,7 @@ public sealed class BacklogTests
         ReplicaCluster.Node leader = cluster.Leader;
         leader.Replica.Propose(77, new byte[1001]);
         cluster.CarryOut(leader);
-        Assert.Equal(BatchOutcome.Unsound, Assert.Single(leader.Told.OfType<AnswerBatchEffect>()).Outcome);
+        Assert.Equal(BatchOutcome.Invalid, Assert.Single(leader.Told.OfType<AnswerBatchEffect>()).Outcome);
     }
 
     [Fact]

@@ -101,7 +101,7 @@ public sealed class DamagedMemberTests
     public void W4_AllMembersDamaged_OneHearsOnlyAnswers_StopsAllTheSame()
     {
         ReplicaCluster cluster = Born();
-        cluster.Loses = (_, to, message) => to == "n1" && message is Greeting;
+        cluster.Loses = (_, to, message) => to == "n1" && message is Hello;
         foreach (string name in new[] { "n1", "n2", "n3" })
         {
             cluster.Damage(name, birth: 500 + name[1]);

@@ -53,7 +53,7 @@ public sealed class MembershipTests
         int passedOn = 0;
         cluster.Loses = (from, _, message) =>
         {
-            passedOn += message is Greeting { Sender.Name: "n4" } && from != "n4" ? 1 : 0;
+            passedOn += message is Hello { Sender.Name: "n4" } && from != "n4" ? 1 : 0;
             return false;
         };
 

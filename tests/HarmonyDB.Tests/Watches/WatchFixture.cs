@@ -3,8 +3,10 @@ using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Messages;
+using HarmonyDB.Node;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 using HarmonyDB.Tests.Keyspace;
 using HarmonyDB.Watches;
 
@@ -13,7 +15,7 @@ namespace HarmonyDB.Tests.Watches;
 /// <summary>A keyspace with a hub that is told by hand what WatchActor would be told, on one thread.</summary>
 internal sealed class WatchFixture : IDisposable
 {
-    private readonly NodeLife _life = new(new ClientMailbox(1, 1));
+    private readonly NodeIncarnation _life = new(new ClientMailbox(1, 1));
     private readonly WatchLimits _limits;
     private readonly Queue<object> _mailbox = new();
     private readonly UnreadHistory _unread = new();

@@ -1,0 +1,63 @@
+namespace HarmonyDB.Client;
+
+/// <summary>What a read without a copy finds: the newest version of a key, where the store has it, or that there is none.</summary>
+/// <remarks>Valid only while the <see cref="KeyReader{TState, TResult}"/> runs that it was given to; what is to outlive it is copied by the reader.</remarks>
+public readonly ref struct KeyEntry
+{
+    private readonly long _revision;
+
+    /// <summary>Makes an entry of what a read with a copy gave, for databases that are not in this process.</summary>
+    /// <param name="found">The key; null when there is none.</param>
+    /// <param name="revision">The revision at which it was read.</param>
+    public KeyEntry(KeyValue? found, long revision)
+    {
+        _revision = revision;
+        if (found is not null)
+        {
+            Exists = true;
+            Key = found.Key.Span;
+            Value = found.Value.Span;
+            CreateRevision = found.CreateRevision;
+            ModRevision = found.ModRevision;
+            Version = found.Version;
+            Lease = found.Lease;
+        }
+    }
+
+    /// <summary>Whether the key is there; everything but <see cref="Revision"/> is empty or 0 when it is not.</summary>
+    public bool Exists { get; internal init; }
+
+    /// <summary>The key.</summary>
+    public ReadOnlySpan<byte> Key { get; internal init; }
+
+    /// <summary>The value; may be empty, which is not the same as no key.</summary>
+    public ReadOnlySpan<byte> Value { get; internal init; }
+
+    /// <summary>Revision at which the key came into being.</summary>
+    public long CreateRevision { get; internal init; }
+
+    /// <summary>Revision of its last change.</summary>
+    public long ModRevision { get; internal init; }
+
+    /// <summary>Number of changes since it came into being; 1 for a new key.</summary>
+    public long Version { get; internal init; }
+
+    /// <summary>The lease it is attached to, 0 for none.</summary>
+    public long Lease { get; internal init; }
+
+    /// <summary>The revision of the database that was read: a watch from the next one on misses nothing. Looked up when it is asked for.</summary>
+    public long Revision => LazyRevision.Read is { } read ? read(LazyRevision.Snapshot) : _revision;
+
+    /// <summary>A store snapshot and the function that reads its revision, which most callers never need.</summary>
+    internal (object Snapshot, Func<object, long>? Read) LazyRevision { get; init; }
+}
+
+/// <summary>Makes something of a key where it lies, on the thread that reads.</summary>
+/// <typeparam name="TState">What the caller hands through, so that the delegate can be static and nothing is allocated.</typeparam>
+/// <typeparam name="TResult">What is made of it.</typeparam>
+/// <param name="entry">The key; not to be kept.</param>
+/// <param name="state">What the caller handed through.</param>
+/// <remarks>
+/// The store keeps the pages of its state until the read has ended: this should be short, and must not wait. Its exceptions go to the caller of the read.
+/// </remarks>
+public delegate TResult KeyReader<in TState, out TResult>(KeyEntry entry, TState state);

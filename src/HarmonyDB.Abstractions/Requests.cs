@@ -1,0 +1,177 @@
+namespace HarmonyDB.Client;
+
+/// <summary>Stores a value under a key.</summary>
+/// <param name="Key">1 byte to <c>harmony.limits.max-key-bytes</c>.</param>
+/// <param name="Value">0 bytes to <c>harmony.limits.max-request-bytes</c>, key included.</param>
+public sealed record PutRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value) : TxnOperation
+{
+    /// <summary>Whether the answer carries what was there before.</summary>
+    public bool PreviousKeyValue { get; init; }
+
+    /// <summary>The lease to attach the key to, which deletes it when it ends; 0 for none. Whatever the key was attached to before, it is not any more.</summary>
+    public long Lease { get; init; }
+
+    /// <summary>Keeps the value that the key has; <c>Value</c> must be empty. Refused if there is no such key.</summary>
+    public bool IgnoreValue { get; init; }
+
+    /// <summary>Keeps the lease that the key has; <c>Lease</c> must be 0. Refused if there is no such key.</summary>
+    public bool IgnoreLease { get; init; }
+
+    /// <summary>
+    /// Promises that the memory of <c>Key</c> and <c>Value</c> is never written to again, not even after the answer, so that a node in this process need not copy it. What is written else may be
+    /// what the memory held at another time.
+    /// </summary>
+    public bool IsImmutable { get; init; }
+}
+
+/// <summary>Deletes a key or a range.</summary>
+/// <param name="Key">The key, or the first key of the range.</param>
+/// <param name="RangeEnd">
+/// As in etcd: empty for the single key; the exclusive end of the range; or a single zero byte for "to the last key".
+/// </param>
+public sealed record DeleteRangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> RangeEnd = default) : TxnOperation
+{
+    /// <summary>Whether the answer carries what was deleted.</summary>
+    public bool PreviousKeyValues { get; init; }
+}
+
+/// <summary>Reads a key or a range.</summary>
+/// <param name="Key">The key, or the first key of the range.</param>
+/// <param name="RangeEnd">As in <see cref="DeleteRangeRequest"/>.</param>
+public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> RangeEnd = default) : TxnOperation
+{
+    /// <summary>Most keys to return; 0 for no limit.</summary>
+    public long Limit { get; init; }
+
+    /// <summary>What the read may be. In a transaction that writes it has no meaning; one that only reads is as strict as its strictest read.</summary>
+    public ReadConsistency Consistency { get; init; }
+
+    /// <summary>
+    /// Reads what this node has applied, without asking the leader: fast, works without a quorum, may be stale. The short form of
+    /// <see cref="ReadConsistency.Serializable"/> for <see cref="Consistency"/>.
+    /// </summary>
+    public bool Serializable
+    {
+        get => Consistency == ReadConsistency.Serializable;
+        init => Consistency = value ? ReadConsistency.Serializable : Consistency == ReadConsistency.Serializable ? ReadConsistency.Linearizable : Consistency;
+    }
+
+    /// <summary>
+    /// Reads the keys as they were at this revision; 0 for the newest. It must not be compacted, and not be beyond the newest revision that the node has applied
+    /// when it reads.
+    /// </summary>
+    public long Revision { get; init; }
+
+    /// <summary>Leaves out keys last changed before this revision; 0 for none. As in etcd the count is of all keys of the range nevertheless.</summary>
+    public long MinModRevision { get; init; }
+
+    /// <summary>Leaves out keys last changed after this revision; 0 for none.</summary>
+    public long MaxModRevision { get; init; }
+
+    /// <summary>Leaves out keys created before this revision; 0 for none.</summary>
+    public long MinCreateRevision { get; init; }
+
+    /// <summary>Leaves out keys created after this revision; 0 for none.</summary>
+    public long MaxCreateRevision { get; init; }
+
+    /// <summary>
+    /// The order of the answer. <see cref="RangeSortOrder.None"/> is ascending, but with a limit it is only the first keys of the range, in key order, that are sorted
+    /// by another target, as in etcd.
+    /// </summary>
+    public RangeSortOrder SortOrder { get; init; }
+
+    /// <summary>What is sorted by. Keys that are equal in it are in key order.</summary>
+    public RangeSortTarget SortTarget { get; init; }
+
+    /// <summary>Leaves values out.</summary>
+    public bool KeysOnly { get; init; }
+
+    /// <summary>Returns only the count.</summary>
+    public bool CountOnly { get; init; }
+
+    /// <summary>
+    /// Reads no further than the limit: <see cref="RangeResult.Count"/> is then that of the keys in the answer. To count the rest of a large range at a past revision takes
+    /// longer than to read a page of it. Only for reads in key order without filters; others, and transactions, count all the same.
+    /// </summary>
+    public bool WithoutCount { get; init; }
+
+    /// <summary>What the answer's memory counts in; null for nothing. Only a node in this process counts, and not the reads of a transaction that writes.</summary>
+    public AnswerShare? Share { get; init; }
+}
+
+/// <summary>The order of a read's answer.</summary>
+public enum RangeSortOrder
+{
+    /// <summary>As it comes: ascending.</summary>
+    None,
+
+    /// <summary>From the smallest.</summary>
+    Ascend,
+
+    /// <summary>From the largest.</summary>
+    Descend,
+}
+
+/// <summary>What a read's answer is sorted by.</summary>
+public enum RangeSortTarget
+{
+    /// <summary>The key.</summary>
+    Key,
+
+    /// <summary>The number of changes since the key came into being.</summary>
+    Version,
+
+    /// <summary>The revision at which the key came into being.</summary>
+    Create,
+
+    /// <summary>The revision of its last change.</summary>
+    Mod,
+
+    /// <summary>The value.</summary>
+    Value,
+}
+
+/// <summary>Lets the history before a revision go.</summary>
+/// <param name="Revision">The oldest revision that can still be read afterwards: above that of any compaction before, at most the newest.</param>
+public sealed record CompactRequest(long Revision)
+{
+    /// <summary>Whether to wait until what nothing needs any more is taken out of the store. Otherwise later writes do it by and by.</summary>
+    public bool Physical { get; init; }
+}
+
+/// <summary>Creates a lease.</summary>
+/// <param name="TimeToLive">
+/// How long it lives unless it is renewed, in whole seconds, rounded up; at least 1.5 election timeouts, which shorter ones are raised to, and at most 9,000,000,000 s.
+/// </param>
+public sealed record GrantLeaseRequest(TimeSpan TimeToLive)
+{
+    /// <summary>Its id; 0 for one that the node chooses at random.</summary>
+    public long Id { get; init; }
+}
+
+/// <summary>Asks what is left of a lease.</summary>
+/// <param name="Id">The lease.</param>
+public sealed record TimeToLiveRequest(long Id)
+{
+    /// <summary>Whether the answer names the keys attached to it.</summary>
+    public bool Keys { get; init; }
+
+    /// <summary>What the memory of these keys counts in; null for nothing. Only a node in this process counts.</summary>
+    public AnswerShare? Share { get; init; }
+}
+
+/// <summary>Gives a lease its whole time to live again: <see cref="IHarmonyDb.KeepAliveAsync"/> as a message to a <c>HarmonyDbActor</c>.</summary>
+/// <param name="Id">The lease.</param>
+public sealed record KeepAliveRequest(long Id);
+
+/// <summary>Ends a lease, and deletes every key attached to it: <see cref="IHarmonyDb.RevokeLeaseAsync"/> as a message to a <c>HarmonyDbActor</c>.</summary>
+/// <param name="Id">The lease.</param>
+public sealed record RevokeLeaseRequest(long Id);
+
+/// <summary>Adds a member.</summary>
+/// <param name="RaftAddress"><c>host:port</c> at which its remoting will listen, written exactly as its own configuration has it.</param>
+public sealed record AddMemberRequest(string RaftAddress)
+{
+    /// <summary>Whether it stays a learner until someone promotes it; otherwise the leader does once it has caught up.</summary>
+    public bool IsLearner { get; init; }
+}

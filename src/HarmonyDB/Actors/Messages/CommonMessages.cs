@@ -1,0 +1,25 @@
+using Akka.Actor;
+
+namespace HarmonyDB.Actors;
+
+/// <summary>To LogActor and StorageActor: flush, or apply, what has gathered in the mailbox so far.</summary>
+internal sealed class Gathered : INoSerializationVerificationNeeded
+{
+    /// <summary>The one instance.</summary>
+    public static readonly Gathered Instance = new();
+
+    private Gathered()
+    {
+    }
+}
+
+/// <summary>To any actor of a node: time to look at the clock.</summary>
+internal sealed class ClockTick : INoSerializationVerificationNeeded
+{
+    /// <summary>The one instance.</summary>
+    public static readonly ClockTick Instance = new();
+
+    private ClockTick()
+    {
+    }
+}

@@ -1,0 +1,12 @@
+using Akka.Actor;
+
+namespace HarmonyDB.Actors;
+
+/// <summary>To the supervisor: something that no actor owns has failed for good.</summary>
+internal sealed record PartFailed(string Reason, Exception Failure) : INoSerializationVerificationNeeded;
+
+/// <summary>To the supervisor: the node cannot go on.</summary>
+internal sealed record StopNode(string Reason) : INoSerializationVerificationNeeded;
+
+/// <summary>To the supervisor: the node is to stop, in good order.</summary>
+internal sealed record StopParts : INoSerializationVerificationNeeded;

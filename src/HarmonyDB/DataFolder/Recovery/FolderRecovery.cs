@@ -1,0 +1,298 @@
+using HarmonyDB.Configuration;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using HarmonyDB.Replication;
+using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Log;
+using HarmonyDB.Storage.Tools;
+using HarmonyDB.Storage.Tree;
+using HarmonyDB.Telemetry;
+
+namespace HarmonyDB.DataFolder;
+
+/// <summary>
+/// Opens log and store of a locked folder, and decides what becomes of damage. A damaged store is set aside and made again by replaying the log, if that goes
+/// back to its beginning. A damaged log, or a store that the log alone cannot make again, takes the member with it: docs/architecture.md has the reasoning.
+/// </summary>
+internal sealed class FolderRecovery
+{
+    private readonly HarmonySettings _settings;
+    private readonly Disk _disk;
+    private readonly Func<Guid> _newBirthId;
+    private readonly Action<string> _tell;
+
+    /// <summary>Creates it.</summary>
+    /// <param name="settings">Names the folder and the node.</param>
+    /// <param name="disk">The disk.</param>
+    /// <param name="newBirthId">Makes a birth id for a folder that begins anew.</param>
+    /// <param name="tell">Takes what an operator should read.</param>
+    public FolderRecovery(HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string> tell)
+    {
+        _settings = settings;
+        _disk = disk;
+        _newBirthId = newBirthId;
+        _tell = tell;
+    }
+
+    private string Folder => _settings.DataDirectory;
+
+    /// <summary>Opens both.</summary>
+    /// <param name="identity">Whose folder it is; another one if it begins anew.</param>
+    /// <exception cref="DataFolderException">Something is damaged that this node cannot do without.</exception>
+    public (SegmentedLog Log, OpenStore Store) Open(ref FolderIdentity identity)
+    {
+        if (Quarantine.IsFolderMarked(_disk, Folder))
+        {
+            identity = Quarantine.TakeFolder(_disk, Folder, identity, _newBirthId, finding: null);
+        }
+
+        SegmentedLog log;
+        try
+        {
+            log = OpenLog(identity);
+        }
+        catch (LogDamagedException damage) when (!damage.IsForeign)
+        {
+            identity = Rebuild(identity, FindConfiguration(identity, log: null), damage.Message, damage);
+            log = OpenLog(identity);
+        }
+
+        try
+        {
+            if (TryOpenStore(identity, log, out string damage) is { } store)
+            {
+                return (log, store);
+            }
+
+            if (log.FirstIndex == 1 || IncomingSnapshot.IsComplete(_disk, Folder, log))
+            {
+                SetStoreAside(damage);
+            }
+            else
+            {
+                // Without the state that the log begins after there is nothing to apply its entries to.
+                damage += $" The log begins at entry {log.FirstIndex}: it cannot make the store again.";
+                ClusterConfiguration? configuration = FindConfiguration(identity, log);
+                log.Dispose();
+                identity = Rebuild(identity, configuration, damage, null);
+                log = OpenLog(identity);
+            }
+
+            return (log, OpenStore(identity, log));
+        }
+        catch
+        {
+            log.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>How the store of a folder is opened.</summary>
+    public StoreOptions StoreOptions(FolderIdentity identity) => new()
+    {
+        Disk = _disk,
+        PageSizeBytes = _settings.Store.PageSizeBytes,
+        StoreId = identity.BirthId,
+        MaximumReaders = _settings.Store.ReadersMaximum,
+        MaximumUnwrittenBytes = _settings.Store.UnwrittenBytesMaximum,
+        IsLockedByCaller = true,
+    };
+
+    private SegmentedLog OpenLog(FolderIdentity identity)
+    {
+        string directory = NodeFiles.LogPath(Folder);
+        var progress = new RecoveryProgress(_tell, TimeProvider.System);
+        var options = new LogOptions
+        {
+            OwnerId = FolderIdentity.LogOwnerOf(identity.BirthId),
+            SegmentBytes = (int)_settings.LogSegmentBytes,
+            MaximumEntryBytes = LimitSettings.RequestBytesLargest + LimitSettings.RequestOverheadBytes,
+            Progress = progress.Report,
+        };
+        SegmentedLog log;
+        try
+        {
+            log = SegmentedLog.Open(_disk, directory, options);
+        }
+        catch (NotSupportedException e)
+        {
+            throw FolderChecks.OtherFormat(directory, e);
+        }
+        catch (LogDamagedException e) when (e.IsForeign)
+        {
+            throw new DataFolderException($"'{e.Path}' is of the log of another folder. Bring the folder back as it was.", e);
+        }
+
+        if (log.Recovery.CutBytes > 0)
+        {
+            NodeMetrics.TailCut(log.Recovery.CutBytes);
+            _tell($"Cut {log.Recovery.CutBytes} bytes off the log, from byte {log.Recovery.CutOffset} of '{log.Recovery.CutPath}' on: written before the last crash, "
+                + "and acknowledged to nobody.");
+        }
+
+        return log;
+    }
+
+    // Null if there is none to go on from, and why. Nothing is changed then.
+    private OpenStore? TryOpenStore(FolderIdentity identity, SegmentedLog log, out string damage, bool isSecondTry = false)
+    {
+        string path = NodeFiles.StorePath(Folder);
+        damage = "The store was found damaged, or its content unlike the other members', while the node ran.";
+        if (Quarantine.IsStoreMarked(_disk, Folder))
+        {
+            return null;
+        }
+
+        if (log.FirstIndex > 1 && !_disk.FileExists(path) && !IncomingSnapshot.IsComplete(_disk, Folder, log))
+        {
+            damage = $"'{path}' is missing.";
+            return null;
+        }
+
+        try
+        {
+            OpenStore store = OpenStore(identity, log);
+            ulong mark = store.Store.DurableMark;
+            if (log.FirstIndex == 1 || mark >= log.FirstIndex - 1)
+            {
+                return store;
+            }
+
+            // The disk lost what it had flushed: the log was shortened only after that.
+            store.Store.Dispose();
+            damage = mark == 0 ? $"'{path}' is empty." : $"'{path}' has gone back to entry {mark}.";
+        }
+        catch (StoreDamagedException e)
+        {
+            damage = e.Message;
+            if (e.IsUnreadable && StoreFileCheck.IsReadable(path, _disk, e.Page))
+            {
+                // The device was away for some seconds.
+                return isSecondTry
+                    ? throw new DataFolderException($"The device can read page {e.Page} of '{path}' now and then, but not always. Check the disk, then start this node again.", e)
+                    : TryOpenStore(identity, log, out damage, isSecondTry: true);
+            }
+        }
+
+        return null;
+    }
+
+    private void SetStoreAside(string damage)
+    {
+        string? taken = Quarantine.TakeStore(_disk, Folder);
+        NodeMetrics.FileQuarantined(DiskPart.Store);
+        _tell($"{damage} It is set aside as '{taken}'.");
+    }
+
+    // Touches what a start needs: damage there shows now and not later.
+    private OpenStore OpenStore(FolderIdentity identity, SegmentedLog log)
+    {
+        Store? store = null;
+        try
+        {
+            store = OpenNewestStore(log, StoreOptions(identity));
+            FolderChecks.RefuseForeignStore(store, identity, Folder);
+            var keyspace = new KeyspaceStateMachine(store);
+            _ = keyspace.Configuration;
+            return new OpenStore(store, keyspace);
+        }
+        catch (Exception e)
+        {
+            store?.Dispose();
+            if (e is NotSupportedException or KeyspaceCorruptException)
+            {
+                throw FolderChecks.OtherFormat(NodeFiles.StorePath(Folder), e);
+            }
+
+            throw;
+        }
+    }
+
+    // A snapshot is installed once the log begins after it. If the node stopped before the store was replaced, that is done now (R45, R46, R48).
+    private Store OpenNewestStore(SegmentedLog log, StoreOptions options)
+    {
+        string path = NodeFiles.StorePath(Folder);
+        bool waits = IncomingSnapshot.IsComplete(_disk, Folder, log);
+        Store? store = !waits || _disk.FileExists(path) ? Store.Open(path, options) : null;
+        if (waits && (store is null || store.DurableMark < log.FirstIndex - 1))
+        {
+            store?.Dispose();
+            IncomingSnapshot.ReplaceStore(_disk, Folder, log.FirstIndex - 1, log.TermAt(log.FirstIndex - 1));
+            store = Store.Open(path, options);
+        }
+
+        IncomingSnapshot.DiscardAll(_disk, Folder);
+        return store!;
+    }
+
+    private FolderIdentity Rebuild(FolderIdentity identity, ClusterConfiguration? configuration, string damage, Exception? cause)
+    {
+        if (RebuildBlocker(identity, configuration) is { } obstacle)
+        {
+            throw new DataFolderException($"{damage} {obstacle}", cause);
+        }
+
+        // What the exception advises is for a folder that is as it was.
+        string finding = cause is LogDamagedException log ? $"The log '{log.Path}' is damaged at byte {log.Offset}: {log.Finding}." : damage;
+        FolderIdentity anew = Quarantine.TakeFolder(_disk, Folder, identity, _newBirthId, finding);
+        NodeMetrics.FileQuarantined(DiskPart.Log);
+        _tell($"{finding} All files of member {identity.MemberId:x} are set aside in '{Path.Combine(Folder, "quarantine")}'. This node does not vote as that member "
+            + "any more; it asks to join as a new one in its place, and waits until the others have a quorum without it.");
+        return anew;
+    }
+    // What keeps this node from joining anew, with the remedy; null if nothing does.
+    private string? RebuildBlocker(FolderIdentity identity, ClusterConfiguration? configuration)
+    {
+        const string Remedy = "Put an undamaged copy of the whole folder back; harmony store salvage reads what can be read of a store.";
+
+        // Without those whom a change half done removes: the cluster goes on without them. And without learners, who cannot give a member its place again.
+        bool hasLearners = configuration?.Members.Any(m => m.IsLearner && m.Id.Value != identity.MemberId) ?? false;
+        string[] others = [.. configuration?.ToMessage().Members.Where(m => m.MemberId != identity.MemberId && !m.IsLearner).Select(m => m.RaftAddress) ?? []];
+        if (identity.ClusterId == 0 || (configuration is not null && others.Length == 0))
+        {
+            return hasLearners ? $"No other member has a vote: none could take this node in again. {Remedy}" : $"No other member has the data. {Remedy}";
+        }
+
+        if (!_settings.RejoinsWhenDamaged)
+        {
+            return $"Set harmony.recovery.rejoin-when-damaged = on, or run on another node: harmony member remove {identity.MemberId:x}; "
+                + $"harmony member add {_settings.Self.RaftAddress}. Then empty '{Folder}' and start this node with harmony.cluster.join = on.";
+        }
+
+        return _settings.Members.Count > 1 || _settings.Discovery.IsOn ? null
+            : others.Length > 0 ? $"{string.Join(", ", others)} can have the data, but harmony.cluster.members names nobody whom this node could ask. Add them there and start it again."
+            : $"harmony.cluster.members names no other member. If there is one, add it there and start this node again: it has the data. If not: {Remedy}";
+    }
+
+    /// <summary>The newest configuration that can be read although log or store is damaged; null if none can.</summary>
+    private ClusterConfiguration? FindConfiguration(FolderIdentity identity, SegmentedLog? log)
+    {
+        (ulong Index, ClusterConfiguration? Configuration) newest = default;
+        try
+        {
+            using var store = Store.Open(NodeFiles.StorePath(Folder), new StoreOptions { Disk = _disk, ReadOnly = true });
+            (ulong index, byte[] payload) = new KeyspaceStateMachine(store).Configuration;
+            newest = index == 0 || store.StoreId != identity.BirthId ? default : (index, ClusterConfiguration.Parse(payload));
+        }
+        catch (Exception e) when (e is StoreDamagedException or FileNotFoundException or NotSupportedException or KeyspaceCorruptException)
+        {
+            // Then the log has it, or nobody.
+        }
+
+        // The store is behind the log: members that came since are in there, as far as it can be read.
+        var inLog = (log is null
+            ? ConfigurationReader.ReadDamaged(_disk, NodeFiles.LogPath(Folder), FolderIdentity.LogOwnerOf(identity.BirthId))
+            : ConfigurationReader.Read(log, log.FirstIndex)).LastOrDefault();
+        if (inLog.Index.Value <= newest.Index)
+        {
+            return newest.Configuration;
+        }
+
+        // That a part of a log names nobody else does not say that nobody came later.
+        bool mayLack = log is null && newest.Configuration is null && inLog.Configuration.Members.Count == 1;
+        return mayLack ? null : inLog.Configuration;
+    }
+}
+
+/// <summary>A store and the keyspace in it.</summary>
+internal sealed record OpenStore(Store Store, KeyspaceStateMachine Keyspace);

@@ -1,0 +1,124 @@
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Keyspace;
+
+/// <summary>
+/// Reads a log entry that has nothing but puts of a key and a value, of a session or not, as most have, where it lies: a <see cref="CommandBatch"/> makes half a dozen objects of each, on every member.
+/// </summary>
+/// <remarks>It accepts only what the parser would, encoded as protobuf encodes it, and leaves everything else to <see cref="CommandBatchDecoder"/>.</remarks>
+internal static class PutFastPath
+{
+    // Field numbers of commands.proto, each with the wire type of a length and as many bytes.
+    private const byte Commands = (1 << 3) | 2;
+    private const byte Put = (1 << 3) | 2;
+    private const byte Session = (8 << 3) | 2;
+    private const byte Key = (1 << 3) | 2;
+    private const byte Value = (2 << 3) | 2;
+
+    // The same with the wire type of a number.
+    private const byte SessionId = 1 << 3;
+    private const byte Sequence = 2 << 3;
+    private const byte AnsweredThrough = 3 << 3;
+
+    // 63 bits, which cannot overflow.
+    private const int NumberBytesMax = 9;
+
+    /// <summary>How many puts an entry has; 0 if it has anything else, too.</summary>
+    public static int Count(ReadOnlySpan<byte> entry)
+    {
+        var count = 0;
+        for (; !entry.IsEmpty; count++)
+        {
+            if (!TryTake(ref entry, out _))
+            {
+                return 0;
+            }
+        }
+
+        return count;
+    }
+
+    /// <summary>Takes the next put.</summary>
+    /// <param name="entry">What is left of the entry.</param>
+    /// <param name="put">The put, in the entry.</param>
+    /// <returns>False if there is something else; the entry is as far as it was read then.</returns>
+    public static bool TryTake(scoped ref ReadOnlySpan<byte> entry, out PlainPut put)
+    {
+        put = default;
+        if (!TryTakeField(ref entry, Commands, out var command) || !TryTakeField(ref command, Put, out var fields)
+            || !TryTakeField(ref fields, Key, out var key) || !TryTakeField(ref fields, Value, out var value) || !fields.IsEmpty || key.Length > KeyspaceLayout.KeyBytesMax)
+        {
+            return false;
+        }
+
+        SessionSequence session = default;
+        var isPlain = command.IsEmpty || (TryTakeField(ref command, Session, out var request) && command.IsEmpty && TryReadSession(request, out session));
+        put = new PlainPut(key, value, session);
+        return isPlain;
+    }
+
+    private static bool TryReadSession(ReadOnlySpan<byte> fields, out SessionSequence session)
+    {
+        session = new SessionSequence(TakeNumber(ref fields, SessionId), TakeNumber(ref fields, Sequence), TakeNumber(ref fields, AnsweredThrough));
+        return fields.IsEmpty && session.IsPossible;
+    }
+
+    // 0, which is not encoded, if something else comes next, or the number is longer than it must be. Nothing is taken then.
+    private static ulong TakeNumber(scoped ref ReadOnlySpan<byte> rest, byte tag)
+    {
+        if (rest.IsEmpty || rest[0] != tag)
+        {
+            return 0;
+        }
+
+        ulong number = 0;
+        for (var i = 1; i < rest.Length && i <= NumberBytesMax && rest[i] != 0; i++)
+        {
+            number |= (ulong)(rest[i] & 0x7F) << (7 * (i - 1));
+            if (rest[i] < 0x80)
+            {
+                rest = rest[(i + 1)..];
+                return number;
+            }
+        }
+
+        return 0;
+    }
+
+    // A length of one or two bytes, no longer than it must be. Empty fields are not encoded, so they are not taken either.
+    private static bool TryTakeField(scoped ref ReadOnlySpan<byte> rest, byte tag, out ReadOnlySpan<byte> field)
+    {
+        field = default;
+        if (rest.Length < 3 || rest[0] != tag || (rest[1] >= 0x80 && rest[2] is 0 or >= 0x80))
+        {
+            return false;
+        }
+
+        var head = rest[1] < 0x80 ? 2 : 3;
+        var length = head == 2 ? rest[1] : (rest[1] & 0x7F) | (rest[2] << 7);
+        if (length == 0 || length > rest.Length - head)
+        {
+            return false;
+        }
+
+        field = rest.Slice(head, length);
+        rest = rest[(head + length)..];
+        return true;
+    }
+}
+
+/// <summary>A put as it lies in a log entry.</summary>
+/// <param name="key">Not empty.</param>
+/// <param name="value">Not empty.</param>
+/// <param name="session">Which request of which session it is; the default for none.</param>
+internal readonly ref struct PlainPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, SessionSequence session)
+{
+    /// <summary>The key.</summary>
+    public ReadOnlySpan<byte> Key { get; } = key;
+
+    /// <summary>The value.</summary>
+    public ReadOnlySpan<byte> Value { get; } = value;
+
+    /// <summary>Which request of which session it is; the default for none.</summary>
+    public SessionSequence Session { get; } = session;
+}

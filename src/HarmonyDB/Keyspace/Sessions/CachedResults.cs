@@ -1,0 +1,92 @@
+using System.Buffers;
+using Google.Protobuf;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Keyspace;
+
+/// <summary>
+/// The answers to consecutive requests of a session that one entry had: varint count, then for each answer its varint length and a <see cref="CommandResult"/>. One
+/// entry of the tree for all of them, so that remembering answers costs a batch of commands little more than a single one.
+/// </summary>
+internal sealed class CachedResults
+{
+    private readonly ArrayBufferWriter<byte> _answers = new();
+
+    /// <summary>The sequence of the first answer. 0 while there is none.</summary>
+    public ulong FirstSequence { get; private set; }
+
+    /// <summary>How many there are.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>Their size, in bytes.</summary>
+    public int AnswerBytes => _answers.WrittenCount;
+
+    /// <summary>Whether the answer to this request can be added: it is the next one, or the first.</summary>
+    public bool Continues(ulong sequence) => Count == 0 || sequence == FirstSequence + (ulong)Count;
+
+    /// <summary>Adds the answer to a request that <see cref="Continues"/>.</summary>
+    public void Add(ulong sequence, CommandResult answer)
+    {
+        FirstSequence = Count == 0 ? sequence : FirstSequence;
+        Count++;
+        var bytes = answer.CalculateSize();
+        _answers.Advance(Varint.Write(_answers.GetSpan(Varint.BytesMax), (ulong)bytes));
+        answer.WriteTo(_answers.GetSpan(bytes)[..bytes]);
+        _answers.Advance(bytes);
+    }
+
+    /// <summary>The stored form.</summary>
+    public byte[] ToBytes()
+    {
+        Span<byte> count = stackalloc byte[Varint.BytesMax];
+        count = count[..Varint.Write(count, (ulong)Count)];
+        return [.. count, .. _answers.WrittenSpan];
+    }
+
+    /// <summary>Begins anew, without answers.</summary>
+    public void Clear()
+    {
+        (FirstSequence, Count) = (0, 0);
+        _answers.ResetWrittenCount();
+    }
+
+    /// <summary>How many answers a stored run has.</summary>
+    /// <exception cref="KeyspaceCorruptException">It is none.</exception>
+    public static ulong CountOf(ReadOnlySpan<byte> stored) => Varint.Read(ref stored);
+
+    /// <summary>Reads an answer of a stored run.</summary>
+    /// <param name="stored">The run.</param>
+    /// <param name="position">Which; below <see cref="CountOf"/>.</param>
+    /// <exception cref="KeyspaceCorruptException">The run is damaged.</exception>
+    public static CommandResult Read(ReadOnlySpan<byte> stored, ulong position)
+    {
+        var rest = stored;
+        Varint.Read(ref rest);
+        for (; position > 0; position--)
+        {
+            Take(ref rest);
+        }
+
+        try
+        {
+            return WireParser.ParseStored(CommandResult.Parser, Take(ref rest));
+        }
+        catch (MalformedMessageException e)
+        {
+            throw new KeyspaceCorruptException("An answer that a session keeps cannot be read.", e);
+        }
+    }
+
+    private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> rest)
+    {
+        var bytes = Varint.Read(ref rest);
+        if (bytes > (ulong)rest.Length)
+        {
+            throw new KeyspaceCorruptException("An answer that a session keeps is cut short.");
+        }
+
+        var answer = rest[..(int)bytes];
+        rest = rest[(int)bytes..];
+        return answer;
+    }
+}

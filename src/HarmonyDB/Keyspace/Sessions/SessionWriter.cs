@@ -1,0 +1,310 @@
+using System.Buffers.Binary;
+using HarmonyDB.Messages;
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.Keyspace;
+
+/// <summary>
+/// The sessions in a store transaction: which of their requests were carried out, and the first answers to those that may come again (Raft dissertation, section 6.3). All
+/// of it is decided by the entries alone: a session is as old as the entry that last had a request of it. Batches without requests of sessions never open its trees.
+/// </summary>
+internal sealed class SessionWriter
+{
+    private const int AnswerKeyBytes = KeyspaceLayout.SessionIdBytes + sizeof(ulong);
+
+    // What a run takes in the tree beyond its answers, so that many small ones are bounded, too.
+    private const int RunOverheadBytes = 32;
+
+    private readonly WriteTransaction _transaction;
+    private readonly Dictionary<ulong, Session?> _known = [];
+    private readonly List<Session> _used = [];
+    private TreeWriter? _sessions;
+    private TreeWriter? _answers;
+    private StateHash _hash;
+    private ulong _registeredIn;
+    private uint _registered;
+
+    /// <summary>Creates it for a transaction, which stays its owner's.</summary>
+    public SessionWriter(WriteTransaction transaction)
+    {
+        _transaction = transaction;
+    }
+
+    /// <summary>What was done so far adds this to the hash of the content, modulo 2^64.</summary>
+    public ulong HashDifference => _hash.Value;
+
+    private TreeWriter Sessions => _sessions ??= _transaction.OpenTree(KeyspaceLayout.SessionsTree);
+
+    private TreeWriter Answers => _answers ??= _transaction.OpenTree(KeyspaceLayout.SessionAnswersTree);
+
+    /// <summary>Registers a session. If there are too many, the one that was used least lately ends.</summary>
+    /// <param name="index">The entry that registers it.</param>
+    /// <returns>Its id: never 0, and never another session's.</returns>
+    public ulong Register(ulong index)
+    {
+        EndEntry(index);
+        if (Sessions.Count >= KeyspaceLayout.SessionsMax)
+        {
+            Remove(LeastLatelyUsed());
+        }
+
+        // Entries are many, but commands of one entry are no more than 2^16.
+        var id = checked((index << 16) + _registered++);
+        var session = new Session(id, new SessionRecord(index, 0, 0, 0));
+        _known[id] = session;
+        Write(session, isNew: true);
+        return id;
+    }
+
+    /// <summary>Ends sessions that were not used after an entry, the oldest registered first, no more than <see cref="KeyspaceLayout.SessionsExpiredPerCommand"/>.</summary>
+    /// <param name="unusedSince">Index of the entry.</param>
+    /// <param name="index">The entry that ends them.</param>
+    public void Expire(ulong unusedSince, ulong index)
+    {
+        EndEntry(index);
+        foreach (var id in UnusedSince(unusedSince))
+        {
+            Remove(id);
+        }
+    }
+
+    /// <summary>What is answered to a request that was carried out before, or of which that cannot be told any more.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="index">The entry that has it.</param>
+    /// <returns>The first answer, or a refusal. Null when it is to be carried out now, and <see cref="Keep"/> to be told the answer.</returns>
+    public CommandResult? Recall(SessionSequence request, ulong index)
+    {
+        if (Find(request.Id) is not { } session)
+        {
+            return Expired();
+        }
+
+        if (session.UsedIn != index)
+        {
+            session.UsedIn = index;
+            _used.Add(session);
+        }
+
+        var record = session.Record;
+        session.Record = record with { LastUsed = index, LetGoThrough = Math.Max(record.LetGoThrough, request.AnsweredThrough) };
+        if (request.Sequence <= session.Record.LetGoThrough)
+        {
+            return Expired();
+        }
+
+        if (request.Sequence > record.HighestSequence)
+        {
+            return null;
+        }
+
+        // There is none if it was overtaken by later ones.
+        WriteRun(session);
+        return FindAnswer(session.Id, request.Sequence);
+    }
+
+    /// <summary>Keeps the answer to a request that was just carried out.</summary>
+    /// <param name="request">A request that <see cref="Recall"/> said is to be carried out.</param>
+    /// <param name="answer">The answer. Of a large one it is only kept that the command was carried out.</param>
+    public void Keep(SessionSequence request, CommandResult answer)
+    {
+        var session = Find(request.Id)!;
+        if (answer.Refusal == CommandRefusal.NotRefused && answer.CalculateSize() > KeyspaceLayout.KeptAnswerBytesMax)
+        {
+            answer = ResultBudget.LeaveOut(answer);
+        }
+
+        if (!session.Run.Continues(request.Sequence) || session.Run.AnswerBytes >= KeyspaceLayout.KeptAnswerBytesMax)
+        {
+            WriteRun(session);
+        }
+
+        session.Run.Add(request.Sequence, answer);
+        session.Record = session.Record with { HighestSequence = Math.Max(session.Record.HighestSequence, request.Sequence) };
+    }
+
+    /// <summary>Writes what the entry did to sessions, and lets go of answers that nobody will ask for, or that are too many.</summary>
+    /// <param name="index">The entry.</param>
+    public void EndEntry(ulong index)
+    {
+        if (_used.Count > 0)
+        {
+            foreach (var session in _used)
+            {
+                session.UsedIn = 0;
+                WriteRun(session);
+                LetGo(session);
+                Write(session, isNew: false);
+            }
+
+            _used.Clear();
+        }
+
+        _registered = _registeredIn == index ? _registered : 0;
+        _registeredIn = index;
+    }
+
+    private static CommandResult Expired() => new() { Refusal = CommandRefusal.SessionExpired };
+
+    private static void WriteAnswerKey(Span<byte> key, ulong session, ulong sequence)
+    {
+        BinaryPrimitives.WriteUInt64BigEndian(key, session);
+        BinaryPrimitives.WriteUInt64BigEndian(key[KeyspaceLayout.SessionIdBytes..], sequence);
+    }
+
+    private static ulong SequenceOf(ReadOnlySpan<byte> answerKey) => answerKey.Length == AnswerKeyBytes
+        ? BinaryPrimitives.ReadUInt64BigEndian(answerKey[KeyspaceLayout.SessionIdBytes..])
+        : throw new KeyspaceCorruptException($"Answers of a session have a key of {answerKey.Length} bytes instead of {AnswerKeyBytes}.");
+
+    private Session? Find(ulong id)
+    {
+        if (!_known.TryGetValue(id, out var session))
+        {
+            Span<byte> key = stackalloc byte[KeyspaceLayout.SessionIdBytes];
+            BinaryPrimitives.WriteUInt64BigEndian(key, id);
+            session = Sessions.TryGet(key, out var stored) ? new Session(id, SessionRecord.Read(stored)) : null;
+            _known.Add(id, session);
+        }
+
+        return session;
+    }
+
+    private CommandResult? FindAnswer(ulong session, ulong sequence)
+    {
+        Span<byte> key = stackalloc byte[AnswerKeyBytes];
+        WriteAnswerKey(key, session, sequence);
+        using var cursor = Answers.OpenCursor();
+        if (!cursor.SeekFloor(key) || SessionReader.ReadId(cursor.Key) != session)
+        {
+            return null;
+        }
+
+        var position = sequence - SequenceOf(cursor.Key);
+        return position < CachedResults.CountOf(cursor.Value) ? CachedResults.Read(cursor.Value, position) : null;
+    }
+
+    private void WriteRun(Session session)
+    {
+        if (session.Run.Count == 0)
+        {
+            return;
+        }
+
+        Span<byte> key = stackalloc byte[AnswerKeyBytes];
+        WriteAnswerKey(key, session.Id, session.Run.FirstSequence);
+        var run = session.Run.ToBytes();
+        Answers.Put(key, run);
+        _hash.Add(key, run, KeyspaceLayout.SessionAnswersHashPart);
+        session.Record = session.Record with { AnswerBytes = session.Record.AnswerBytes + RunOverheadBytes + run.Length };
+        session.Run.Clear();
+    }
+
+    // Runs go as a whole, the oldest first.
+    private void LetGo(Session session)
+    {
+        if (session.Record.AnswerBytes == 0)
+        {
+            return;
+        }
+
+        Span<byte> key = stackalloc byte[AnswerKeyBytes];
+        WriteAnswerKey(key, session.Id, 0);
+        using var cursor = Answers.OpenCursor();
+        for (var found = cursor.SeekCeiling(key); found && SessionReader.ReadId(cursor.Key) == session.Id; found = cursor.Next())
+        {
+            var last = SequenceOf(cursor.Key) + CachedResults.CountOf(cursor.Value) - 1;
+            var record = session.Record;
+            if (last > record.LetGoThrough && record.AnswerBytes <= KeyspaceLayout.SessionAnswerBytesMax)
+            {
+                break;
+            }
+
+            session.Record = record with
+            {
+                AnswerBytes = record.AnswerBytes - RunOverheadBytes - cursor.Value.Length,
+                LetGoThrough = Math.Max(record.LetGoThrough, last),
+            };
+            _hash.Remove(cursor.Key, cursor.Value, KeyspaceLayout.SessionAnswersHashPart);
+            cursor.Key.CopyTo(key);
+            Answers.Delete(key);
+        }
+    }
+
+    private void Write(Session session, bool isNew)
+    {
+        Span<byte> key = stackalloc byte[KeyspaceLayout.SessionIdBytes];
+        Span<byte> stored = stackalloc byte[SessionRecord.Bytes];
+        BinaryPrimitives.WriteUInt64BigEndian(key, session.Id);
+        if (!isNew && Sessions.TryGet(key, out var before))
+        {
+            _hash.Remove(key, before, KeyspaceLayout.SessionsHashPart);
+        }
+
+        session.Record.Write(stored);
+        Sessions.Put(key, stored);
+        _hash.Add(key, stored, KeyspaceLayout.SessionsHashPart);
+    }
+
+    private ulong LeastLatelyUsed()
+    {
+        (ulong LastUsed, ulong Id) least = (ulong.MaxValue, 0);
+        using var cursor = Sessions.OpenCursor();
+        for (var found = cursor.SeekCeiling([]); found; found = cursor.Next())
+        {
+            (ulong LastUsed, ulong Id) candidate = (SessionRecord.Read(cursor.Value).LastUsed, SessionReader.ReadId(cursor.Key));
+            least = candidate.CompareTo(least) < 0 ? candidate : least;
+        }
+
+        return least.Id;
+    }
+
+    private List<ulong> UnusedSince(ulong unusedSince)
+    {
+        var ids = new List<ulong>();
+        using var cursor = Sessions.OpenCursor();
+        for (var found = cursor.SeekCeiling([]); found && ids.Count < KeyspaceLayout.SessionsExpiredPerCommand; found = cursor.Next())
+        {
+            if (SessionRecord.Read(cursor.Value).LastUsed <= unusedSince)
+            {
+                ids.Add(SessionReader.ReadId(cursor.Key));
+            }
+        }
+
+        return ids;
+    }
+
+    private void Remove(ulong id)
+    {
+        Span<byte> key = stackalloc byte[AnswerKeyBytes];
+        WriteAnswerKey(key, id, 0);
+        using (var cursor = Answers.OpenCursor())
+        {
+            for (var found = cursor.SeekCeiling(key); found && SessionReader.ReadId(cursor.Key) == id; found = cursor.Next())
+            {
+                _hash.Remove(cursor.Key, cursor.Value, KeyspaceLayout.SessionAnswersHashPart);
+                cursor.Key.CopyTo(key);
+                Answers.Delete(key);
+            }
+        }
+
+        var session = key[..KeyspaceLayout.SessionIdBytes];
+        if (Sessions.TryGet(session, out var stored))
+        {
+            _hash.Remove(session, stored, KeyspaceLayout.SessionsHashPart);
+            Sessions.Delete(session);
+        }
+
+        _known[id] = null;
+    }
+
+    private sealed class Session(ulong id, SessionRecord record)
+    {
+        public ulong Id { get; } = id;
+
+        public SessionRecord Record { get; set; } = record;
+
+        public CachedResults Run { get; } = new();
+
+        /// <summary>The entry in which it is among those to be written; 0 for none.</summary>
+        public ulong UsedIn { get; set; }
+    }
+}

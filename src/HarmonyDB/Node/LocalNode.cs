@@ -1,0 +1,490 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Akka.Actor;
+using Akka.Configuration;
+using HarmonyDB.Actors;
+using HarmonyDB.Configuration;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Dispatch;
+using HarmonyDB.Housekeeping;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Leases;
+using HarmonyDB.Raft;
+using HarmonyDB.Replication;
+using HarmonyDB.Requests;
+using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Tree;
+using HarmonyDB.Telemetry;
+using Microsoft.Extensions.Logging;
+using LogLevel = Microsoft.Extensions.Logging.LogLevel;
+using ReadConsistency = HarmonyDB.Client.ReadConsistency;
+
+namespace HarmonyDB.Node;
+
+/// <summary>A node in this process, as its callers see it: starts its parts, and holds what they share.</summary>
+internal sealed class LocalNode
+{
+    private readonly TaskCompletionSource<NodeStopReason> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly long _started = TimeProvider.System.GetTimestamp();
+    private readonly ExtendedActorSystem _system;
+    private readonly NodeLog _log;
+    private readonly NodeGauges _gauges;
+    private IActorRef _supervisor = ActorRefs.Nobody;
+    private NodeIncarnation _life;
+    private ReplicaView _view;
+
+    // The supervisor's: a life whose files are open although the next one has begun, what was wrong with its state, when that was, and the work on a thread of the pool.
+    private NodeIncarnation? _ending;
+    private Exception? _divergence;
+    private TimeSpan? _begunAnewAt;
+    private Task _reopening = Task.CompletedTask;
+
+    private LocalNode(ExtendedActorSystem system, HarmonySettings settings, NodeFiles files, ReplicaRestore restore, ILoggerFactory loggers, NodeLog log)
+    {
+        _system = system;
+        _log = log;
+        Settings = settings;
+        Loggers = loggers;
+        _life = new NodeIncarnation(NewMailbox());
+        _life.Opened(files, LacksData(Settings, files, restore));
+        _view = ViewOf(restore);
+        _gauges = new NodeGauges(settings.Name, () => View, () => Life.OpenFiles);
+    }
+
+    /// <summary>The settings.</summary>
+    public HarmonySettings Settings { get; }
+
+    /// <summary>Where it logs.</summary>
+    public ILoggerFactory Loggers { get; }
+
+    /// <summary>Ends when all parts have stopped and the data folder is free.</summary>
+    public Task<NodeStopReason> Completion => _completion.Task;
+
+    /// <summary>What callers deal with now. After it ended there may be another one.</summary>
+    public NodeIncarnation Life => Volatile.Read(ref _life);
+
+    /// <summary>The same, for those who need what it has applied.</summary>
+    /// <exception cref="Client.RequestTimeoutException">The node makes its store anew, and serves nothing.</exception>
+    public NodeIncarnation ServingLife
+    {
+        get
+        {
+            NodeIncarnation life = Life;
+            life.ThrowUnlessServing();
+            return life;
+        }
+    }
+
+    /// <summary>Why this node can be a cluster only by itself; null when it can have peers.</summary>
+    public string? PeerProblem { get; private init; }
+
+    /// <summary>The data folder, for reads of the store.</summary>
+    /// <exception cref="Client.RequestTimeoutException">The node begins anew, and it is not open.</exception>
+    public NodeFiles Files => Life.Files;
+
+    /// <summary>What the replica last showed of itself.</summary>
+    public ReplicaView View => Volatile.Read(ref _view);
+
+    /// <summary>Starts a node with the system's configuration.</summary>
+    /// <param name="system">Where its actors run.</param>
+    /// <param name="loggers">Where it logs; null for the system's own log.</param>
+    public static LocalNode Start(ExtendedActorSystem system, ILoggerFactory? loggers)
+    {
+        HarmonySettings settings = HarmonySettings.From(system.Settings.Config);
+        NodeRequirements.Require(system, settings);
+        system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(NodeDispatchers.Definitions));
+
+        // In the configuration: Akka.NET forgets serializers added in code when another extension, such as Sharding, brings its defaults.
+        system.Settings.InjectTopLevelFallback(HarmonyConfig.Akka);
+
+        ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
+        var log = new NodeLog(factory.CreateLogger(NodeLog.Category));
+        NodeRequirements.Warn(system.Settings.Config, settings, log);
+
+        string? peerProblem = NodeRequirements.PeerProblemOf(system, settings);
+        (NodeFiles files, ReplicaRestore restore) = Open(settings, log, peerProblem);
+        try
+        {
+            var node = new LocalNode(system, settings, files, restore, factory, log) { PeerProblem = peerProblem };
+            node._supervisor = system.ActorOf(Props.Create(() => new HarmonySupervisor(node.Parts(node.Life, restore))).WithMailbox(NodeDispatchers.Mailbox), "harmony");
+            node.CatchUp(node.Life);
+            return node;
+        }
+        catch
+        {
+            files.Dispose();
+            throw;
+        }
+    }
+
+    /// <exception cref="Client.NodeStoppedException">It has stopped for good.</exception>
+    public void ThrowIfStopped()
+    {
+        if (Completion.IsCompletedSuccessfully)
+        {
+            throw new Client.NodeStoppedException($"The node has stopped: {Completion.Result.Reason}", Completion.Result.Failure);
+        }
+    }
+
+    /// <summary>Whether Akka.Cluster ends the ActorSystem: the node stops in good order then, but is to be started again as after a failure.</summary>
+    public bool IsDowned { get; set; }
+
+    /// <summary>Stops the node and waits until it has. A leader hands over first: the others need not wait until they miss it.</summary>
+    /// <exception cref="TimeoutException">It has not stopped in time; it does once its disk lets it.</exception>
+    public async Task<NodeStopReason> StopAsync(TimeSpan timeout)
+    {
+        try
+        {
+            if (!Completion.IsCompleted)
+            {
+                await HandOverAsync().ConfigureAwait(false);
+                Life.Stop();
+                if (!await _supervisor.GracefulStop(timeout, new StopParts()).WaitAsync(timeout).ConfigureAwait(false) && !Completion.IsCompleted)
+                {
+                    throw new TimeoutException("Its parts have not stopped.");
+                }
+            }
+
+            // The supervisor has no parts to wait for while the node begins anew.
+            return await Completion.WaitAsync(timeout).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is TaskCanceledException or TimeoutException)
+        {
+            // For callers it is no cancellation, which they may take for their own.
+            throw new TimeoutException($"The node has not stopped within {timeout.TotalSeconds} s.", e);
+        }
+    }
+
+    private async Task HandOverAsync()
+    {
+        if (!View.IsLeader || View.Configuration is not { } configuration || configuration.Members.Count(m => !m.IsLearner) < 2)
+        {
+            return;
+        }
+
+        TimeSpan patience = 2 * Settings.Raft.ElectionTimeoutMaximum;
+        try
+        {
+            NodeIncarnation life = Life;
+            NodeActors actors = await life.ActorsAsync(patience, CancellationToken.None).ConfigureAwait(false);
+            await actors.Parts.Members.Ask<ChangeAnswer>(new SubmitTransfer(MemberId.None, patience), 2 * patience, life.Ended).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is AskTimeoutException or OperationCanceledException or Client.HarmonyException)
+        {
+            // It stops all the same: the others elect a leader once they miss this one.
+        }
+    }
+
+    /// <summary>The header of an answer at a revision.</summary>
+    public Client.ResponseHeader Header(long revision)
+    {
+        ReplicaView view = View;
+        return new Client.ResponseHeader(view.Identity.ClusterId, view.Identity.MemberId, revision, view.Term.Value);
+    }
+
+    /// <summary>Reads the store on the caller's thread.</summary>
+    /// <param name="read">Gets a snapshot, which is valid while it runs.</param>
+    /// <exception cref="Client.TooManyRequestsException">All readers of the store are in use.</exception>
+    /// <exception cref="Client.NodeStoppedException">The node stops or has stopped, perhaps because its store is damaged.</exception>
+    /// <exception cref="Client.RequestTimeoutException">The node makes its store anew, and serves nothing.</exception>
+    public TResult Read<TResult>(Func<ReadTransaction, TResult> read) => Read(Life, read);
+
+    /// <inheritdoc cref="Read{TResult}(Func{ReadTransaction, TResult})"/>
+    /// <param name="life">Whose store.</param>
+    /// <param name="read">Gets a snapshot, which is valid while it runs.</param>
+    public TResult Read<TResult>(NodeIncarnation life, Func<ReadTransaction, TResult> read)
+    {
+        using ReadTransaction transaction = BeginRead(life);
+        try
+        {
+            TResult result = read(transaction);
+            return life.EndOfScans.IsCancellationRequested ? throw life.IsOver() : result;
+        }
+        catch (Exception e) when (e is ObjectDisposedException || (e is StoreDamagedException or KeyspaceCorruptException && life.Ended.IsCancellationRequested))
+        {
+            throw life.IsOver(e);
+        }
+        catch (StoreDamagedException e)
+        {
+            throw StoppedBy(life, e);
+        }
+    }
+
+    /// <summary>A snapshot of the store, for whoever disposes it soon.</summary>
+    /// <param name="life">Whose store.</param>
+    /// <exception cref="Client.TooManyRequestsException">All readers of the store are in use.</exception>
+    /// <exception cref="Client.NodeStoppedException">The node has stopped, or stops now, because its store is damaged.</exception>
+    /// <exception cref="Client.RequestTimeoutException">The node makes its store anew, and serves nothing.</exception>
+    public ReadTransaction BeginRead(NodeIncarnation life)
+    {
+        try
+        {
+            return life.BeginRead();
+        }
+        catch (TooManyReadersException)
+        {
+            throw new Client.TooManyRequestsException($"{Settings.Store.ReadersMaximum} reads are under way on this node already (harmony.store.max-readers).");
+        }
+        catch (StoreDamagedException e)
+        {
+            throw StoppedBy(life, e);
+        }
+    }
+
+    /// <summary>
+    /// A reader found a damaged page: stops the node, whose next start sets the store aside, and gives what to tell the reader. A store that is given up already is no reason to stop.
+    /// </summary>
+    /// <param name="life">Whose store it is.</param>
+    /// <param name="damage">What was found.</param>
+    public Client.HarmonyException StoppedBy(NodeIncarnation life, StoreDamagedException damage)
+    {
+        if (life.FoundCorrupt.IsCancellationRequested)
+        {
+            return life.IsOver(damage);
+        }
+
+        string finding = damage.IsUnreadable ? "cannot be read" : "is damaged";
+        _supervisor.Tell(new PartFailed($"The store {finding}", damage));
+        return new Client.NodeStoppedException($"The node stops, its store {finding}: {damage.Message}", damage);
+    }
+
+    /// <summary>Whether a read may begin now without a question to anyone.</summary>
+    /// <param name="consistency">What the read may be.</param>
+    public bool MayReadNow(ReadConsistency consistency) => consistency switch
+    {
+        ReadConsistency.Serializable => true,
+        ReadConsistency.Lease => HoldsLease(),
+        _ => Settings.Raft.LeaseReads == LeaseReadMode.On && HoldsLease(),
+    };
+
+    /// <summary>
+    /// Whether this node leads by a lease that runs now, and has applied all that is committed: a snapshot begun after this is linearizable without a question to
+    /// anyone (Raft dissertation, section 6.4.1). The clock is read after the call and after what the replica showed, and no other leader can have acknowledged
+    /// anything before that moment. What another node may have shown of this leader's entries, this one told it to commit after it had shown the index here.
+    /// </summary>
+    private bool HoldsLease()
+    {
+        ReplicaView view = View;
+        return view.LeaseUntil is { } until && Clock() < until && Life.OpenFiles is { } files && files.Keyspace.AppliedIndex >= view.Commit.Value;
+    }
+
+    private void Publish(NodeIncarnation life, ReplicaView view)
+    {
+        ReplicaView before = View;
+        _gauges.Changed(before, view);
+        if (before.Identity.IsBlank && !view.Identity.IsBlank && view.Configuration is null && !life.LacksData)
+        {
+            // Its settings do not say that it joins, and yet the cluster was there before it: whoever is born with one knows the members.
+            life.HasJoined();
+            CatchUp(life);
+        }
+
+        Volatile.Write(ref _view, view);
+    }
+
+    // On a thread of the pool: it asks the actor that may be the caller.
+    private void CatchUp(NodeIncarnation life) => _ = Task.Run(() => new NodeRequests(this, Settings.Limits.RequestTimeout, usesSession: false).CatchUpAsync(life));
+
+    // Monotonic: a wall clock that jumps must not start elections.
+    private TimeSpan Clock() => TimeProvider.System.GetElapsedTime(_started);
+
+    private NodeParts Parts(NodeIncarnation life, ReplicaRestore restore)
+    {
+        NodeFiles files = life.Files;
+        RaftSettings raft = Settings.Raft;
+        ReplicaOptions options = Settings.ToReplicaOptions();
+        var random = new SeededRandomSource(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)));
+        var tick = TimeSpan.FromMilliseconds(1);
+
+        // akka.tcp, or akka.ssl.tcp with TLS.
+        string protocol = _system.Provider.DefaultAddress.Protocol;
+        Func<string, ICanTell> Locator(string actor) => address => _system.ActorSelection($"{protocol}://{_system.Name}@{address}/user/harmony/{actor}");
+        return new NodeParts(
+            Log: () => LogActor.Props(files, Settings.LogStallThreshold),
+            Storage: () => StorageActor.Props(files, Settings.Store, Settings.LogStallThreshold),
+            Snapshots: () => SnapshotActor.Props(files, life.Stopping),
+            Members: () => MembershipActor.Props(() => View.Identity.ClusterId, Clock, Locator("members")),
+            Client: () => ClientActor.Props(Settings, () => View.Identity.ClusterId, Clock, Locator("client"), () => life.FoundCorrupt.IsCancellationRequested),
+            Leases: client => LeaseActor.Props(
+                new LeaseActorSettings(
+                    new LessorOptions(Settings.LeaseCheckpointInterval, raft.ElectionTimeoutMaximum),
+                    Settings.Limits, () => View.Identity.ClusterId, Clock, Locator("leases"), () => ReadLeases(files))
+                {
+                    WasFoundCorrupt = () => life.FoundCorrupt.IsCancellationRequested,
+                },
+                client),
+            Housekeeping: client => HousekeepingActor.Props(
+                new HousekeepingSettings(Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, Clock, files.BeginRead, Voters)
+                {
+                    Health = () => Health(life),
+                    StopServing = life.StopServing,
+                    Stopping = life.Stopping,
+                },
+                client),
+            Raft: parts => RaftActor.Props(new RaftActorSettings(
+                now => new Replica(options, restore, random, now), Clock, tick, Locator("raft"), parts, view => Publish(life, view))
+            {
+                LateTickThreshold = raft.ElectionTimeoutMinimum / 2,
+                CommitNoticeDelay = Settings.Raft.CommitNoticeDelay,
+            }),
+            Watch: storage => WatchActor.Props(files, storage, Settings.Watch.ProgressInterval, Settings.Watch.ToLimits()),
+            Started: (parts, watch) => life.Started(new NodeActors(parts, watch)),
+            Stopped: Stopped)
+        {
+            Stopping = life.Stop,
+            RebuildBlocker = RebuildBlocker,
+            Rebuild = RebuildAsync,
+            Cluster = !Settings.Discovery.IsOn ? null : (members, raftActor) => ClusterMembershipActor.Props(new ClusterMembershipSettings(
+                Settings.Discovery, Settings.Self.RaftAddress, Settings.Joins, Settings.Limits.RequestTimeout, members, raftActor, () => View, Clock)),
+        };
+    }
+
+    private static (LogIndex Applied, IReadOnlyList<(long Id, LeaseRecord Record)> Leases) ReadLeases(NodeFiles files)
+    {
+        using ReadTransaction read = files.BeginRead();
+        return (new LogIndex(read.Mark), LeaseReader.All(read));
+    }
+
+    private MemberHealth Health(NodeIncarnation life)
+    {
+        ReplicaView view = View;
+        return new MemberHealth(view.IsDiskFull, life.HasCorruptState, [.. view.Configuration?.Members.Select(m => m.Id.Value) ?? []]);
+    }
+
+    private (ulong Self, IReadOnlyCollection<ulong> Voters) Voters()
+    {
+        ReplicaView view = View;
+        return (view.Identity.MemberId, [.. view.Configuration?.Members.Where(m => !m.IsLearner).Select(m => m.Id.Value) ?? []]);
+    }
+
+    private static (NodeFiles Files, ReplicaRestore Restore) Open(HarmonySettings settings, NodeLog log, string? peerProblem)
+    {
+        NodeFiles files = NodeFiles.Open(settings, new SystemDisk(), Guid.NewGuid, text => log.Recovery(LogLevel.Warning, text));
+        try
+        {
+            ReplicaRestore restore = files.Restore(settings.Self);
+            return peerProblem is null || restore.Configuration is not { Members.Count: > 1 } ? (files, restore) : throw new ConfigurationProblemException(peerProblem);
+        }
+        catch
+        {
+            files.Dispose();
+            throw;
+        }
+    }
+
+    private static ReplicaView ViewOf(ReplicaRestore restore) => new(
+        restore.Identity, null, restore.HardState.Term, MemberId.None, restore.LastIndex, restore.HardState.Commit, restore.Applied, restore.Configuration);
+
+    // A store that has not caught up, or without content: it was damaged, never made durable, or is that of a member that has just come, as each may be that Akka.Cluster brings
+    // together. The log may have it all, but does not say how much is committed.
+    private static bool LacksData(HarmonySettings settings, NodeFiles files, ReplicaRestore restore) => files.CatchUp.IsSet
+        || (restore.Applied == LogIndex.Zero && (restore.Identity.ClusterId != 0 || restore.Identity.Replaces != default || settings.Joins || settings.Discovery.IsOn));
+
+    private ClientMailbox NewMailbox() => new(Settings.Limits.PendingRequestsMaximum, Settings.Limits.PendingBytesMaximum);
+
+    // A state unlike the others' is made anew from the log, or theirs: nothing else of the node is at fault. A second time soon after, something is.
+    private string? RebuildBlocker(Exception failure)
+    {
+        if (Settings.RefetchInterval is not { } interval || !StateDivergedException.IsCauseOf(failure))
+        {
+            return "";
+        }
+
+        TimeSpan now = Clock();
+        if (_begunAnewAt is { } before && now - before < interval)
+        {
+            return $" That was so {(now - before).TotalMinutes:F0} minutes ago already, and the store was made anew then. Look for a fault of this machine's memory or disk before "
+                + "the node is started again (harmony.recovery.refetch-interval).";
+        }
+
+        (_begunAnewAt, _divergence) = (now, failure);
+        _ending = _life;
+        _ending.Succeed();
+        Volatile.Write(ref _life, new NodeIncarnation(NewMailbox()));
+        return null;
+    }
+
+    private Task<NodeParts> RebuildAsync(Exception failure)
+    {
+        Task<NodeParts> reopening = Task.Run(() => Reopen(failure));
+        _reopening = reopening;
+        return reopening;
+    }
+
+    // What a process does that ends and is started again: term, vote and log are read from the disk. Not after the device failed, which only a new process may forget (A17).
+    private NodeParts Reopen(Exception failure)
+    {
+        NodeFiles ended = _ending!.Files;
+        ended.NoteFailure(failure);
+
+        // All parts have stopped: watchers were told of no later entry.
+        ulong servesFrom = Math.Max(_ending.ServesFrom, ended.Keyspace.AppliedIndex);
+        ended.Dispose();
+        _ending.End(new Client.NodeStoppedException("The node has begun anew."));
+        _ending = null;
+
+        // Not sooner: a checkpoint may have been under way until the store was disposed.
+        if (ended.DeviceFailure is { } device)
+        {
+            throw device;
+        }
+
+        (NodeFiles files, ReplicaRestore restore) = Open(Settings, _log, PeerProblem);
+        Volatile.Write(ref _view, ViewOf(restore));
+        _life.Opened(files, LacksData(Settings, files, restore), servesFrom);
+        CatchUp(_life);
+        return Parts(_life, restore);
+    }
+
+    private void Stopped(NodeStopReason reason)
+    {
+        if (_reopening.IsCompleted)
+        {
+            End(reason);
+        }
+        else
+        {
+            // It was stopped while the folder is opened again, by a thread that must come to its end first.
+            _reopening.ContinueWith(_ => End(reason), TaskScheduler.Default);
+        }
+    }
+
+    private void End(NodeStopReason reason)
+    {
+        _life.Stop();
+        _gauges.Dispose();
+        NodeFiles? files = (_ending ?? _life).OpenFiles;
+        if (!reason.Failed && _reopening.Exception?.GetBaseException() is { } problem)
+        {
+            reason = new NodeStopReason($"The store could not be made anew: {problem.Message}", true, problem);
+        }
+
+        try
+        {
+            // After a failure nothing more is written: the next start recovers from what is durable. So it does when the node was stopped before its wrong store was set aside.
+            if (_ending is not null || reason.Failed)
+            {
+                files?.NoteFailure(_ending is null ? reason.Failure : _divergence);
+            }
+            else
+            {
+                files?.Close();
+            }
+        }
+        catch (IOException e)
+        {
+            reason = new NodeStopReason($"Closing the data folder failed: {e.Message}", true, e);
+        }
+        finally
+        {
+            files?.Dispose();
+            reason = reason.Failed || !IsDowned
+                ? reason
+                : new NodeStopReason("Akka.Cluster has ended this ActorSystem, as it does when a node is cut off from the majority, or finds no cluster to join.", true);
+            _completion.TrySetResult(reason);
+            var stopped = new Client.NodeStoppedException(reason.Reason, reason.Failure);
+            _ending?.End(stopped);
+            _life.End(stopped);
+        }
+    }
+}

@@ -1,0 +1,63 @@
+using System.Diagnostics.Metrics;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Replication;
+using HarmonyDB.Storage.Tree;
+using HarmonyDB.Telemetry;
+
+namespace HarmonyDB.Node;
+
+/// <summary>What a node is at, as instruments that are looked at only when somebody asks: they cost nothing otherwise. Each has the node's name as a tag.</summary>
+/// <remarks>Safe for use from any thread. Once it is disposed nothing is told any more.</remarks>
+internal sealed class NodeGauges : IDisposable
+{
+    private readonly Meter _meter;
+    private long _leaderChanges;
+
+    /// <summary>Creates the instruments of a node.</summary>
+    /// <param name="name">The node's name.</param>
+    /// <param name="view">What its replica shows.</param>
+    /// <param name="files">Its store; null while none is open.</param>
+    public NodeGauges(string name, Func<ReplicaView> view, Func<NodeFiles?> files)
+    {
+        _meter = new Meter(NodeMetrics.MeterName, null, [new KeyValuePair<string, object?>("node", name)]);
+        _meter.CreateObservableGauge("harmonydb.raft.is_leader", () => view().IsLeader ? 1 : 0, null, "1 while this node leads.");
+        _meter.CreateObservableGauge("harmonydb.raft.has_leader", () => view().Leader.IsNone ? 0 : 1, null, "1 while this node knows a leader.");
+        _meter.CreateObservableGauge("harmonydb.raft.term", () => (long)view().Term.Value, null, "The term of this node.");
+        _meter.CreateObservableCounter("harmonydb.raft.leader.changes", () => Interlocked.Read(ref _leaderChanges), "{change}", "Leaders this node has come to know, one after the other.");
+        _meter.CreateObservableGauge("harmonydb.raft.proposals.committed", () => (long)view().Commit.Value, null, "Index of the last log entry known to be committed.");
+        _meter.CreateObservableGauge("harmonydb.raft.proposals.applied", () => (long)view().Applied.Value, null, "Index of the last log entry applied.");
+        _meter.CreateObservableGauge(
+            "harmonydb.raft.proposals.pending", () => Pending(view()), "{entry}", "Log entries of this node that are not known to be committed.");
+        _meter.CreateObservableGauge("harmonydb.revision", () => files()?.Keyspace.Revision ?? 0, null, "The revision that this node has applied.");
+        _meter.CreateObservableGauge("harmonydb.store.size", () => Store(files(), s => s.FileBytes), "By", "Length of the store's file.");
+        _meter.CreateObservableGauge(
+            "harmonydb.store.size.in_use", () => Store(files(), s => (s.PageCount - s.FreePageCount) * s.PageSizeBytes), "By", "The part of the store's file that holds live pages.");
+    }
+
+    /// <summary>The replica shows something else than before.</summary>
+    public void Changed(ReplicaView before, ReplicaView now)
+    {
+        if (now.Leader != before.Leader && !now.Leader.IsNone)
+        {
+            Interlocked.Increment(ref _leaderChanges);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _meter.Dispose();
+
+    private static long Pending(ReplicaView view) => (long)(view.LastIndex.Value - Math.Min(view.LastIndex.Value, view.Commit.Value));
+
+    private static long Store(NodeFiles? files, Func<StoreStatistics, long> read)
+    {
+        try
+        {
+            return files is null ? 0 : read(files.ReadStatistics());
+        }
+        catch (ObjectDisposedException)
+        {
+            // The node has stopped between the question and this: there is no file of ours any more.
+            return 0;
+        }
+    }
+}

@@ -1,0 +1,282 @@
+using Akka.Actor;
+using HarmonyDB.Actors;
+using HarmonyDB.Client;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Requests;
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.Node;
+
+/// <summary>
+/// A node from one opening of its data folder to the next: its files and its actors, once they are there, and when it has ended. Most nodes have one. Safe for use from any
+/// thread.
+/// </summary>
+internal sealed class NodeIncarnation
+{
+    private readonly TaskCompletionSource<NodeActors> _actors = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly EarlyWrites _earlyWrites;
+
+    // Reads and questions that wait for the actors: they take no place of a write.
+    private readonly ClientMailbox _waiting;
+
+    private readonly CancellationTokenSource _ended = new();
+    private readonly CancellationTokenSource _foundCorrupt = new();
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _endOfScans;
+
+    // For what tells watchers, until it is there; also the lock for both.
+    private readonly Queue<object> _untold = new();
+    private IActorRef? _watch;
+    private NodeFiles? _files;
+    private bool _lacksData;
+    private bool _hasSuccessor;
+
+    /// <summary>Creates it without actors.</summary>
+    /// <param name="mailbox">Counts what is sent to its front door.</param>
+    public NodeIncarnation(ClientMailbox mailbox)
+    {
+        _endOfScans = CancellationTokenSource.CreateLinkedTokenSource(FoundCorrupt, Stopping);
+        Mailbox = mailbox;
+        _waiting = mailbox.CreateAnother();
+        _earlyWrites = new EarlyWrites(mailbox);
+        Calls = new WaitingCalls(mailbox, TimeProvider.System);
+    }
+
+    /// <summary>The entry that must be applied before callers may read; known once the data folder is open.</summary>
+    public ulong ServesFrom { get; private set; }
+
+    /// <summary>Counts what is sent to the front door.</summary>
+    public ClientMailbox Mailbox { get; }
+
+    /// <summary>Those who wait for the front door.</summary>
+    public WaitingCalls Calls { get; }
+
+    /// <summary>Cancelled when it has ended: what its actors have not answered by then never reached them.</summary>
+    public CancellationToken Ended => _ended.Token;
+
+    /// <summary>Cancelled when its state was found wrong, which is before it ends: what is being read of it is worth nothing.</summary>
+    public CancellationToken FoundCorrupt => _foundCorrupt.Token;
+
+    /// <summary>Cancelled when its actors are to stop, which is before they have: long work of theirs is given up.</summary>
+    public CancellationToken Stopping => _stopping.Token;
+
+    /// <summary>Cancelled when reading all that it holds is to end: its state was found wrong, or its folder will be closed, and the next node writes to the same file.</summary>
+    public CancellationToken EndOfScans => _endOfScans.Token;
+
+    /// <summary>Its actors, once they are made.</summary>
+    public Task<NodeActors> Actors => _actors.Task;
+
+    /// <summary>Whether another life comes after this one, so that callers may ask again.</summary>
+    public bool HasSuccessor => Volatile.Read(ref _hasSuccessor);
+
+    /// <summary>The open data folder; null while it is not open.</summary>
+    public NodeFiles? OpenFiles => Volatile.Read(ref _files);
+
+    /// <summary>The open data folder.</summary>
+    /// <exception cref="RequestTimeoutException">It is not open yet.</exception>
+    public NodeFiles Files => OpenFiles ?? throw NotServing();
+
+    /// <summary>Whether its state was found wrong, or is made anew for that and has not come as far as callers could see before.</summary>
+    public bool HasCorruptState => _foundCorrupt.IsCancellationRequested || OpenFiles is not { } files || (ServesFrom > 0 && files.Keyspace.AppliedIndex < ServesFrom);
+
+    /// <summary>Whether its store has yet to get all that there is, from the log or the other members: an answer would be that nothing is there.</summary>
+    public bool LacksData => Volatile.Read(ref _lacksData);
+
+    /// <summary>Whether callers may read what it has applied.</summary>
+    public bool IsServing => !HasCorruptState && !LacksData;
+
+    /// <summary>Its state was found wrong: callers get nothing of it any more.</summary>
+    public void StopServing() => _foundCorrupt.Cancel();
+
+    /// <summary>Its actors are asked to stop next.</summary>
+    public void Stop() => _stopping.Cancel();
+
+    /// <summary>The data folder is open.</summary>
+    /// <param name="files">The folder.</param>
+    /// <param name="lacksData">Whether callers may read only after <see cref="CaughtUp"/>.</param>
+    /// <param name="servesFrom">The entry that must be applied before callers may read: what they could see in an earlier life must not be gone. 0 in the first.</param>
+    public void Opened(NodeFiles files, bool lacksData, ulong servesFrom = 0)
+    {
+        ServesFrom = servesFrom;
+        Volatile.Write(ref _lacksData, lacksData);
+        Volatile.Write(ref _files, files);
+    }
+
+    /// <summary>Its folder was taken into a cluster that has data already: callers may read only after <see cref="CaughtUp"/>.</summary>
+    public void HasJoined() => Volatile.Write(ref _lacksData, true);
+
+    /// <summary>All that was committed when it asked is applied.</summary>
+    public void CaughtUp()
+    {
+        if (OpenFiles is { } files)
+        {
+            files.CatchUp.CaughtUp(files.Keyspace.AppliedIndex);
+        }
+
+        Volatile.Write(ref _lacksData, false);
+    }
+
+    /// <summary>The actors are made.</summary>
+    public void Started(NodeActors actors)
+    {
+        lock (_untold)
+        {
+            while (_untold.TryDequeue(out object? message))
+            {
+                actors.Watch.Tell(message);
+            }
+
+            Volatile.Write(ref _watch, actors.Watch);
+        }
+
+        _earlyWrites.Begin(actors);
+        _actors.TrySetResult(actors);
+    }
+
+    /// <summary>It ends because its state is wrong, and another one comes after it.</summary>
+    public void Succeed()
+    {
+        Volatile.Write(ref _hasSuccessor, true);
+        StopServing();
+    }
+
+    /// <summary>It has ended.</summary>
+    /// <param name="reason">What those are told who wait for its actors.</param>
+    public void End(HarmonyException reason)
+    {
+        if (_actors.TrySetException(reason))
+        {
+            // Nobody need have waited.
+            _ = _actors.Task.Exception;
+        }
+
+        _earlyWrites.End(reason);
+        Calls.Stop();
+        _ended.Cancel();
+        lock (_untold)
+        {
+            _untold.Clear();
+        }
+    }
+
+    /// <summary>Waits for the actors.</summary>
+    /// <param name="timeout">How long.</param>
+    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <exception cref="TooManyRequestsException">Too much is waiting for them.</exception>
+    /// <exception cref="RequestTimeoutException">They were not there in time.</exception>
+    /// <exception cref="NodeStoppedException">The node has stopped.</exception>
+    public async ValueTask<NodeActors> ActorsAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (_foundCorrupt.IsCancellationRequested)
+        {
+            throw NotServing();
+        }
+
+        if (_actors.Task.IsCompletedSuccessfully)
+        {
+            return _actors.Task.Result;
+        }
+
+        _waiting.Enter(0);
+        try
+        {
+            return await _actors.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw NotServing();
+        }
+        finally
+        {
+            _waiting.Leave(0);
+        }
+    }
+
+    /// <summary>Asks the front door to write something: at once if it is there, otherwise when it is, in the order in which the callers began.</summary>
+    /// <typeparam name="TState">What the question needs, so that it can be a static function.</typeparam>
+    /// <param name="beganAt">When the caller began, as <see cref="System.Diagnostics.Stopwatch.GetTimestamp"/> has it.</param>
+    /// <param name="bytes">Size of the command.</param>
+    /// <param name="state">What the question needs.</param>
+    /// <param name="ask">Sends the question without waiting for anything, and gives what will be answered.</param>
+    /// <param name="timeout">How long to wait for the front door.</param>
+    /// <param name="cancellationToken">Gives up waiting for it.</param>
+    /// <inheritdoc cref="ActorsAsync" path="/exception"/>
+    public ValueTask<object?> WriteAsync<TState>(
+        long beganAt, int bytes, TState state, Func<TState, NodeActors, ValueTask<object?>> ask, TimeSpan timeout, CancellationToken cancellationToken) =>
+        _foundCorrupt.IsCancellationRequested ? throw NotServing()
+        : _earlyWrites.Actors is { } actors ? ask(state, actors)
+        : WriteEarlyAsync(beganAt, bytes, state, ask, timeout, cancellationToken);
+
+    /// <summary>Tells what tells watchers; what is said before it is there it is told first, so that all stays in order.</summary>
+    public void TellWatch(object message)
+    {
+        if (Volatile.Read(ref _watch) is { } watch)
+        {
+            watch.Tell(message);
+            return;
+        }
+
+        lock (_untold)
+        {
+            if (_watch is not null)
+            {
+                _watch.Tell(message);
+            }
+            else if (!_ended.IsCancellationRequested)
+            {
+                _untold.Enqueue(message);
+            }
+        }
+    }
+
+    /// <summary>A snapshot of the store, for whoever disposes it soon.</summary>
+    /// <exception cref="RequestTimeoutException">Nothing is served yet, or any more before the next life.</exception>
+    /// <exception cref="NodeStoppedException">The node has stopped.</exception>
+    public ReadTransaction BeginRead()
+    {
+        ThrowUnlessServing();
+        try
+        {
+            return Files.BeginRead();
+        }
+        catch (ObjectDisposedException e)
+        {
+            throw IsOver(e);
+        }
+    }
+
+    /// <exception cref="RequestTimeoutException">Nothing is served yet.</exception>
+    public void ThrowUnlessServing()
+    {
+        if (!IsServing)
+        {
+            throw NotServing();
+        }
+    }
+
+    /// <summary>What to tell a caller who came upon its end.</summary>
+    public HarmonyException IsOver(Exception? cause = null) => HasSuccessor || (_foundCorrupt.IsCancellationRequested && !_ended.IsCancellationRequested)
+        ? NotServing()
+        : new NodeStoppedException("The node has stopped.", cause);
+
+    private async ValueTask<object?> WriteEarlyAsync<TState>(
+        long beganAt, int bytes, TState state, Func<TState, NodeActors, ValueTask<object?>> ask, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _earlyWrites.AskAsync(beganAt, bytes, actors => ask(state, actors), timeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw NotServing();
+        }
+    }
+
+    private static RequestTimeoutException NotServing() => new(
+        "This node makes its store anew, from its log or from what the other members have, and serves nothing until that is done. Ask another node, or this one again in a while.");
+}
+
+/// <summary>The actors that callers talk to.</summary>
+/// <param name="Parts">Those that RaftActor works with.</param>
+/// <param name="Watch">What tells watchers of events.</param>
+internal sealed record NodeActors(PartRefs Parts, IActorRef Watch);

@@ -1,0 +1,248 @@
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using HarmonyDB.Actors;
+using HarmonyDB.Client;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.Node;
+
+/// <summary>What is done to a node's own store while it serves: snapshots of it, hashes, a shorter file.</summary>
+internal sealed class NodeMaintenance
+{
+    private const int PartBytes = 64 << 10;
+
+    // Each holds a state of the store, and a thread while it reads.
+    private const int ScansMax = 8;
+
+    // A step is a flush for which applying waits; as many pages as that are 4 MiB.
+    private const int PagesPerStep = 1024;
+
+    // Of steps that move nothing, besides those in the middle of a pass over the store: it settles, perhaps anew after its space map moved, and readers may keep the end of the file.
+    private const int IdleStepsMax = 8;
+
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly LocalNode _node;
+    private readonly Func<long, ResponseHeader> _header;
+    private readonly TimeProvider _time;
+    private int _scans;
+
+    /// <summary>Creates it for a node.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="header">Makes the header for a revision.</param>
+    /// <param name="time">The clock of patience with those who read snapshots; null for the system's.</param>
+    public NodeMaintenance(LocalNode node, Func<long, ResponseHeader> header, TimeProvider? time = null)
+    {
+        _node = node;
+        _header = header;
+        _time = time ?? TimeProvider.System;
+    }
+
+    /// <inheritdoc cref="IHarmonyDb.SnapshotAsync"/>
+    public async IAsyncEnumerable<SnapshotPart> SnapshotAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        using IDisposable turn = TakeTurn();
+        NodeIncarnation life = _node.Life;
+        (SnapshotSource source, ResponseHeader header, long expectedBytes) = OpenSource(life);
+        using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _time);
+        using CancellationTokenRegistration abandon = patience.Token.Register(() =>
+        {
+            // Who left without disposing of the enumeration must not keep the turn either.
+            source.Dispose();
+            turn.Dispose();
+        });
+        using CancellationTokenRegistration cancel = cancellationToken.Register(source.Dispose);
+        using CancellationTokenRegistration discard = life.EndOfScans.Register(source.Dispose);
+        try
+        {
+            using var trailer = new SnapshotTrailer();
+            long sentBytes = 0;
+            bool isEnd = false;
+            while (!isEnd)
+            {
+                // Whoever reads has this long for each part; then the state is let go, whether or not anybody comes back for the rest.
+                patience.CancelAfter(_node.Settings.SnapshotPinTimeout);
+                (byte[] data, isEnd) = await ReadAsync(source, life, patience.Token, cancellationToken).ConfigureAwait(false);
+                trailer.Append(data);
+                sentBytes += data.Length;
+                yield return new SnapshotPart(header, data, Math.Max(SnapshotTrailer.BytesMin, expectedBytes - sentBytes));
+            }
+
+            // The trailer vouches for all of it, so it is not for a state that was found wrong, or whose node stopped, while the last part was on its way.
+            if (life.EndOfScans.IsCancellationRequested)
+            {
+                throw life.IsOver();
+            }
+
+            yield return new SnapshotPart(header, trailer.Finish(), 0);
+        }
+        finally
+        {
+            source.Dispose();
+        }
+    }
+
+    /// <inheritdoc cref="IHarmonyDb.HashAsync"/>
+    public StateHashResult Hash() => _node.Read(transaction =>
+    {
+        KeyspaceState state = KeyspaceReader.State(transaction);
+        return new StateHashResult(_header(state.Revision), state.Hash.Value, transaction.Mark);
+    });
+
+    /// <inheritdoc cref="IHarmonyDb.HashKeyspaceAsync"/>
+    public async Task<KeyspaceHashResult> HashKeyspaceAsync(long revision, CancellationToken cancellationToken)
+    {
+        if (revision < 0)
+        {
+            throw new InvalidRequestException(InvalidRequestReason.Malformed, $"The revision is {revision}; it must be 0, for the newest, or more.");
+        }
+
+        using IDisposable turn = TakeTurn();
+
+        NodeIncarnation life = _node.Life;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, life.EndOfScans);
+        try
+        {
+            // All of the store is read: not on the thread of one who asks.
+            return await Task.Run(
+                () => _node.Read(life, transaction =>
+                {
+                    (ulong hash, long at, long compacted) = KeyspaceHash.Compute(transaction, revision, either.Token);
+                    either.Token.ThrowIfCancellationRequested();
+                    return new KeyspaceHashResult(_header(KeyspaceReader.Revision(transaction)), hash, at, compacted);
+                }),
+                cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw life.IsOver();
+        }
+    }
+
+    /// <inheritdoc cref="IHarmonyDb.DefragmentAsync"/>
+    public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken)
+    {
+        NodeIncarnation life = _node.Life;
+        IActorRef storage = (await life.ActorsAsync(StepTimeout, cancellationToken).ConfigureAwait(false)).Parts.Storage;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, life.Ended);
+        long moved = 0;
+        int idle = 0;
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            StoreDefragmented step;
+            try
+            {
+                step = await storage.Ask<StoreDefragmented>(new DefragmentStore(PagesPerStep, isFirst), StepTimeout, either.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            {
+                throw life.IsOver();
+            }
+            catch (AskTimeoutException e)
+            {
+                throw new NodeTimeoutException($"The node's disk did not answer in time: {e.Message}", e);
+            }
+
+            CompactionProgress progress = step.Progress
+                ?? throw new DiskSpaceException("The disk is full: even moving pages inside the file takes some space.");
+            moved += progress.MovedPages;
+            idle = progress.MovedPages > 0 ? 0 : progress.IsInPass ? idle : idle + 1;
+            if (progress.IsFinished || idle >= IdleStepsMax)
+            {
+                return new DefragmentResult(_header(_node.Files.Keyspace.Revision), moved, progress.FileBytes);
+            }
+        }
+    }
+
+    private async Task<(byte[] Data, bool IsEnd)> ReadAsync(SnapshotSource source, NodeIncarnation life, CancellationToken patience, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await source.ReadAsync(PartBytes).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && life.EndOfScans.IsCancellationRequested)
+        {
+            throw life.IsOver();
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && patience.IsCancellationRequested)
+        {
+            throw new NodeTimeoutException("Nothing of the snapshot was taken for longer than harmony.snapshot.pin-timeout.");
+        }
+        catch (OperationCanceledException)
+        {
+            throw new OperationCanceledException(cancellationToken);
+        }
+        catch (StoreDamagedException e)
+        {
+            throw _node.StoppedBy(life, e);
+        }
+    }
+
+    private (SnapshotSource Source, ResponseHeader Header, long ExpectedBytes) OpenSource(NodeIncarnation life)
+    {
+        while (true)
+        {
+            life.ThrowUnlessServing();
+            Store store = life.Files.Store;
+            try
+            {
+                return OpenSource(store);
+            }
+            catch (ObjectDisposedException) when (store != life.Files.Store)
+            {
+                // A snapshot of the leader's took its place meanwhile.
+            }
+            catch (ObjectDisposedException e)
+            {
+                throw life.IsOver(e);
+            }
+            catch (TooManyReadersException e)
+            {
+                throw new TooManyRequestsException(e.Message);
+            }
+        }
+    }
+
+    private (SnapshotSource Source, ResponseHeader Header, long ExpectedBytes) OpenSource(Store store)
+    {
+        ReadTransaction state = store.BeginRead("snapshot");
+        try
+        {
+            ResponseHeader header = _header(KeyspaceReader.Revision(state));
+            StoreStatistics statistics = store.Statistics;
+            return (new SnapshotSource(store, state), header, statistics.UsedPageCount * statistics.PageSizeBytes);
+        }
+        catch
+        {
+            // The store keeps its file for as long as it has a reader, also when another one has taken its place.
+            state.Dispose();
+            throw;
+        }
+    }
+
+    private Turn TakeTurn()
+    {
+        if (Interlocked.Increment(ref _scans) > ScansMax)
+        {
+            Interlocked.Decrement(ref _scans);
+            throw new TooManyRequestsException($"{ScansMax} snapshots or hashes are under way on this node; that is as many as it makes at a time.");
+        }
+
+        return new Turn(this);
+    }
+
+    private sealed class Turn(NodeMaintenance owner) : IDisposable
+    {
+        private int _isOver;
+
+        public void Dispose()
+        {
+            if (Interlocked.Exchange(ref _isOver, 1) == 0)
+            {
+                Interlocked.Decrement(ref owner._scans);
+            }
+        }
+    }
+}

@@ -1,0 +1,185 @@
+using System.Runtime.CompilerServices;
+using HarmonyDB.Client;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Requests;
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.Node;
+
+/// <summary>The reads of a node that copy nothing, or a page at a time. They run on the caller's thread once they may.</summary>
+internal sealed class NodeReads
+{
+    private readonly LocalNode _node;
+    private readonly NodeRequests _requests;
+
+    /// <summary>Creates it for a node.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="requests">Its front door.</param>
+    public NodeReads(LocalNode node, NodeRequests requests)
+    {
+        _node = node;
+        _requests = requests;
+    }
+
+    /// <inheritdoc cref="IHarmonyDb.ReadAsync"/>
+    public ValueTask<TResult> ReadAsync<TState, TResult>(
+        ReadOnlyMemory<byte> key, TState state, KeyReader<TState, TResult> read, ReadConsistency consistency, CancellationToken cancellationToken)
+    {
+        ThrowIfEmpty(key);
+        if (NodeActivities.HasListeners)
+        {
+            return new ValueTask<TResult>(NodeActivities.TraceAsync(
+                "Range", (Reads: this, key, state, read, consistency, cancellationToken),
+                static call => call.Reads.ReadNowOrConfirmedAsync(call.key, call.state, call.read, call.consistency, call.cancellationToken).AsTask()));
+        }
+
+        return ReadNowOrConfirmedAsync(key, state, read, consistency, cancellationToken);
+    }
+
+    private ValueTask<TResult> ReadNowOrConfirmedAsync<TState, TResult>(
+        ReadOnlyMemory<byte> key, TState state, KeyReader<TState, TResult> read, ReadConsistency consistency, CancellationToken cancellationToken) =>
+        _node.MayReadNow(consistency)
+            ? new ValueTask<TResult>(Read(key.Span, state, read))
+            : ConfirmAndReadAsync(key, state, read, consistency, cancellationToken);
+
+    /// <inheritdoc cref="IHarmonyDb.ReadRangeAsync"/>
+    public ValueTask<long> ReadRangeAsync<TState>(
+        ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte> rangeEnd,
+        TState state,
+        KeyReader<TState, bool> read,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken)
+    {
+        ThrowIfEmpty(key);
+        var call = new RangeCall<TState>(key, rangeEnd, state, read, consistency, cancellationToken);
+        return NodeActivities.HasListeners
+            ? new ValueTask<long>(NodeActivities.TraceAsync("Range", (Reads: this, call), static traced => traced.Reads.ReadNowOrConfirmedAsync(traced.call).AsTask()))
+            : ReadNowOrConfirmedAsync(call);
+    }
+
+    private ValueTask<long> ReadNowOrConfirmedAsync<TState>(RangeCall<TState> call) =>
+        _node.MayReadNow(call.Consistency) ? new ValueTask<long>(Read(call)) : ConfirmAndReadAsync(call);
+
+    /// <inheritdoc cref="IHarmonyDb.ScanPagesAsync"/>
+    public async IAsyncEnumerable<ScanPage> ScanAsync(ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        request.ThrowIfOutOfRange();
+        await _requests.ConfirmReadAsync(request.Consistency, cancellationToken).ConfigureAwait(false);
+        ReadOnlyMemory<byte> start = request.Key;
+        ScanPage page;
+        do
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            ReadOnlyMemory<byte> from = start;
+            page = _node.Read(snapshot => KeyspaceReader.Page(snapshot, request, from.Span, _node.Header(0)));
+            yield return page;
+
+            // This node has applied the revision now: the next pages need ask nobody.
+            request = request with { Revision = page.Header.Revision };
+            start = page.More ? RangeEnd.JustAfter(page.KeyValues[^1].Key.Span) : start;
+        }
+        while (page.More);
+    }
+
+    private async ValueTask<TResult> ConfirmAndReadAsync<TState, TResult>(
+        ReadOnlyMemory<byte> key, TState state, KeyReader<TState, TResult> read, ReadConsistency consistency, CancellationToken cancellationToken)
+    {
+        // The caller's memory is its own again when it has its task.
+        byte[] copy = key.ToArray();
+        await _requests.ConfirmReadAsync(consistency, cancellationToken).ConfigureAwait(false);
+        return Read(copy, state, read);
+    }
+
+    private async ValueTask<long> ConfirmAndReadAsync<TState>(RangeCall<TState> call)
+    {
+        call = call with { Key = call.Key.ToArray(), RangeEnd = call.RangeEnd.ToArray() };
+        await _requests.ConfirmReadAsync(call.Consistency, call.CancellationToken).ConfigureAwait(false);
+        return Read(call);
+    }
+
+    private static KeyEntry ToEntry(ReadOnlySpan<byte> key, KeyRecord record, long revision) => new(null, revision)
+    {
+        Exists = true,
+        Key = key,
+        Value = record.Value,
+        CreateRevision = record.CreateRevision,
+        ModRevision = record.ModRevision,
+        Version = record.Version,
+        Lease = record.Lease,
+    };
+
+    private static void ThrowIfEmpty(ReadOnlyMemory<byte> key)
+    {
+        if (key.IsEmpty)
+        {
+            throw new InvalidRequestException(InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
+        }
+    }
+
+    private TResult Read<TState, TResult>(ReadOnlySpan<byte> key, TState state, KeyReader<TState, TResult> read)
+    {
+        NodeIncarnation life = _node.Life;
+        using ReadTransaction snapshot = _node.BeginRead(life);
+        TResult result = read(Find(life, snapshot, key), state);
+
+        // As in LocalNode.Read: the next node writes to the same file.
+        return life.EndOfScans.IsCancellationRequested ? throw life.IsOver() : result;
+    }
+
+    private KeyEntry Find(NodeIncarnation life, ReadTransaction snapshot, ReadOnlySpan<byte> key)
+    {
+        try
+        {
+            KeyEntry entry = KeyspaceReader.TryGet(snapshot, key, out KeyRecord record) ? ToEntry(key, record, 0) : default;
+            return entry with { LazyRevision = (snapshot, static read => KeyspaceReader.Revision((ReadTransaction)read)) };
+        }
+        catch (StoreDamagedException e)
+        {
+            throw _node.StoppedBy(life, e);
+        }
+    }
+
+    private long Read<TState>(RangeCall<TState> call)
+    {
+        NodeIncarnation life = _node.Life;
+        using ReadTransaction snapshot = _node.BeginRead(life);
+
+        // What the caller's reader throws is not the store's.
+        bool isInReader = false;
+        try
+        {
+            KeyspaceState keyspace = KeyspaceReader.State(snapshot);
+            var range = RangeBounds.Of(call.Key.Span, call.RangeEnd.Span);
+            using var scan = new KeyScan(new KeyspaceView(snapshot, keyspace), range, keyspace.Revision);
+            bool wantsNext = true;
+            while (wantsNext && !life.EndOfScans.IsCancellationRequested && scan.Next())
+            {
+                call.CancellationToken.ThrowIfCancellationRequested();
+                KeyEntry entry = ToEntry(scan.Key, scan.Record, keyspace.Revision);
+                isInReader = true;
+                wantsNext = call.Read(entry, call.State);
+                isInReader = false;
+            }
+
+            // As in LocalNode.Read: the next node writes to the same file.
+            return life.EndOfScans.IsCancellationRequested ? throw life.IsOver() : keyspace.Revision;
+        }
+        catch (Exception e) when (!isInReader && life.Ended.IsCancellationRequested && e is StoreDamagedException or KeyspaceCorruptException)
+        {
+            throw life.IsOver(e);
+        }
+        catch (StoreDamagedException e) when (!isInReader)
+        {
+            throw _node.StoppedBy(life, e);
+        }
+    }
+
+    private readonly record struct RangeCall<TState>(
+        ReadOnlyMemory<byte> Key,
+        ReadOnlyMemory<byte> RangeEnd,
+        TState State,
+        KeyReader<TState, bool> Read,
+        ReadConsistency Consistency,
+        CancellationToken CancellationToken);
+}

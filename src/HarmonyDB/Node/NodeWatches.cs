@@ -1,0 +1,195 @@
+using System.Runtime.CompilerServices;
+using HarmonyDB.Client;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Tree;
+using HarmonyDB.Telemetry;
+using HarmonyDB.Watches;
+
+namespace HarmonyDB.Node;
+
+/// <summary>The watches of a node, from their readers' side: what the hub tells, and between whiles what the history has.</summary>
+/// <remarks>
+/// A watch is at one revision, up to which all is delivered. It joins the hub, learns from which revision on it will be told, and reads what lies between from the
+/// history; if it loses its place it does the same again. So events come once and in order, however slow the reader is. Safe for use from any thread.
+/// </remarks>
+internal sealed class NodeWatches : IDisposable
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly Func<Func<ReadTransaction, WatchHistoryPart>, WatchHistoryPart> _read;
+    private readonly Func<long, ResponseHeader> _header;
+    private readonly Action<object> _tellHub;
+    private readonly Func<NodeIncarnation> _life;
+    private readonly WatchLimits _limits;
+    private readonly SemaphoreSlim _turns;
+
+    /// <summary>Creates it.</summary>
+    /// <param name="limits">The bounds.</param>
+    /// <param name="read">Reads in a snapshot of the store.</param>
+    /// <param name="header">The header of an answer at a revision.</param>
+    /// <param name="tellHub">Tells the hub a message; the hub answers through the watcher's buffer.</param>
+    /// <param name="life">What a watch that begins now lives as long as; throws while nothing is served, as what is told then happened before.</param>
+    public NodeWatches(
+        WatchLimits limits,
+        Func<Func<ReadTransaction, WatchHistoryPart>, WatchHistoryPart> read,
+        Func<long, ResponseHeader> header,
+        Action<object> tellHub,
+        Func<NodeIncarnation> life)
+    {
+        _limits = limits;
+        _read = read;
+        _header = header;
+        _tellHub = tellHub;
+        _life = life;
+        _turns = new SemaphoreSlim(limits.CatchUpReadersMaximum);
+        Budget = new WatchBudget(limits.TotalBytesMaximum);
+        PartsBudget = new WatchBudget(limits.TotalBytesMaximum / 4);
+    }
+
+    /// <summary>What waits in all buffers.</summary>
+    public WatchBudget Budget { get; }
+
+    /// <summary>The parts of the history that readers have and did not come back from.</summary>
+    public WatchBudget PartsBudget { get; }
+
+    // As parts add up the next ones are smaller, down to one event, or one small revision: nobody waits for what others do not read.
+    private long PartBytesMaximum => Math.Clamp(PartsBudget.LeftBytes / _limits.CatchUpReadersMaximum, 1, _limits.CatchUpBytesMaximum);
+
+    /// <inheritdoc cref="IHarmonyDb.WatchAsync"/>
+    public IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken) =>
+        WatchAsync(request, new WatchTarget(request), cancellationToken);
+
+    /// <summary>Nothing may be read any more.</summary>
+    public void Dispose() => _turns.Dispose();
+
+    private async IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, WatchTarget target, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var life = _life();
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, life.Ended, life.FoundCorrupt);
+        var watcher = new Watcher(target, request.ProgressNotify, Budget, _limits) { StartRevision = request.StartRevision };
+        void AskProgress() => _tellHub(new AskWatchProgress(watcher));
+        if (request.Progress is not null)
+        {
+            request.Progress.Requested += AskProgress;
+        }
+
+        try
+        {
+            NodeMetrics.WatchersChanged(1);
+
+            // Nothing ever happened at the first revision; a keyspace begins with it.
+            var position = request.StartRevision == 0 ? 0 : Math.Max(request.StartRevision, KeyspaceLayout.FirstRevision + 1);
+            var isCreated = false;
+            _tellHub(new JoinWatch(watcher));
+            while (true)
+            {
+                var notice = await NextAsync(watcher, life, cancellationToken, end.Token).ConfigureAwait(false);
+                switch (notice.Kind)
+                {
+                    case WatchNoticeKind.Joined:
+                        if (!isCreated)
+                        {
+                            isCreated = true;
+                            position = position == 0 ? notice.Revision + 1 : position;
+                            yield return new WatchResponse(_header(notice.Revision), []) { IsCreated = true, ResumeFrom = position };
+                        }
+
+                        for (var next = new HistoryKey(position, 0); next.Revision <= notice.Revision;)
+                        {
+                            using var part = await ReadAsync(watcher.Target, next, notice.Revision, life, cancellationToken, end.Token).ConfigureAwait(false);
+                            (next, position) = (part.Next, part.Next.Revision);
+                            if (part.Events.Count > 0)
+                            {
+                                yield return Response(part.Events) with { IsFragment = part.IsFragment, ResumeFrom = position };
+                            }
+                        }
+
+                        break;
+                    case WatchNoticeKind.Events:
+                        var events = notice.Events[0].Revision >= position ? notice.Events : [.. notice.Events.Where(e => e.Revision >= position)];
+                        position = Math.Max(position, notice.Revision + 1);
+                        if (events.Count > 0)
+                        {
+                            yield return Response(events) with { ResumeFrom = position };
+                        }
+
+                        break;
+                    case WatchNoticeKind.Progress:
+                        position = Math.Max(position, notice.Revision + 1);
+                        yield return new WatchResponse(_header(notice.Revision), []) { ResumeFrom = position };
+                        break;
+                    default:
+                        position = Math.Max(position, notice.Revision);
+                        _tellHub(new JoinWatch(watcher));
+                        break;
+                }
+            }
+        }
+        finally
+        {
+            Leave(watcher, request.Progress, AskProgress);
+        }
+    }
+
+    private void Leave(Watcher watcher, WatchProgress? progress, Action askProgress)
+    {
+        if (progress is not null)
+        {
+            progress.Requested -= askProgress;
+        }
+
+        NodeMetrics.WatchersChanged(-1);
+        watcher.Close();
+        _tellHub(new LeaveWatch(watcher));
+    }
+
+    private WatchResponse Response(IReadOnlyList<WatchEvent> events) => new(_header(events[^1].Revision), events);
+
+    private async ValueTask<WatchNotice> NextAsync(Watcher watcher, NodeIncarnation life, CancellationToken caller, CancellationToken end)
+    {
+        // What waits in the buffer is of the wrong state, too.
+        if (life.FoundCorrupt.IsCancellationRequested)
+        {
+            throw life.IsOver();
+        }
+
+        try
+        {
+            return await watcher.ReadAsync(end).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!caller.IsCancellationRequested)
+        {
+            throw life.IsOver();
+        }
+    }
+
+    private async ValueTask<WatchHistoryPart> ReadAsync(WatchTarget target, HistoryKey from, long through, NodeIncarnation life, CancellationToken caller, CancellationToken end)
+    {
+        try
+        {
+            while (true)
+            {
+                await _turns.WaitAsync(end).ConfigureAwait(false);
+                try
+                {
+                    var bytesMaximum = PartBytesMaximum;
+                    return _read(snapshot => WatchHistory.Read(snapshot, target, from, through, _limits, bytesMaximum)).CountIn(PartsBudget);
+                }
+                catch (TooManyRequestsException)
+                {
+                    // Clients have all the readers of the store. They are short, so there will be one.
+                }
+                finally
+                {
+                    _turns.Release();
+                }
+
+                await Task.Delay(RetryInterval, end).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (!caller.IsCancellationRequested)
+        {
+            throw life.IsOver();
+        }
+    }
+}

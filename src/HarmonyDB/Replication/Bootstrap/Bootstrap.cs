@@ -1,0 +1,372 @@
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+
+namespace HarmonyDB.Replication;
+
+/// <summary>
+/// How a cluster comes into being, and how a node finds out that it is not wanted. Only the first listed member, blank, and told by every
+/// other listed member that it is blank too, creates the cluster; any member of it hands the configuration to blank folders it names.
+/// </summary>
+/// <remarks>
+/// Two nodes with different lists may both create one, but each names the birth ids of a majority of voters to have a quorum, and
+/// a folder joins one cluster for good: at most one of them ever elects a leader. Pure: no clock, no I/O.
+/// </remarks>
+internal sealed class Bootstrap
+{
+    private static readonly TimeSpan FirstReminderAfter = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(1);
+
+    private readonly IReadOnlyList<string> _listed;
+    private readonly IReadOnlyList<NodeIdentity> _members;
+    private readonly IRandomSource _random;
+    private readonly ElectionSettings _settings;
+    private readonly Dictionary<string, string> _differences = [];
+    private readonly TimeSpan _interval;
+    private readonly bool _joins;
+    private readonly bool _isPatient;
+    private readonly Dictionary<string, NodeIdentity> _blank = [];
+    private readonly Dictionary<string, (string Address, string Text, bool IsMember)> _refusals = [];
+    private readonly HashSet<string> _answered = [];
+
+    // By the name of who says so.
+    private readonly Dictionary<string, string> _leaderAddresses = [];
+    private TimeSpan _nextGreeting;
+    private TimeSpan? _nextReminder;
+    private bool _knowsCluster;
+
+    /// <summary>Creates it.</summary>
+    /// <param name="members">The configured list; birth, cluster and member ids in it are ignored.</param>
+    /// <param name="interval">How often a blank node greets.</param>
+    /// <param name="random">Source of cluster ids.</param>
+    /// <param name="settings">This node's share of what all should have alike.</param>
+    /// <param name="joins">Whether this node joins a cluster that exists, and has no part in the birth of one.</param>
+    /// <param name="isPatient">
+    /// Whether refusals do not end a blank node: the list was found, not configured, and differs while nodes come, and the leader may not know yet of one that waits.
+    /// </param>
+    public Bootstrap(
+        IReadOnlyList<NodeIdentity> members, TimeSpan interval, IRandomSource random, ElectionSettings settings, bool joins, bool isPatient = false)
+    {
+        _isPatient = isPatient;
+        _settings = settings;
+        _members = members;
+        _joins = joins;
+        _listed = [.. members.Select(m => $"{m.Name}@{m.RaftAddress}")];
+        _interval = interval;
+        _random = random;
+    }
+
+    /// <summary>
+    /// Greetings that are due: while blank, or without a configuration, to all others on the list; after that to the members that have not answered yet, or not since a leader was lost.
+    /// </summary>
+    public IEnumerable<SendEffect> Due(NodeIdentity self, ClusterConfiguration? configuration, TimeSpan now)
+    {
+        if (now < _nextGreeting)
+        {
+            yield break;
+        }
+
+        _nextGreeting = now + _interval;
+        foreach ((string name, string address) in Others(self, configuration))
+        {
+            if (self.IsBlank || !_answered.Contains(name))
+            {
+                yield return new SendEffect(address, new Hello(self, _listed));
+            }
+        }
+
+        foreach (string address in _leaderAddresses.Values.Distinct().Except([self.RaftAddress, .. Others(self, configuration).Select(o => o.Address)]))
+        {
+            yield return new SendEffect(address, new Hello(self, _listed));
+        }
+    }
+
+    /// <summary>
+    /// What an operator should know of a node that has been without a cluster for a while, and then every minute: whose answer it lacks, or, if its list of members was found, who
+    /// refuses it. Null when there is nothing to say.
+    /// </summary>
+    public string? Remind(NodeIdentity self, TimeSpan now)
+    {
+        _nextReminder ??= now + FirstReminderAfter;
+        bool isAmongBlank = _isPatient && _joins && !_knowsCluster && self.Replaces == default && _members.Count > 1
+            && _members.All(m => m.Name == self.Name || _blank.ContainsKey(m.Name));
+        if (!self.IsBlank || now < _nextReminder || (_isPatient && !isAmongBlank && !_refusals.Values.Any(r => r.IsMember)))
+        {
+            return null;
+        }
+
+        _nextReminder = now + ReminderInterval;
+        if (isAmongBlank)
+        {
+            return "This node waits for a place in its cluster, but all others that are up are blank, too. If the cluster is to be born now, none of them may have harmony.cluster.join = on.";
+        }
+
+        if (_isPatient)
+        {
+            return $"This node waits for a place in its cluster. {_refusals.Values.First(r => r.IsMember).Text}";
+        }
+
+        string[] leaders = [.. _leaderAddresses.Values.Where(address => !_refusals.Values.Any(r => IsSame(r.Address, address))).Distinct()];
+        if (leaders.Length > 0 && self.Replaces == default)
+        {
+            return $"This node waits for a place in its cluster, and the leader at {string.Join(", ", leaders)} has not given it one. It has to be reached from here.";
+        }
+
+        string[] silent = [.. _members.Where(m => m.Name != self.Name && !_answered.Contains(m.Name) && !_refusals.ContainsKey(m.Name)).Select(m => $"{m.Name}@{m.RaftAddress}")];
+        string names = string.Join(", ", silent);
+        if (silent.Length == 0)
+        {
+            return null;
+        }
+
+        if (self.Replaces != default)
+        {
+            return $"This node waits for its old place in its cluster, and has no answer from {names}. The other members need a quorum without it to give it one.";
+        }
+
+        if (_joins || _knowsCluster)
+        {
+            // One answer is enough for it. Where there is a cluster already, none is to be born.
+            return silent.Length < _members.Count - 1 ? null
+                : $"This node waits to join a cluster, and has no answer from any member that it knows: {names}. One of them has to run, know a leader and be reached from here.";
+        }
+
+        return $"This node waits for its cluster to be born, and has no answer from {names}. All members in harmony.cluster.members have to run and reach each other.";
+    }
+
+    /// <summary>When the next greeting is due; the end of time when nobody is left to greet.</summary>
+    public TimeSpan NextDue(NodeIdentity self, ClusterConfiguration? configuration) =>
+        self.IsBlank || AnyIsSilent(self, configuration) ? _nextGreeting : TimeSpan.MaxValue;
+
+    /// <summary>The folder belongs to a cluster now: what was said against it while it was blank means nothing any more.</summary>
+    public void Joined()
+    {
+        _refusals.Clear();
+        _leaderAddresses.Clear();
+    }
+
+    /// <summary>
+    /// No leader is heard any more, which may be because this member was removed: all are asked again, for a learner would not find out by asking for votes. Not at
+    /// once, so that an election that takes no longer than usual costs no greetings.
+    /// </summary>
+    public void LeaderLost(TimeSpan now)
+    {
+        _answered.Clear();
+        _nextGreeting = now + _interval;
+    }
+
+    /// <summary>The configuration this node creates now, if it is the first listed and all others said they are blank.</summary>
+    public ClusterConfiguration? TryCreate(NodeIdentity self)
+    {
+        bool mine = !_joins && self.IsBlank && _members[0].Name == self.Name && _refusals.Count == 0
+            && _members.All(m => m.Name == self.Name || _blank.ContainsKey(m.Name));
+        if (!mine)
+        {
+            return null;
+        }
+
+        ulong clusterId;
+        do
+        {
+            clusterId = _random.NextUInt64();
+        }
+        while (clusterId == 0);
+        return ClusterConfiguration.Initial(clusterId, [.. _members.Select(m => m.Name == self.Name ? self : _blank[m.Name])]);
+    }
+
+    /// <summary>Answers a greeting. A configuration without the greeter's folder is no welcome: it may only look.</summary>
+    /// <param name="greeting">What the other said.</param>
+    /// <param name="self">Who this node is.</param>
+    /// <param name="configuration">The committed configuration; null while blank.</param>
+    /// <param name="configurationIndex">Where it stands in the log.</param>
+    /// <param name="leads">Whether this node leads. Only then it knows of every place that there is for a blank folder, and may say that there is none.</param>
+    /// <param name="leaderAddress">
+    /// Where another that leads listens; empty when none is known. Only it can take a folder in, and the list of a node that joins may name none that ever leads: its
+    /// members may have been replaced since. Such a node is told, and greets the leader itself; a greeting passed on could arrive when another folder is there (R9).
+    /// </param>
+    public SendEffect Answer(
+        Hello greeting, NodeIdentity self, ClusterConfiguration? configuration, LogIndex configurationIndex, bool leads, string leaderAddress = "")
+    {
+        NodeIdentity sender = greeting.Sender;
+        ClusterConfiguration? welcome = null;
+        string refusal = "";
+        bool needsLeader = false;
+        if (configuration is null)
+        {
+            if (sender.IsBlank && _joins)
+            {
+                refusal = $"{self.Name} joins a cluster that is there already (harmony.cluster.join = on), and founds none";
+            }
+            else if (sender.IsBlank && !greeting.Listed.SequenceEqual(_listed))
+            {
+                refusal = $"its harmony.cluster.members is [{string.Join(", ", greeting.Listed)}], that of {self.Name} is [{string.Join(", ", _listed)}]; make them equal";
+            }
+        }
+        else if (sender.IsBlank)
+        {
+            // The leader binds the folder to the member that was added for it, or puts it in the place of the one that it was. Until then the latter must be able to tell whether there
+            // can be a leader without it.
+            needsLeader = configuration.Find(sender.BirthId) is null;
+            welcome = needsLeader && MemberChanges.FindReplaced(sender, configuration) is null ? null : configuration;
+            refusal = leads && welcome is null && configuration.Members.All(m => m.IsBound || !m.IsAt(sender.RaftAddress)) ? WithoutPlace(sender, configuration) : "";
+        }
+        else if (sender.ClusterId != configuration.ClusterId)
+        {
+            refusal = $"its data folder belongs to cluster {sender.ClusterId:x16}, but {self.Name} is of cluster {configuration.ClusterId:x16}; "
+                + "give it the right harmony.data-dir, or another cluster's addresses";
+        }
+        // Who has still to catch up may know a member only as it was before its folder was bound.
+        else if (configuration.WasRemoved(new MemberId(sender.MemberId))
+            || (configuration.Find(new MemberId(sender.MemberId)) is { IsBound: true } member && member.BirthId != sender.BirthId))
+        {
+            refusal = $"cluster {configuration.ClusterId:x16} has no member {sender.MemberId:x} with its data folder; it was removed or replaced";
+        }
+
+        return new SendEffect(sender.RaftAddress, new HelloResponse(self, welcome, refusal)
+        {
+            ConfigurationIndex = configurationIndex,
+            Settings = _settings,
+            GreetedBirthId = sender.BirthId,
+            GreetedMemberId = sender.MemberId,
+            LeaderAddress = needsLeader ? leaderAddress : "",
+        });
+    }
+
+    /// <summary>
+    /// Takes an answer in. Refusals of a majority of those who can answer are a verdict: one misled peer must not stop a healthy node. Whoever names a leader that refuses counts as well.
+    /// </summary>
+    /// <param name="answer">What a peer said.</param>
+    /// <param name="self">Who this node is.</param>
+    /// <param name="configuration">The configuration in force, if this node has one.</param>
+    public BootstrapVerdict Take(HelloResponse answer, NodeIdentity self, ClusterConfiguration? configuration)
+    {
+        NodeIdentity peer = answer.Sender;
+        if (answer.Refusal.Length > 0 && (answer.GreetedBirthId != self.BirthId || answer.GreetedMemberId != self.MemberId))
+        {
+            // It is late, and about the folder that was here before, or from when this one was blank.
+            return new BootstrapVerdict(false, null, null);
+        }
+
+        string[] others = [.. Others(self, configuration).Select(o => o.Name).Distinct()];
+        if (!others.Contains(peer.Name) && !_leaderAddresses.Values.Any(a => IsSame(a, peer.RaftAddress)))
+        {
+            return new BootstrapVerdict(false, null, null);
+        }
+
+        if (answer.Refusal.Length > 0 && peer.IsBlank && (_joins || !self.IsBlank || self.Replaces != default))
+        {
+            // Only members say who is none; lists have to be equal only where a cluster is to be born.
+            if (_joins && peer.Replaces == default)
+            {
+                _blank[peer.Name] = peer;
+            }
+
+            return new BootstrapVerdict(false, null, null);
+        }
+
+        int quorum = Math.Min((others.Length + 1) / 2 + 1, others.Length);
+        _knowsCluster |= !peer.IsBlank;
+        _blank.Remove(peer.Name);
+        if (answer.Refusal.Length > 0)
+        {
+            string text = $"{peer.Name} refuses this node: {answer.Refusal}.";
+            bool news = !_refusals.TryGetValue(peer.Name, out (string Address, string Text, bool IsMember) before) || before.Text != text;
+            _refusals[peer.Name] = (peer.RaftAddress, text, !peer.IsBlank);
+            _leaderAddresses.Remove(peer.Name);
+            bool waits = _isPatient && self.IsBlank;
+            return new BootstrapVerdict(false, news && !waits ? text : null, !waits && others.Count(IsRefusedBy) >= quorum ? text : null);
+        }
+
+        _refusals.Remove(peer.Name);
+        Note(answer, self);
+        string? warning = Compare(answer);
+        if (!self.IsBlank)
+        {
+            return new BootstrapVerdict(false, warning, null);
+        }
+
+        if (peer.IsBlank && peer.Replaces == default)
+        {
+            // One whose files were damaged is blank too, but was a member: a cluster born with it would forget the one that it was of.
+            _blank[peer.Name] = peer;
+        }
+
+        return new BootstrapVerdict(answer.Configuration?.Find(self.BirthId) is not null, warning, null);
+    }
+
+    // A member without a leader cannot help a blank folder: it has not answered yet.
+    private void Note(HelloResponse answer, NodeIdentity self)
+    {
+        string name = answer.Sender.Name;
+        _leaderAddresses.Remove(name);
+        if (self.IsBlank && answer.LeaderAddress.Length > 0)
+        {
+            _leaderAddresses.Add(name, answer.LeaderAddress);
+        }
+
+        if (!self.IsBlank || answer.Sender.IsBlank || answer.Configuration is not null || answer.LeaderAddress.Length > 0)
+        {
+            _answered.Add(name);
+        }
+    }
+
+    private bool IsRefusedBy(string name) => _refusals.ContainsKey(name)
+        || (_leaderAddresses.TryGetValue(name, out string? leader) && _refusals.Values.Any(r => IsSame(r.Address, leader)));
+
+    private static bool IsSame(string address, string other) => string.Equals(address, other, StringComparison.OrdinalIgnoreCase);
+
+    private static string WithoutPlace(NodeIdentity sender, ClusterConfiguration configuration)
+    {
+        string remove = configuration.Members.FirstOrDefault(m => m.IsAt(sender.RaftAddress)) is { } lost ? $"harmony member remove {lost.Id}; " : "";
+        return $"its data folder is new to cluster {configuration.ClusterId:x16}, which has no member at {sender.RaftAddress} that waits for a folder; "
+            + $"bring the lost folder back, or run: {remove}harmony member add {sender.RaftAddress}. An empty folder cannot vote in place of a lost one";
+    }
+
+    // Told once for each peer and difference: a peer that is changed and started again is news.
+    private string? Compare(HelloResponse answer)
+    {
+        string? differences = answer.Settings is null ? null : _settings.Differences(answer.Settings);
+        if (differences is null)
+        {
+            _differences.Remove(answer.Sender.Name);
+            return null;
+        }
+
+        bool isNews = !_differences.TryGetValue(answer.Sender.Name, out string? before) || before != differences;
+        _differences[answer.Sender.Name] = differences;
+        return isNews ? $"{answer.Sender.Name} has other settings than this node: {differences}. All members should have the same; with lease reads they must." : null;
+    }
+
+    // Of those of Others, without making a list of them: this is asked after every event.
+    private bool AnyIsSilent(NodeIdentity self, ClusterConfiguration? configuration)
+    {
+        for (int i = 0; i < _members.Count; i++)
+        {
+            if (_members[i].Name != self.Name && !_answered.Contains(_members[i].Name))
+            {
+                return true;
+            }
+        }
+
+        for (int i = 0; configuration is not null && i < configuration.Members.Count; i++)
+        {
+            ClusterMember member = configuration.Members[i];
+            if (member.BirthId != self.BirthId && member.IsBound && !_answered.Contains(member.Name))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    // The list is the address book of the first contact, also for one that has the folder of another cluster; the configuration knows who came later.
+    private IEnumerable<(string Name, string Address)> Others(NodeIdentity self, ClusterConfiguration? configuration) =>
+        _members.Where(m => m.Name != self.Name).Select(m => (m.Name, m.RaftAddress))
+            .Union((configuration?.Members ?? []).Where(m => m.BirthId != self.BirthId && m.IsBound).Select(m => (m.Name, m.RaftAddress)));
+}
+
+/// <summary>What an answer to a greeting means.</summary>
+/// <param name="Adopts">Whether the answer hands over a configuration that names this folder.</param>
+/// <param name="Warning">What an operator should read, if it is news.</param>
+/// <param name="Stop">Why this node must stop, if a quorum refuses it.</param>
+internal sealed record BootstrapVerdict(bool Adopts, string? Warning, string? Stop);

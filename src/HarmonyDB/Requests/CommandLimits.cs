@@ -1,0 +1,123 @@
+using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Requests;
+
+/// <summary>What a command must keep to before it may enter the log: the same on the node that takes it and on the one that leads.</summary>
+internal static class CommandLimits
+{
+    private const int BatchCommandsMaximum = 65536;
+
+    private static readonly MessageParser<CommandBatch> Parser = CommandBatch.Parser.WithDiscardUnknownFields(true);
+
+    /// <summary>
+    /// What is wrong with a batch that a peer sent; null when nothing is. What is taken here goes into the log of every member, and none of them can get
+    /// past an entry that it cannot apply.
+    /// </summary>
+    public static string? BatchProblem(ReadOnlySpan<byte> payload, LimitSettings limits)
+    {
+        CommandBatch batch;
+        try
+        {
+            batch = WireParser.Parse(Parser, payload);
+        }
+        catch (MalformedMessageException e)
+        {
+            return e.Message;
+        }
+
+        // What this version would drop is refused: every member would stop at an entry that it does not understand in full, at each start anew.
+        return batch.CalculateSize() != payload.Length ? $"Of its {payload.Length} bytes this version understands {batch.CalculateSize()}."
+            : batch.Commands.Count is 0 or > BatchCommandsMaximum ? $"It has {batch.Commands.Count} commands."
+            : batch.Commands.Select(c => Problem(c, limits)?.Message).FirstOrDefault(p => p is not null);
+    }
+
+    /// <summary>
+    /// What is wrong with a command; null when nothing is. Checkpoints of leases, the end of sessions and checks of the hash are refused: only a leader knows them, and proposes them itself.
+    /// </summary>
+    public static InvalidRequestException? Problem(Command command, LimitSettings limits)
+    {
+        if (command.Session is { } session && SessionRules.Problem(session, command.OperationCase) is { } problem)
+        {
+            return new InvalidRequestException(InvalidRequestReason.Malformed, $"A command {problem}.");
+        }
+
+        if (command.OperationCase is Command.OperationOneofCase.LeaseGrant or Command.OperationOneofCase.LeaseRevoke)
+        {
+            return LeaseProblem(command);
+        }
+
+        // What makes it a session's request is not the client's.
+        int bytes = command.CalculateSize() - (command.Session?.CalculateSize() + 2 ?? 0);
+        if (bytes > limits.RequestBytesMaximum)
+        {
+            return new InvalidRequestException(InvalidRequestReason.RequestTooLarge,
+                $"The request has {bytes} bytes; at most {limits.RequestBytesMaximum} are allowed (harmony.limits.max-request-bytes).");
+        }
+
+        return command.OperationCase switch
+        {
+            Command.OperationOneofCase.Compact or Command.OperationOneofCase.SessionRegister or Command.OperationOneofCase.HashReport => null,
+            Command.OperationOneofCase.Alarm => Enum.IsDefined((AlarmKind)command.Alarm.Kind) ? null
+                : new InvalidRequestException(InvalidRequestReason.Malformed, $"{command.Alarm.Kind} is no alarm."),
+            Command.OperationOneofCase.Put => KeyProblem(command.Put.Key, isPut: true, limits) ?? RuleProblem(TxnRules.Problem(command.Put)),
+            Command.OperationOneofCase.DeleteRange => KeyProblem(command.DeleteRange.Key, isPut: false, limits),
+            Command.OperationOneofCase.Txn => TxnProblem(command.Txn, limits),
+            _ => new InvalidRequestException(InvalidRequestReason.Malformed, "The command has no operation."),
+        };
+    }
+
+    // Only what is put is stored. A range may begin and end at the longest key with a zero byte after it.
+    private static InvalidRequestException? KeyProblem(ByteString key, bool isPut, LimitSettings limits) =>
+        key.IsEmpty ? new InvalidRequestException(InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.")
+        : isPut && key.Length > limits.KeyBytesMaximum
+            ? new InvalidRequestException(InvalidRequestReason.KeyTooLarge,
+                $"The key has {key.Length} bytes; at most {limits.KeyBytesMaximum} are allowed (harmony.limits.max-key-bytes).")
+        : null;
+
+    private static InvalidRequestException? TxnProblem(TxnCommand txn, LimitSettings limits)
+    {
+        if (TxnRules.IsTooDeep(txn))
+        {
+            return new InvalidRequestException(InvalidRequestReason.Malformed, $"More than {TxnRules.LevelsMaximum} transactions are inside one another.");
+        }
+
+        int operations = TxnRules.Operations(txn);
+        if (operations > limits.TxnOperationsMaximum)
+        {
+            return new InvalidRequestException(InvalidRequestReason.TooManyOperations,
+                $"The transaction has {operations} operations or comparisons; at most {limits.TxnOperationsMaximum} are allowed (harmony.limits.max-txn-operations).");
+        }
+
+        return TxnRules.Keys(txn).Select(k => KeyProblem(k.Key, k.IsPut, limits)).FirstOrDefault(p => p is not null)
+            ?? RuleProblem(TxnRules.Problem(txn))
+            ?? (TxnWrites.AnyTwice(txn)
+                ? new InvalidRequestException(InvalidRequestReason.DuplicateKey, "The transaction would put a key twice, or put it and delete it.")
+                : null);
+    }
+
+    private static InvalidRequestException? RuleProblem(TxnRuleProblem? problem) => problem switch
+    {
+        null => null,
+        TxnRuleProblem.ValueProvided => new(InvalidRequestReason.ValueProvided, "The put keeps the key's value and gives another."),
+        TxnRuleProblem.LeaseProvided => new(InvalidRequestReason.LeaseProvided, "The put keeps the key's lease and gives another."),
+        TxnRuleProblem.InvalidSortOption => new(InvalidRequestReason.InvalidSortOption, "The sort order or the sort target is none."),
+        _ => new(InvalidRequestReason.Malformed, "The transaction has a comparison or an operation that is none."),
+    };
+
+    private static InvalidRequestException? LeaseProblem(Command command)
+    {
+        if (command.OperationCase == Command.OperationOneofCase.LeaseRevoke)
+        {
+            return command.LeaseRevoke.Id == 0 ? new InvalidRequestException(InvalidRequestReason.Malformed, "No lease has the id 0.") : null;
+        }
+
+        LeaseGrantCommand grant = command.LeaseGrant;
+        return grant.Id != 0 && grant.TimeToLive is >= 1 and <= KeyspaceLayout.LeaseSecondsMax
+            ? null
+            : new InvalidRequestException(InvalidRequestReason.Malformed, $"Lease {grant.Id:x} is to live {grant.TimeToLive} s.");
+    }
+}

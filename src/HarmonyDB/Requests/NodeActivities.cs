@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using HarmonyDB.Replication;
+
+namespace HarmonyDB.Requests;
+
+/// <summary>
+/// Requests to a node in this process as activities of the source <c>HarmonyDB</c>, with OpenTelemetry's attributes for databases; docs/operations.md lists them. While nobody
+/// listens nothing is allocated for them. Safe for use from any thread.
+/// </summary>
+internal static class NodeActivities
+{
+    private static readonly ActivitySource Source = new("HarmonyDB");
+
+    /// <summary>Whether somebody listens.</summary>
+    public static bool HasListeners => Source.HasListeners();
+
+    /// <summary>The request that this thread is working on, if it is an activity of this source that somebody records.</summary>
+    public static Activity? Current => Source.HasListeners() && Activity.Current is { IsAllDataRequested: true } activity && activity.Source == Source ? activity : null;
+
+    /// <summary>Makes a call, as an activity if somebody listens.</summary>
+    /// <param name="operation">Its name, as etcd calls it.</param>
+    /// <param name="state">What the call needs, so that it can be a static function.</param>
+    /// <param name="call">The call.</param>
+    public static Task<TResult> TraceAsync<TState, TResult>(string operation, TState state, Func<TState, Task<TResult>> call) =>
+        Source.HasListeners() ? RecordAsync(operation, state, call) : call(state);
+
+    /// <summary>A part of a request that is worth a span of its own. To be called in an asynchronous method, and disposed there.</summary>
+    public static Activity? Start(string part) => Source.StartActivity(part);
+
+    /// <summary>A batch of writes was applied: those of them that are recorded get the time of their stages.</summary>
+    /// <param name="batch">The batch.</param>
+    /// <param name="times">When it came how far; null if another node leads.</param>
+    /// <param name="now">The time.</param>
+    public static void Applied(InflightBatch batch, BatchTimes? times, TimeSpan now)
+    {
+        if (!Source.HasListeners())
+        {
+            return;
+        }
+
+        foreach (PendingCommand command in batch.Commands)
+        {
+            if (command.Activity is not { } activity)
+            {
+                continue;
+            }
+
+            if (times is { } known)
+            {
+                var stages = WriteStages.Of(command.ArrivedAt, known, now);
+                activity.SetTag("harmonydb.queue.duration", stages.Queue.TotalSeconds);
+                activity.SetTag("harmonydb.flush.duration", stages.Flush.TotalSeconds);
+                activity.SetTag("harmonydb.replicate.duration", stages.Replicate.TotalSeconds);
+                activity.SetTag("harmonydb.apply.duration", stages.Apply.TotalSeconds);
+            }
+            else
+            {
+                activity.SetTag("harmonydb.queue.duration", (batch.HandedOverAt - command.ArrivedAt).TotalSeconds);
+                activity.SetTag("harmonydb.leader.duration", (now - batch.HandedOverAt).TotalSeconds);
+            }
+        }
+    }
+
+    private static async Task<TResult> RecordAsync<TState, TResult>(string operation, TState state, Func<TState, Task<TResult>> call)
+    {
+        // Given at the start, for samplers to decide by. Internal: no network lies between the caller and this node.
+        using Activity? activity = Source.StartActivity(
+            operation, ActivityKind.Internal, parentContext: default, [new("db.system.name", "harmonydb"), new("db.operation.name", operation)]);
+        try
+        {
+            return await call(state).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            activity?.SetStatus(ActivityStatusCode.Error, e.Message);
+            activity?.SetTag("error.type", e.GetType().FullName);
+            throw;
+        }
+    }
+}

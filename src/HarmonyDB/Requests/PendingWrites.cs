@@ -1,0 +1,494 @@
+using System.Diagnostics.CodeAnalysis;
+using Akka.Actor;
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Requests;
+
+/// <summary>
+/// The writes of a node between its clients and the leader: waiting ones, which may still be handed to anyone, and handed-over ones, which are never sent a second
+/// time unless they belong to the node's session: those are, until their deadline, and are carried out once (R54). No clock of its own; bounded by the limits it is given.
+/// </summary>
+internal sealed class PendingWrites
+{
+    // What protobuf adds to a command or a result inside a batch, with room to spare.
+    private const int CommandOverheadBytes = 8;
+
+    private readonly PendingWriteLimits _limits;
+    private readonly ClientSession _session = new();
+    private readonly LinkedList<PendingCommand> _waiting = new();
+    private readonly LinkedList<PendingCommand> _waitingForSession = new();
+    private readonly Dictionary<ulong, InflightBatch> _inflight = [];
+    private readonly ProposalOrder _order = new();
+    private LinkedListNode<PendingCommand>? _lastPlaced;
+    private long _arrivals;
+    private int _inflightCommands;
+    private long _inflightBytes;
+    private long _waitingBytes;
+    private ulong _lastBatchId;
+
+    /// <summary>Creates an empty set.</summary>
+    public PendingWrites(PendingWriteLimits limits)
+    {
+        _limits = limits;
+    }
+
+    /// <summary>Told of each command of a client that fails.</summary>
+    public Action<PendingCommand>? Failed { get; init; }
+
+    /// <summary>Whether nothing waits and nothing is handed over.</summary>
+    public bool IsEmpty => _waiting.Count == 0 && _inflight.Count == 0 && _waitingForSession.Count == 0;
+
+    /// <summary>Whether a command waits for a leader.</summary>
+    public bool AnyWaiting => _waiting.Count > 0;
+
+    /// <summary>Whether enough waits to be worth a batch of its own while others are under way. One that is full gains nothing by waiting.</summary>
+    public bool IsWorthBatch =>
+        _waiting.Count >= _limits.BatchCommandsMaximum || _waitingBytes >= _limits.BatchBytesMaximum || Batching.IsWorthBatch(_waiting.Count, _inflightCommands);
+
+    private long HeldBytes => _waitingBytes + _inflightBytes;
+
+    /// <summary>Takes a command in, or answers that there are too many.</summary>
+    public void Add(PendingCommand command)
+    {
+        if (_waiting.Count + _waitingForSession.Count + _inflightCommands >= _limits.RequestsMaximum)
+        {
+            Fail(command, new TooManyRequestsException($"{_limits.RequestsMaximum} requests are waiting on this node already (harmony.limits.max-pending-requests)."));
+        }
+        else if (HeldBytes > 0 && HeldBytes + command.Bytes > _limits.BytesMaximum)
+        {
+            // One command always fits, or a large one could never be written.
+            Fail(command, new TooManyRequestsException($"{HeldBytes} bytes of requests are waiting on this node already (harmony.limits.max-pending-bytes)."));
+        }
+        else
+        {
+            command.ArrivalNumber = ++_arrivals;
+            _waitingBytes += command.Bytes;
+            _waiting.AddLast(command);
+        }
+    }
+
+    /// <summary>Makes the next batch for a leader out of waiting commands.</summary>
+    /// <param name="leader">Who leads.</param>
+    /// <param name="now">The time.</param>
+    /// <param name="batchId">The batch's number.</param>
+    /// <param name="after">The batch that the leader must have taken before; 0 for none.</param>
+    /// <param name="payload">The batch.</param>
+    /// <returns>False when none of those that wait can be handed over now.</returns>
+    public bool TryTakeBatch(LeaderKnown leader, TimeSpan now, out ulong batchId, out ulong after, out byte[] payload)
+    {
+        var batch = new CommandBatch();
+        var commands = new List<PendingCommand>();
+        int bytes = 0;
+        after = _order.Newest;
+        while (!_order.MustWait && commands.Count < _limits.BatchCommandsMaximum && TryPrepareFirst(out PendingCommand? command))
+        {
+            int size = command.Bytes + CommandOverheadBytes;
+            if (commands.Count > 0 && (bytes + size > _limits.BatchBytesMaximum || command.TravelsAlone || commands[0].TravelsAlone))
+            {
+                break;
+            }
+
+            bytes += size;
+            Number(command);
+            batch.Commands.Add(command.Command);
+            commands.Add(command);
+            _waitingBytes -= command.Bytes;
+            _waiting.RemoveFirst();
+        }
+
+        if (commands.Count == 0)
+        {
+            (batchId, payload) = (0, []);
+            return false;
+        }
+
+        var inflight = new InflightBatch(commands, null, 0, commands.Max(c => c.Deadline), leader, bytes, now) { After = after };
+        if (!leader.IsSelf && commands.Exists(c => c.IsSafeToRepeat))
+        {
+            // A message between nodes can get lost; one to this node's own RaftActor cannot.
+            inflight.RepeatAt = now + (_limits.RepeatAfter * (1 << Math.Min(commands.Max(c => c.HandedOver) - 1, 6)));
+        }
+
+        batchId = Track(inflight);
+        if (leader.IsSelf || inflight.RepeatAt < TimeSpan.MaxValue)
+        {
+            _order.Begin(batchId);
+        }
+
+        payload = WireWriter.ToBytes(batch);
+        return true;
+    }
+
+    /// <summary>Notes a batch that was handed over whole. False when there are too many.</summary>
+    public bool TryTrack(IActorRef proposer, ulong proposerBatchId, long bytes, TimeSpan now, TimeSpan timeout, LeaderKnown leader, out ulong batchId)
+    {
+        bool room = _inflight.Count < _limits.RequestsMaximum && (HeldBytes == 0 || HeldBytes + bytes <= _limits.BytesMaximum);
+        batchId = room ? Track(new InflightBatch([], proposer, proposerBatchId, now + timeout, leader, bytes, now)) : 0;
+        return room;
+    }
+
+    /// <summary>A batch that was handed over and is not completed; null when there is none of this number.</summary>
+    public InflightBatch? Find(ulong batchId) => _inflight.GetValueOrDefault(batchId);
+
+    /// <summary>A leader said what became of a batch. Unknown and late numbers are ignored: their clients have their answer, or their commands are on their way again.</summary>
+    public void Complete(ulong batchId, BatchOutcome outcome, IReadOnlyList<CommandResult> results) => Complete(batchId, outcome, results, mayRepeat: true);
+
+    /// <summary>Another leader is known: what the one before it was handed elsewhere and has not answered is unknown.</summary>
+    public void LeaderChanged(LeaderKnown leader)
+    {
+        ulong[] lost = [.. _inflight.Where(b => b.Value.Proposer is null && !b.Value.HandedTo.IsSelf && b.Value.HandedTo != leader).Select(b => b.Key)];
+        foreach (ulong batchId in lost)
+        {
+            Complete(batchId, BatchOutcome.Unknown, []);
+        }
+
+        if (_inflight.Values.Any(b => b.Proposer is null && b.HandedTo != leader))
+        {
+            // This node may not have refused yet what it was handed as the leader before.
+            _order.ComeBack();
+        }
+    }
+
+    /// <summary>Gives up what is past its deadline, and hands over again what had no answer for long, where that is safe.</summary>
+    public void Expire(TimeSpan now)
+    {
+        Expire(_waiting, now);
+        Expire(_waitingForSession, now);
+        ulong[] late = [.. _inflight.Where(b => b.Value.Deadline <= now || b.Value.IsAnsweredElsewhere).Select(b => b.Key)];
+        foreach (ulong batchId in late)
+        {
+            Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
+        }
+
+        foreach (InflightBatch batch in _inflight.Values.Where(b => b.NextDeadline <= now))
+        {
+            // The others of its batch may have more time.
+            foreach (PendingCommand command in batch.Commands.Where(c => !c.IsRegistration && c.Deadline <= now))
+            {
+                Fail(command, WriteOutcomes.Unknown());
+            }
+
+            batch.NextDeadline = InflightBatch.NextAfter(batch.Commands, now);
+        }
+
+        foreach ((ulong batchId, InflightBatch batch) in _inflight.Where(b => b.Value.RepeatAt <= now))
+        {
+            _order.End(batchId);
+            Repeat(batch);
+        }
+
+        Release();
+    }
+
+    /// <summary>Answers all that waits: the node is stopping.</summary>
+    public void Stop()
+    {
+        foreach (PendingCommand command in _waiting.Concat(_waitingForSession))
+        {
+            Fail(command, command.HandedOver == 0 ? new NodeStoppedException("The node is stopping. Nothing was written.") : WriteOutcomes.Unknown());
+        }
+
+        _waiting.Clear();
+        _waitingForSession.Clear();
+        _waitingBytes = 0;
+        foreach (ulong batchId in _inflight.Keys.ToArray())
+        {
+            Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
+        }
+    }
+
+    private void Complete(ulong batchId, BatchOutcome outcome, IReadOnlyList<CommandResult> results, bool mayRepeat)
+    {
+        if (!_inflight.Remove(batchId, out InflightBatch? batch))
+        {
+            return;
+        }
+
+        Uncount(batch, batch.CountedCommands, batch.CountedBytes);
+        _order.End(batchId);
+        if (batch.Proposer is not null)
+        {
+            batch.Proposer.Tell(new ForwardedBatchAnswer(batch.ProposerBatchId, outcome, WriteOutcomes.FitToTravel(results, _limits.AnswerBytesMaximum)));
+        }
+        else if (outcome == BatchOutcome.NotTaken || (outcome == BatchOutcome.Invalid && batch.Commands.Count > 1))
+        {
+            _order.ComeBack();
+            if (outcome == BatchOutcome.NotTaken && _inflight.ContainsKey(batch.After))
+            {
+                // The batch before it may be lost, and all writes wait for it now. What the leader has is mostly answered sooner than this.
+                foreach (InflightBatch silent in _inflight.Values.Where(b => b.RepeatAt < TimeSpan.MaxValue))
+                {
+                    silent.RepeatAt = TimeSpan.FromTicks(Math.Min(silent.RepeatAt.Ticks, (silent.HandedOverAt + (_limits.RepeatAfter / 4)).Ticks));
+                }
+            }
+
+            // Nothing happened: back into the queue. If one of them is at fault, it must not take the others with it.
+            foreach (PendingCommand command in batch.Commands)
+            {
+                command.HandedOver--;
+                command.TravelsAlone |= outcome == BatchOutcome.Invalid;
+            }
+
+            PutBack(batch.Commands.Where(c => !batch.IsRepeated || !c.IsSafeToRepeat));
+        }
+        else if (outcome == BatchOutcome.Applied && results.Count == batch.Commands.Count)
+        {
+            Applied(batch.Commands, results);
+        }
+        else
+        {
+            NotApplied(batch, outcome, mayRepeat);
+        }
+
+        Release();
+    }
+
+    // Whichever is answered first counts.
+    private void Repeat(InflightBatch batch)
+    {
+        (batch.RepeatAt, batch.IsRepeated) = (TimeSpan.MaxValue, true);
+        PendingCommand[] again = [.. batch.Commands.Where(c => c.IsSafeToRepeat)];
+
+        // The others of the batch keep all of it in memory.
+        Uncount(batch, again.Length, again.Length == batch.Commands.Count ? batch.CountedBytes : 0);
+        PutBack(again);
+    }
+
+    // A leader that answers with another number of results is not to be believed in anything, so this is for that, too.
+    private void NotApplied(InflightBatch batch, BatchOutcome outcome, bool mayRepeat)
+    {
+        bool isRefused = outcome is BatchOutcome.Overloaded or BatchOutcome.DiskFull or BatchOutcome.Invalid;
+        bool repeats = mayRepeat && !isRefused;
+        if (repeats && !batch.IsRepeated)
+        {
+            _order.ComeBack();
+            PutBack(batch.Commands.Where(c => c.IsSafeToRepeat));
+        }
+
+        foreach (PendingCommand command in batch.Commands)
+        {
+            if (isRefused)
+            {
+                // This time nothing came of it. What was handed over before, too, may have happened then.
+                command.HandedOver--;
+            }
+
+            // What is on its way again is decided there.
+            if (!command.IsSafeToRepeat || !(repeats || (isRefused && batch.IsRepeated)))
+            {
+                Fail(command, command.HandedOver > 0 ? WriteOutcomes.Unknown() : WriteOutcomes.Failure(outcome));
+            }
+        }
+    }
+
+    private void Applied(IReadOnlyList<PendingCommand> commands, IReadOnlyList<CommandResult> results)
+    {
+        List<PendingCommand>? again = null;
+        for (int i = 0; i < commands.Count; i++)
+        {
+            PendingCommand command = commands[i];
+            CommandResult result = results[i];
+            if (command.IsRegistration)
+            {
+                if (!command.IsDone)
+                {
+                    command.IsDone = true;
+                    _session.Become(result.SessionId);
+                }
+            }
+            else if (result.Refusal == CommandRefusal.SessionExpired && !command.IsDone)
+            {
+                if (command.Command.Session?.Id == _session.Id)
+                {
+                    _session.Become(0);
+                }
+
+                if (command.HandedOver > 1)
+                {
+                    Fail(command, WriteOutcomes.Expired());
+                }
+                else
+                {
+                    // It was in the log once, and refused there: another session can have it.
+                    (command.Command.Session, command.HandedOver) = (null, 0);
+                    (again ??= []).Add(command);
+                }
+            }
+            else
+            {
+                Answer(command, WriteOutcomes.Applied(result));
+            }
+        }
+
+        PutBack(again ?? []);
+    }
+
+    // The command at the head that can be handed over: one of the session waits elsewhere while there is none.
+    private bool TryPrepareFirst([NotNullWhen(true)] out PendingCommand? command)
+    {
+        while (_waiting.First is { } first)
+        {
+            command = first.Value;
+            if (command.IsDone)
+            {
+                _waiting.RemoveFirst();
+                _waitingBytes -= command.Bytes;
+                continue;
+            }
+
+            if (!command.UsesSession || command.Command.Session is not null || _session.HasRoom)
+            {
+                return true;
+            }
+
+            _waiting.RemoveFirst();
+            _waitingForSession.AddLast(command);
+            Register();
+        }
+
+        command = null;
+        return false;
+    }
+
+    private void Number(PendingCommand command)
+    {
+        command.HandedOver++;
+        if (command.UsesSession && command.Command.Session is null)
+        {
+            command.Command.Session = new SessionRequest { Id = _session.Id, Sequence = _session.TakeSequence(), AnsweredThrough = _session.AnsweredThrough };
+        }
+    }
+
+    // Those that wait for a session have one now, or need another.
+    private void Release()
+    {
+        if (_waitingForSession.Count == 0)
+        {
+            return;
+        }
+
+        if (!_session.HasRoom)
+        {
+            Register();
+            return;
+        }
+
+        // Some came back from a leader after later ones had begun to wait.
+        Place(_waitingForSession.OrderBy(c => c.ArrivalNumber));
+        _waitingForSession.Clear();
+    }
+
+    private void Register()
+    {
+        if (_session.Id == 0 && !_session.IsRegistering && _waitingForSession.First is { } first)
+        {
+            _session.IsRegistering = true;
+            var register = new Command { SessionRegister = new SessionRegisterCommand() };
+            var registration = new PendingCommand(register, register.CalculateSize(), null, first.Value.Deadline) { ArrivedAt = first.Value.ArrivedAt };
+            _waitingBytes += registration.Bytes;
+            _waiting.AddFirst(registration);
+        }
+    }
+
+    private void PutBack(IEnumerable<PendingCommand> commands)
+    {
+        PendingCommand[] unanswered = [.. commands.Where(c => !c.IsDone)];
+        _waitingBytes += unanswered.Sum(c => (long)c.Bytes);
+        Place(unanswered);
+    }
+
+    // Into the queue, which is in order of arrival, as they are. Batches mostly come back in order, too, so the place is looked for from that of the last one on.
+    private void Place(IEnumerable<PendingCommand> commands)
+    {
+        foreach (PendingCommand command in commands)
+        {
+            bool isBehindLast = _lastPlaced?.List is not null && _lastPlaced.Value.ArrivalNumber <= command.ArrivalNumber;
+            LinkedListNode<PendingCommand>? next = isBehindLast ? _lastPlaced!.Next : _waiting.First;
+            while (next?.Value.ArrivalNumber < command.ArrivalNumber)
+            {
+                next = next.Next;
+            }
+
+            _lastPlaced = next is null ? _waiting.AddLast(command) : _waiting.AddBefore(next, command);
+        }
+    }
+
+    private void Expire(LinkedList<PendingCommand> waiting, TimeSpan now)
+    {
+        for (LinkedListNode<PendingCommand>? node = waiting.First; node is not null;)
+        {
+            LinkedListNode<PendingCommand>? next = node.Next;
+            PendingCommand command = node.Value;
+            if (command.Deadline <= now || command.IsDone)
+            {
+                _waitingBytes -= command.Bytes;
+                waiting.Remove(node);
+                Fail(command, command.HandedOver > 0 ? WriteOutcomes.Unknown() : new RequestTimeoutException("No leader took the write before its deadline. Nothing was written."));
+            }
+
+            node = next;
+        }
+    }
+
+    private void Fail(PendingCommand command, HarmonyException failure)
+    {
+        if (command.IsDone)
+        {
+            return;
+        }
+
+        if (!command.IsRegistration)
+        {
+            Failed?.Invoke(command);
+            Answer(command, new CommandAnswer(null, failure));
+            return;
+        }
+
+        command.IsDone = true;
+        _session.IsRegistering = false;
+        if (failure is TooManyRequestsException or DiskSpaceException or InvalidRequestException)
+        {
+            // What keeps the session from being registered keeps its requests from being taken.
+            foreach (PendingCommand waiting in _waitingForSession)
+            {
+                _waitingBytes -= waiting.Bytes;
+                Fail(waiting, failure);
+            }
+
+            _waitingForSession.Clear();
+        }
+    }
+
+    private void Answer(PendingCommand command, CommandAnswer answer)
+    {
+        if (command.IsDone)
+        {
+            return;
+        }
+
+        command.IsDone = true;
+        if (command.Command.Session is { } session && session.Id == _session.Id)
+        {
+            _session.Answered(session.Sequence);
+        }
+
+        command.Requester!.Tell(answer);
+    }
+
+    private ulong Track(InflightBatch batch)
+    {
+        _inflight.Add(++_lastBatchId, batch);
+        _inflightCommands += batch.CountedCommands;
+        _inflightBytes += batch.CountedBytes;
+        return _lastBatchId;
+    }
+
+    private void Uncount(InflightBatch batch, int commands, long bytes)
+    {
+        batch.CountedCommands -= commands;
+        batch.CountedBytes -= bytes;
+        _inflightCommands -= commands;
+        _inflightBytes -= bytes;
+    }
+}

@@ -1,0 +1,156 @@
+using HarmonyDB.Messages;
+using HarmonyDB.Replication;
+using HarmonyDB.Telemetry;
+
+namespace HarmonyDB.Requests;
+
+/// <summary>
+/// Tells of writes and linearizable reads that took long, and where: one line a second at most, about the slowest since the line before, with the number of the others. While
+/// nothing is slow it costs a comparison for each batch.
+/// </summary>
+/// <remarks>For one thread, and without a clock of its own.</remarks>
+internal sealed class SlowOperations
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private readonly NodeLog _log;
+    private readonly TimeSpan _threshold;
+    private Action<int>? _tellSlowest;
+    private TimeSpan _slowest;
+    private int _count;
+    private TimeSpan _nextLineAt;
+
+    /// <summary>Creates it.</summary>
+    /// <param name="log">Where the lines go.</param>
+    /// <param name="threshold">What takes this long is slow; null for nothing.</param>
+    public SlowOperations(NodeLog log, TimeSpan? threshold)
+    {
+        _log = log;
+        _threshold = threshold ?? TimeSpan.MaxValue;
+    }
+
+    /// <summary>Whether something is to be told at a later <see cref="Tick"/>.</summary>
+    public bool IsPending => _tellSlowest is not null;
+
+    /// <summary>A batch of writes was applied.</summary>
+    /// <param name="batch">The batch.</param>
+    /// <param name="results">What its commands gave.</param>
+    /// <param name="times">When it came how far, if this node leads; null if another one does, whose log has that.</param>
+    /// <param name="now">The time.</param>
+    public void Applied(InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan now)
+    {
+        TimeSpan arrivedAt = batch.Commands.Count > 0 ? batch.Commands[0].ArrivedAt : batch.HandedOverAt;
+        if (now - arrivedAt >= _threshold)
+        {
+            Add(now - arrivedAt, Describe(batch, results, times, arrivedAt, now), now);
+        }
+    }
+
+    /// <summary>Linearizable reads may go on.</summary>
+    /// <param name="arrivedAt">When the first of them came.</param>
+    /// <param name="askedAt">When the leader was asked from when on they may.</param>
+    /// <param name="indexKnownAt">When it had answered.</param>
+    /// <param name="now">The time: this node has applied that far.</param>
+    public void Confirmed(TimeSpan arrivedAt, TimeSpan askedAt, TimeSpan indexKnownAt, TimeSpan now)
+    {
+        if (now - arrivedAt >= _threshold)
+        {
+            Add(now - arrivedAt, Describe(arrivedAt, askedAt, indexKnownAt, now), now);
+        }
+    }
+
+    /// <summary>A write failed: one that takes long mostly because it had no answer by its deadline.</summary>
+    /// <param name="command">The write.</param>
+    /// <param name="now">The time.</param>
+    public void Failed(PendingCommand command, TimeSpan now)
+    {
+        TimeSpan took = now - command.ArrivedAt;
+        if (took >= _threshold)
+        {
+            int handedOver = command.HandedOver;
+            Add(
+                took,
+                others => _log.SlowFailedWrite(
+                    command.Command.OperationCase.ToString(), took.TotalMilliseconds, handedOver, KeyBytes(command.Command), command.Bytes, others),
+                now);
+        }
+    }
+
+    /// <summary>Linearizable reads had no answer by their deadline.</summary>
+    /// <param name="arrivedAt">When the first of them came.</param>
+    /// <param name="now">The time.</param>
+    public void Unconfirmed(TimeSpan arrivedAt, TimeSpan now)
+    {
+        TimeSpan took = now - arrivedAt;
+        if (took >= _threshold)
+        {
+            Add(took, others => _log.SlowFailedRead(took.TotalMilliseconds, others), now);
+        }
+    }
+
+    /// <summary>Time has come this far.</summary>
+    public void Tick(TimeSpan now)
+    {
+        if (_tellSlowest is { } tell && now >= _nextLineAt)
+        {
+            tell(_count - 1);
+            (_tellSlowest, _slowest, _count, _nextLineAt) = (null, default, 0, now + Interval);
+        }
+    }
+
+    private void Add(TimeSpan took, Action<int> tell, TimeSpan now)
+    {
+        NodeMetrics.SlowOperation();
+        _count++;
+        if (took > _slowest)
+        {
+            (_tellSlowest, _slowest) = (tell, took);
+        }
+
+        Tick(now);
+    }
+
+    private static int KeyBytes(Command? command) => command switch
+    {
+        { Put: { } put } => put.Key.Length,
+        { DeleteRange: { } delete } => delete.Key.Length,
+        _ => 0,
+    };
+
+    private Action<int> Describe(InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan arrivedAt, TimeSpan now)
+    {
+        // The oldest command stands for its batch; of one that another node forwarded, only that is known.
+        PendingCommand? oldest = batch.Commands.Count > 0 ? batch.Commands[0] : null;
+        string operation = oldest?.Command.OperationCase.ToString() ?? "Forwarded batch";
+        int keyBytes = KeyBytes(oldest?.Command);
+        long bytes = oldest?.Bytes ?? batch.Bytes;
+        long revision = results.Count > 0 ? results[0].Revision : 0;
+        double total = (now - arrivedAt).TotalMilliseconds;
+        if (times is not { } known)
+        {
+            double queue = (batch.HandedOverAt - arrivedAt).TotalMilliseconds;
+            return others => _log.SlowForwardedWrite(operation, total, queue, total - queue, keyBytes, bytes, revision, results.Count, others);
+        }
+
+        var stages = WriteStages.Of(arrivedAt, known, now);
+        return others => _log.SlowWrite(
+            operation,
+            total,
+            stages.Queue.TotalMilliseconds,
+            stages.Flush.TotalMilliseconds,
+            stages.Replicate.TotalMilliseconds,
+            stages.Apply.TotalMilliseconds,
+            keyBytes,
+            bytes,
+            revision,
+            results.Count,
+            others);
+    }
+
+    private Action<int> Describe(TimeSpan arrivedAt, TimeSpan askedAt, TimeSpan indexKnownAt, TimeSpan now) => others => _log.SlowRead(
+        (now - arrivedAt).TotalMilliseconds,
+        (askedAt - arrivedAt).TotalMilliseconds,
+        (indexKnownAt - askedAt).TotalMilliseconds,
+        (now - indexKnownAt).TotalMilliseconds,
+        others);
+}

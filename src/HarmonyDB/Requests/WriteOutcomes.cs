@@ -1,0 +1,55 @@
+using HarmonyDB.Client;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Requests;
+
+/// <summary>What became of writes, as it is told: exceptions that say whether they may have happened, and results that fit into a message.</summary>
+internal static class WriteOutcomes
+{
+    // What protobuf adds to a result inside an answer, with room to spare.
+    private const int ResultOverheadBytes = 8;
+
+    /// <summary>A leader had it, and nobody knows what became of it.</summary>
+    public static OutcomeUnknownException Unknown() => new(
+        "The leader fell, or did not answer before the deadline, after it was given the write: it may or may not have happened. Read to find out.");
+
+    /// <summary>It was tried more than once, and what an earlier time did is not remembered any more.</summary>
+    public static OutcomeUnknownException Expired() => new(
+        "The leader fell, or did not answer, after it was given the write, and the session that it belongs to is gone: it may or may not have happened. Read to find out.");
+
+    /// <summary>It happened; what it replaced or read may be left out.</summary>
+    public static CommandAnswer Applied(CommandResult result) => result.PreviousLeftOut ? new CommandAnswer(null, LeftOut(result)) : new CommandAnswer(result, null);
+
+    /// <summary>A batch was not applied.</summary>
+    public static HarmonyException Failure(BatchOutcome outcome) => outcome switch
+    {
+        BatchOutcome.Overloaded => new TooManyRequestsException("The leader holds too much that is not committed or not applied yet. Nothing was written; try again in a moment."),
+        BatchOutcome.DiskFull => new DiskSpaceException("The leader's disk is full. Nothing was written; free space there, and try again."),
+        BatchOutcome.Invalid => new InvalidRequestException(InvalidRequestReason.Malformed,
+            "The leader does not take the request: its harmony.limits are lower than this node's, or its version is older. Its log says what is wrong. Nothing was written."),
+        _ => Unknown(),
+    };
+
+    /// <summary>Leaves out what is larger than a frame: it would be dropped on the way, and every command of the batch with it (A1).</summary>
+    /// <param name="results">The results of a batch.</param>
+    /// <param name="bytesMaximum">Most bytes of them.</param>
+    public static CommandResult[] FitToTravel(IReadOnlyList<CommandResult> results, int bytesMaximum)
+    {
+        var fitting = new CommandResult[results.Count];
+        long bytes = 0;
+
+        // The smallest first: whoever asked for much does not take the room of the others.
+        foreach ((int i, int size) in results.Select((r, i) => (i, r.CalculateSize() + ResultOverheadBytes)).OrderBy(r => r.Item2))
+        {
+            bool fits = (results[i].Previous.Count == 0 && results[i].Txn is null) || bytes + size <= bytesMaximum;
+            fitting[i] = fits ? results[i] : ResultBudget.LeaveOut(results[i]);
+            bytes += fits ? size : fitting[i].CalculateSize() + ResultOverheadBytes;
+        }
+
+        return fitting;
+    }
+
+    private static OutcomeUnknownException LeftOut(CommandResult result) => new(
+        $"The write was applied at revision {result.Revision}, but what it replaced or read is too large to be held, to travel from the leader, or to be kept for a second answer. Ask the leader itself, or for less.");
+}

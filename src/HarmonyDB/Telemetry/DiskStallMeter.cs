@@ -1,0 +1,116 @@
+using HarmonyDB.Replication;
+
+namespace HarmonyDB.Telemetry;
+
+/// <summary>
+/// Measures how long the disk takes, and tells of what takes too long: one line when the threshold is passed, while it still lasts, and one with its duration when it
+/// is over. A disk that never comes back is told of, too.
+/// </summary>
+/// <remarks>For one thread; the first line comes from another.</remarks>
+internal sealed class DiskStallMeter : IDisposable
+{
+    private readonly Lock _gate = new();
+    private readonly NodeLog _log;
+    private readonly DiskPart _part;
+    private readonly TimeSpan _threshold;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+    private string? _underWay;
+    private long _began;
+    private bool _isTimed;
+
+    /// <summary>Creates it.</summary>
+    /// <param name="log">Where the lines go.</param>
+    /// <param name="part">What is written or flushed: only the log keeps acknowledgements waiting.</param>
+    /// <param name="threshold">What takes longer is a stall.</param>
+    /// <param name="time">Source of timestamps.</param>
+    public DiskStallMeter(NodeLog log, DiskPart part, TimeSpan threshold, TimeProvider time)
+    {
+        _log = log;
+        _part = part;
+        _threshold = threshold;
+        _time = time;
+        _timer = time.CreateTimer(_ => TellThatItLasts(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Does something that may stall.</summary>
+    /// <param name="what">What it is, for the lines.</param>
+    /// <param name="work">Does it; its exceptions pass through.</param>
+    public void Time(string what, Action work) => Measure(what, work);
+
+    /// <summary>The same for a flush, whose duration is a metric of its own.</summary>
+    public void TimeFlush(string what, Action flush) => NodeMetrics.Flushed(Measure(what, flush));
+
+    /// <summary>Waits, to leave the disk to others. For the work that is being timed, of which the rest is no part.</summary>
+    public void Rest(TimeSpan duration)
+    {
+        string? what = _underWay;
+        long rested = _time.GetTimestamp();
+        Watch(null, _began);
+        Thread.Sleep(duration);
+        Watch(what, _began + _time.GetTimestamp() - rested);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _timer.Dispose();
+
+    private TimeSpan Measure(string what, Action work)
+    {
+        Watch(what, _time.GetTimestamp());
+        try
+        {
+            work();
+        }
+        finally
+        {
+            Watch(null, _began);
+        }
+
+        TimeSpan took = _time.GetElapsedTime(_began);
+        if (took >= _threshold)
+        {
+            NodeMetrics.Stalled(_part, took);
+            _log.DiskStalled(what, took.TotalSeconds, _part == DiskPart.Log ? "A leader whose disk stands still hands over." : "The log was not shortened meanwhile.");
+        }
+
+        return took;
+    }
+
+    private void Watch(string? what, long began)
+    {
+        lock (_gate)
+        {
+            (_underWay, _began) = (what, began);
+            if (what is not null && !_isTimed)
+            {
+                // One timer serves all that begins before it rings: setting it for each flush would wake the thread of the timers each time.
+                _isTimed = true;
+                _timer.Change(_threshold, Timeout.InfiniteTimeSpan);
+            }
+        }
+    }
+
+    private void TellThatItLasts()
+    {
+        lock (_gate)
+        {
+            // It may have been set for what has ended since.
+            _isTimed = false;
+            if (_underWay is null)
+            {
+                return;
+            }
+
+            TimeSpan missing = _threshold - _time.GetElapsedTime(_began);
+            if (missing > TimeSpan.Zero)
+            {
+                _isTimed = true;
+                _timer.Change(missing + TimeSpan.FromMilliseconds(1), Timeout.InfiniteTimeSpan);
+                return;
+            }
+
+            _log.DiskStalls(
+                _underWay, _threshold.TotalSeconds, _part == DiskPart.Log ? "Nothing is acknowledged meanwhile." : "The log is not shortened meanwhile.");
+        }
+    }
+}

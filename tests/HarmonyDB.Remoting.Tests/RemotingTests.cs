@@ -1,0 +1,75 @@
+using Akka.Actor;
+using Akka.TestKit;
+using Xunit;
+
+namespace HarmonyDB.Remoting.Tests;
+
+public sealed class RemotingTests : Akka.TestKit.Xunit2.TestKit
+{
+    private readonly ActorSystem _peer = RemoteSystem.Create("peer");
+    private readonly TestProbe _remote;
+
+    public RemotingTests()
+        : base(RemoteSystem.Config(), "local") => _remote = CreateTestProbe(_peer, "probe");
+
+    [Fact]
+    public void Order_Of10000Messages_IsKept()
+    {
+        var remote = Resolve();
+        for (var i = 0; i < 10_000; i++)
+        {
+            remote.Tell(i, TestActor);
+        }
+
+        for (var i = 0; i < 10_000; i++)
+        {
+            Assert.Equal(i, _remote.ExpectMsg<int>());
+        }
+    }
+
+    [Fact]
+    public void A1_OversizeMessage_IsDroppedWithAnError_AndLaterOnesArrive()
+    {
+        var remote = Resolve();
+
+        EventFilter.Error(contains: "oversized payload").ExpectOne(() => remote.Tell(new string('x', 128_000), TestActor));
+        remote.Tell(new string('y', 120_000), TestActor);
+
+        Assert.Equal(120_000, _remote.ExpectMsg<string>().Length);
+    }
+
+    [Fact]
+    public void UnserializableMessage_IsDroppedWithAnError_AndLaterOnesArrive()
+    {
+        var remote = Resolve();
+
+        EventFilter.Error(contains: "Serialization failed for message").Expect(2, () =>
+        {
+            remote.Tell(new Note(NoteSerializer.Unwritable), TestActor);
+            remote.Tell(new object(), TestActor);
+        });
+        remote.Tell("next", TestActor);
+
+        _remote.ExpectMsg("next");
+    }
+
+    [Fact]
+    public void A14_UnreadableMessage_IsLogged_AndLaterOnesArrive()
+    {
+        var remote = Resolve();
+
+        CreateEventFilter(_peer).Warning(contains: "Deserialization failed for message").ExpectOne(() => remote.Tell(new Note(NoteSerializer.Unreadable), TestActor));
+        remote.Tell("next", TestActor);
+
+        _remote.ExpectMsg("next");
+    }
+
+    protected override void AfterAll()
+    {
+        Shutdown(_peer, RemoteSystem.Patience, verifySystemShutdown: true);
+        Shutdown(RemoteSystem.Patience, verifySystemShutdown: true);
+    }
+
+    private IActorRef Resolve() =>
+        Sys.ActorSelection(RemoteSystem.PathOf(_peer, "/system/probe")).ResolveOne(RemoteSystem.Patience).GetAwaiter().GetResult();
+}
