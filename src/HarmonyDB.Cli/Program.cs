@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using HarmonyDB.Cli;
 using HarmonyDB.Cli.CommandLine;
 
 if (args is ["start", ..])

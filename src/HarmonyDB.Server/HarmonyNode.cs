@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
-using HarmonyDB.Server.Tls;
+using HarmonyDB.Server.Connections;
 
 namespace HarmonyDB.Server;
 

@@ -1,4 +1,5 @@
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Server.Client;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using HarmonyDB.Cli.Client;
-using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Server.Grpc;
 using Xunit;
 

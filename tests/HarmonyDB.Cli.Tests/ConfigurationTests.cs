@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Playground;
 using HarmonyDB.Configuration;
 using Xunit;

@@ -1,6 +1,6 @@
 using System.Text;
 using HarmonyDB.Cli.Client;
-using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Playground;
 using HarmonyDB.Testing;
 using Xunit;

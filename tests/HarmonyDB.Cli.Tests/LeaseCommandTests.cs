@@ -1,5 +1,5 @@
 using HarmonyDB.Cli.Client;
-using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using HarmonyDB.Cli.Client;
-using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Client;
 using Xunit;
 

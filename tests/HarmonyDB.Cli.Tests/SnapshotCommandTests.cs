@@ -1,4 +1,4 @@
-using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;

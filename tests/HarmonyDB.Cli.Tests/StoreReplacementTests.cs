@@ -1,5 +1,5 @@
-using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.StoreTools;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Storage.Files;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Text;
-using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.Txn;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Client;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.IO.Pipes;
 using System.Text;
-using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
-using HarmonyDB.Server.Tls;
+using HarmonyDB.Server.Connections;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 

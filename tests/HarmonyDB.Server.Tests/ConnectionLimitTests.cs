@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
-using HarmonyDB.Server.Http;
+using HarmonyDB.Server.Connections;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;

@@ -1,4 +1,5 @@
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;

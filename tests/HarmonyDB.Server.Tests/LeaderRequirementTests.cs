@@ -3,6 +3,7 @@ using Google.Protobuf;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using HarmonyDB.Server.Services;
 using Xunit;
 

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Google.Protobuf;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.IO.Pipelines;
 using Google.Protobuf;
+using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Http;
 using HarmonyDB.Tests.Actors;
 using Xunit;
 

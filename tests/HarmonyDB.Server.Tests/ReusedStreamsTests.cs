@@ -1,8 +1,8 @@
 using System.Reflection;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Http;
+using HarmonyDB.Server.Rpc;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;
 

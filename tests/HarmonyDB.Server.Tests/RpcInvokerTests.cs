@@ -1,7 +1,8 @@
 using Google.Protobuf;
+using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Http;
+using HarmonyDB.Server.Rpc;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;

@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using System.Net.Sockets;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;

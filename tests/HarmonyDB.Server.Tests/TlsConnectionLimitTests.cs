@@ -1,4 +1,4 @@
-using HarmonyDB.Server.Tls;
+using HarmonyDB.Server.Connections;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 

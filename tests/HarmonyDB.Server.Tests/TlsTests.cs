@@ -5,8 +5,8 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using HarmonyDB.Server.Client;
+using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Http;
 using HarmonyDB.Tests.Actors;
 using Xunit;
 

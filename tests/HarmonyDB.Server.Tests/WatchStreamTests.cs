@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
-using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using HarmonyDB.Server.Services;
 using Xunit;
 using Wire = HarmonyDB.Server.Etcd;

@@ -1,5 +1,3 @@
-using HarmonyDB.Cli.CommandLine;
-
 namespace HarmonyDB.Cli.Client;
 
 /// <summary>A request to the cluster failed.</summary>
@@ -21,16 +19,16 @@ internal sealed class RequestFailedException : Exception
     /// <summary>The exit code for it.</summary>
     public int ExitCode => Failure switch
     {
-        RequestFailure.Unavailable => CommandLine.ExitCode.Unavailable,
-        RequestFailure.OutcomeUnknown => CommandLine.ExitCode.OutcomeUnknown,
-        RequestFailure.NotFound => CommandLine.ExitCode.NotFound,
-        _ => CommandLine.ExitCode.Failed,
+        RequestFailure.Unavailable => Errors.ExitCode.Unavailable,
+        RequestFailure.OutcomeUnknown => Errors.ExitCode.OutcomeUnknown,
+        RequestFailure.NotFound => Errors.ExitCode.NotFound,
+        _ => Errors.ExitCode.Failed,
     };
 
     /// <summary>What the user can do; the command knows it when the outcome is unknown.</summary>
     public string Remedy => Failure switch
     {
-        RequestFailure.Unavailable => $"harmony status shows which nodes answer; --endpoints or {GlobalOptions.EndpointsVariable} names others",
+        RequestFailure.Unavailable => "harmony status shows which nodes answer; --endpoints or HARMONY_ENDPOINTS names others",
         RequestFailure.Busy => "again in a moment, with fewer requests at a time; large reads with a limit",
         RequestFailure.NoSpace => "free space on the leader's disk; harmony status shows which node has NOSPACE",
         RequestFailure.TooLarge => "smaller keys and values, fewer at a time; large reads with a limit",

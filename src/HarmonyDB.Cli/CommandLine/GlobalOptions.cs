@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using HarmonyDB.Cli.Client;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 
 namespace HarmonyDB.Cli.CommandLine;

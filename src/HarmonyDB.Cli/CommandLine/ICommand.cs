@@ -1,4 +1,5 @@
 using System.CommandLine;
+using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.CommandLine;
 

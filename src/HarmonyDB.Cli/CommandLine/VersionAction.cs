@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
+using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.CommandLine;
 

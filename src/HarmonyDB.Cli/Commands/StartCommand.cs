@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Akka.Configuration;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Server;

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands.Members;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 
 namespace HarmonyDB.Cli.Commands;

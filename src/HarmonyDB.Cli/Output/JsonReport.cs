@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using HarmonyDB.Cli.Client;
-using HarmonyDB.Cli.Import;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 
@@ -179,25 +178,6 @@ internal static class JsonReport
                 json.WriteNull("status");
             }
 
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    });
-
-    /// <summary>What an import did.</summary>
-    public static string Import(ImportSummary summary) => Write(json =>
-    {
-        Number(json, "written", summary.Written);
-        Number(json, "retries", summary.Retries);
-        Number(json, "bad_lines", summary.BadLineCount);
-        json.WriteNumber("seconds", Math.Round(summary.Elapsed.TotalSeconds, 3));
-        json.WriteStartArray("first_bad_lines");
-        foreach (var bad in summary.FirstBadLines)
-        {
-            json.WriteStartObject();
-            Number(json, "line", bad.LineNumber);
-            json.WriteString("problem", bad.Problem);
             json.WriteEndObject();
         }
 

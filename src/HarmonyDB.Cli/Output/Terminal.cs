@@ -1,5 +1,5 @@
 using System.Text;
-using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Import;
 using HarmonyDB.Cli.Output;
 

@@ -1,5 +1,6 @@
 using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.Playground;
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.Playground;
 

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Google.Protobuf;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Client;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using HarmonyDB.Server.Services;
 
 namespace HarmonyDB.Server.Client;

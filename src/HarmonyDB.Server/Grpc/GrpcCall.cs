@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using Google.Protobuf;
+using HarmonyDB.Server.Rpc;
 using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Grpc;

@@ -1,3 +1,4 @@
+using HarmonyDB.Server.Rpc;
 using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Grpc;

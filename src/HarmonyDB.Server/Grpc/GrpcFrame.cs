@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Google.Protobuf;
+using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Grpc;
 

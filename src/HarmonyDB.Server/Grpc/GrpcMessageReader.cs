@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Google.Protobuf;
+using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Grpc;
 

@@ -1,5 +1,6 @@
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Json;
+using HarmonyDB.Server.Rpc;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Http;

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Json;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 

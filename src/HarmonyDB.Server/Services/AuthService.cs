@@ -1,5 +1,5 @@
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Services;

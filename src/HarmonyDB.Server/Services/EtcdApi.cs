@@ -1,6 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Services;
 

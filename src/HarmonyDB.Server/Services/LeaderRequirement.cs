@@ -1,4 +1,5 @@
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Services;

@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Google.Protobuf;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Services;

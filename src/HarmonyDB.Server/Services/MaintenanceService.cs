@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Services;

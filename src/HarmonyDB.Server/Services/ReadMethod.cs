@@ -1,7 +1,7 @@
 using System.Buffers;
 using Google.Protobuf;
 using HarmonyDB.Client;
-using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Services;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.StoreTools;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Storage.Files;

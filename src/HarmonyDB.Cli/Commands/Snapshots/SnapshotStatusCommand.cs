@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.DataFolder;
 

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands.Keys;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Storage.Tree;
 

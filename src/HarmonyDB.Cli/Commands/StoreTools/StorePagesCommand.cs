@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;

@@ -1,4 +1,4 @@
-using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Cli.Commands.StoreTools;

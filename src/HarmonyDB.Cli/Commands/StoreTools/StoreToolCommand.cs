@@ -1,5 +1,6 @@
 using System.CommandLine;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;

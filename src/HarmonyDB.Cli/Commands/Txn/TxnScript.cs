@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Txn;

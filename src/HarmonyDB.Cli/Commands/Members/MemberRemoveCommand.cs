@@ -1,0 +1,34 @@
+using System.CommandLine;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
+
+namespace HarmonyDB.Cli.Commands.Members;
+
+/// <summary><c>harmony member remove</c>: takes a member out for good.</summary>
+internal sealed class MemberRemoveCommand : MemberChangeCommand
+{
+    private readonly Argument<ulong> _id = MemberId.Argument("ID", "The member to remove.");
+
+    public MemberRemoveCommand(CommandHost host, GlobalOptions globals)
+        : base(host, globals)
+    {
+    }
+
+    /// <inheritdoc/>
+    public override string[] Examples => ["harmony member remove 3"];
+
+    /// <inheritdoc/>
+    public override string Notes => "Its node stops when it learns of it, and its data folder is of no more use. Refused when too few voters would remain.";
+
+    /// <inheritdoc/>
+    public override Command Describe() => new("remove", "Removes a member from the cluster, for good.") { _id };
+
+    /// <inheritdoc/>
+    public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        ulong id = arguments.GetRequiredValue(_id);
+        await using var client = Globals.Connect(arguments);
+        Print(arguments, $"member {MemberId.Text(id)} removed", await client.MemberRemoveAsync(id, cancellationToken));
+        return ExitCode.Success;
+    }
+}

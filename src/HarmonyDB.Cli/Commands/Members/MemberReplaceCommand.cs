@@ -1,0 +1,104 @@
+using System.CommandLine;
+using HarmonyDB.Cli.Client;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Cli.Commands.Members;
+
+/// <summary><c>harmony member replace</c>: a new node takes the place of a member; the old one goes as the new one gets its vote, in one change.</summary>
+internal sealed class MemberReplaceCommand : MemberChangeCommand
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly Argument<ulong> _id = MemberId.Argument("ID", "The member to replace.");
+    private readonly Argument<string> _address = AddressArgument();
+    private readonly Option<string> _wait = new("--wait")
+    {
+        Description = "How long to wait until the new node has caught up, such as 10m.",
+        HelpName = "DURATION",
+        DefaultValueFactory = _ => "10m",
+    };
+
+    public MemberReplaceCommand(CommandHost host, GlobalOptions globals)
+        : base(host, globals)
+    {
+    }
+
+    /// <inheritdoc/>
+    public override string[] Examples => ["harmony member replace 3 10.0.0.4:4053"];
+
+    /// <inheritdoc/>
+    public override string Notes =>
+        "Adds the new member, waits until its node (blank data folder, harmony.cluster.join = on) has caught up, then gives it the vote of the old one, which leaves.\n"
+        + "Interrupted, it can be run again: a learner at that address that is there already is taken for the new one.";
+
+    /// <inheritdoc/>
+    public override Command Describe() => new("replace", "Puts a new node in the place of a member.") { _id, _address, _wait };
+
+    /// <inheritdoc/>
+    public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        (ulong old, string address) = (arguments.GetRequiredValue(_id), arguments.GetRequiredValue(_address));
+        if (!Durations.TryParse(arguments.GetValue(_wait) ?? "", out TimeSpan patience))
+        {
+            throw new CommandException(ExitCode.Usage, $"--wait '{arguments.GetValue(_wait)}' is not a duration", "--wait 10m");
+        }
+
+        await using var client = Globals.Connect(arguments);
+        IReadOnlyList<Member> members = await client.MemberListAsync(cancellationToken);
+        if (members.All(m => m.Id != old))
+        {
+            throw new CommandException(ExitCode.NotFound, $"there is no member {MemberId.Text(old)}", "harmony member list");
+        }
+
+        Member? replacement = members.FirstOrDefault(m => m.RaftAddress.Equals(address, StringComparison.OrdinalIgnoreCase) && m.Id != old);
+        if (replacement is { IsLearner: false })
+        {
+            throw new CommandException(
+                ExitCode.Failed, $"member {MemberId.Text(replacement.Id)} at {address} votes already, so it can take nobody's place; nothing was changed",
+                $"the address of a new node; or harmony member remove {MemberId.Text(old)}, if the cluster is to have one voter less");
+        }
+
+        ulong id = replacement?.Id ?? (await client.MemberAddAsync(address, isLearner: true, cancellationToken)).Id;
+        if (Globals.Format(arguments) == OutputFormat.Table)
+        {
+            Host.Terminal.WriteLine($"member {MemberId.Text(id)} added; waiting for its node (harmony.cluster.join = on, raft-address {address})");
+        }
+
+        IReadOnlyList<Member> after = await ReplaceAsync(client, old, id, patience, cancellationToken);
+        Print(arguments, $"member {MemberId.Text(id)} votes; member {MemberId.Text(old)} removed", after);
+        return ExitCode.Success;
+    }
+
+    private static async Task<IReadOnlyList<Member>> ReplaceAsync(IStoreClient client, ulong old, ulong id, TimeSpan patience, CancellationToken cancellationToken)
+    {
+        long began = TimeProvider.System.GetTimestamp();
+        using var timer = new PeriodicTimer(PollInterval);
+        while (true)
+        {
+            if ((await client.MemberListAsync(cancellationToken)).FirstOrDefault(m => m.Id == id) is { IsLearner: false })
+            {
+                // It was there before, was added to vote, and got its vote since this began.
+                return await client.MemberRemoveAsync(old, cancellationToken);
+            }
+
+            try
+            {
+                return await client.MemberReplaceAsync(old, id, cancellationToken);
+            }
+            catch (RequestFailedException exception) when (exception.Failure is RequestFailure.NotCaughtUp or RequestFailure.Busy)
+            {
+                if (TimeProvider.System.GetElapsedTime(began) >= patience)
+                {
+                    throw new CommandException(
+                        ExitCode.Unavailable, $"member {MemberId.Text(id)} has not caught up within {patience.TotalSeconds} s; the old one is still there",
+                        "start the new node, then run the same command again");
+                }
+            }
+
+            await timer.WaitForNextTickAsync(cancellationToken);
+        }
+    }
+}

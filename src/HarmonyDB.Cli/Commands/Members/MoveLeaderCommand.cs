@@ -1,0 +1,90 @@
+using System.CommandLine;
+using HarmonyDB.Cli.Client;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Cli.Commands.Members;
+
+/// <summary><c>harmony move-leader</c>: another member leads from now on.</summary>
+internal sealed class MoveLeaderCommand : MemberChangeCommand
+{
+    private readonly Argument<ulong> _id = MemberId.Argument("ID", "The voter that is to lead; without it, whichever takes over soonest.");
+
+    public MoveLeaderCommand(CommandHost host, GlobalOptions globals)
+        : base(host, globals)
+    {
+        _id.Arity = ArgumentArity.ZeroOrOne;
+    }
+
+    /// <inheritdoc/>
+    public override string[] Examples => ["harmony move-leader 2", "harmony move-leader"];
+
+    /// <inheritdoc/>
+    public override string Notes => "A node that stops in good order hands over by itself.";
+
+    /// <inheritdoc/>
+    public override string UnknownOutcomeRemedy => "harmony status, to see who leads";
+
+    /// <inheritdoc/>
+    public override Command Describe() => new("move-leader", "Hands leadership to another member.") { _id };
+
+    /// <inheritdoc/>
+    public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        ulong target = arguments.GetValue(_id);
+        (Uri endpoint, ulong leader) = await FindLeaderAsync(arguments, cancellationToken);
+        await using var client = Globals.Connect(arguments, [endpoint]);
+        await client.MoveLeaderAsync(target, cancellationToken);
+        if (Globals.Format(arguments) == OutputFormat.Json)
+        {
+            Host.Terminal.WriteLine(JsonReport.MoveLeader(leader, target));
+        }
+        else
+        {
+            Host.Terminal.WriteLine($"leadership went from {MemberId.Text(leader)} to {(target == 0 ? "another member" : MemberId.Text(target))}");
+        }
+
+        return ExitCode.Success;
+    }
+
+    // An endpoint that leads comes first: what members call themselves may mean nothing here, as with containers behind forwarded ports.
+    private async Task<(Uri Endpoint, ulong Id)> FindLeaderAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<Uri> endpoints = Globals.Endpoints(arguments);
+        EndpointReport[] reports = await Task.WhenAll(
+            endpoints.Select(endpoint => EndpointReport.AskAsync(endpoint, one => Globals.Connect(arguments, one), cancellationToken)));
+
+        // A leader that was deposed may not know it yet; whoever is of the newest term does.
+        EndpointReport? newest = reports.Where(report => report.IsHealthy).MaxBy(report => report.Status!.Term);
+        if (newest is null)
+        {
+            throw new CommandException(
+                ExitCode.Unavailable, reports.All(report => report.Status is null) ? reports[0].Error! : "the cluster has no leader", "harmony status");
+        }
+
+        ulong id = newest.Status!.Leader;
+        int index = Array.FindIndex(reports, report => report.Status?.MemberId == id);
+        if (index >= 0)
+        {
+            return (endpoints[index], id);
+        }
+
+        await using var any = Globals.Connect(arguments, [new Uri(newest.Endpoint)]);
+        Member? leader = (await any.MemberListAsync(cancellationToken)).FirstOrDefault(member => member.Id == id);
+        bool mayBeClear = newest.Endpoint.StartsWith("http://", StringComparison.Ordinal);
+        foreach (string text in leader?.ClientUrls ?? [])
+        {
+            // Whoever asked for TLS is not led out of it.
+            if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && (url.Scheme == Uri.UriSchemeHttps || (mayBeClear && url.Scheme == Uri.UriSchemeHttp)))
+            {
+                return (url, id);
+            }
+        }
+
+        throw new CommandException(
+            ExitCode.Unavailable, $"the leader, member {MemberId.Text(id)}, is none of the endpoints, and has no client URL that can be used",
+            "--endpoints with the leader's, too");
+    }
+}

@@ -1,0 +1,199 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using System.CommandLine.Invocation;
+using System.CommandLine.Parsing;
+using HarmonyDB.Cli.Client;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands;
+using HarmonyDB.Cli.Commands.Keys;
+using HarmonyDB.Cli.Commands.Leases;
+using HarmonyDB.Cli.Commands.Members;
+using HarmonyDB.Cli.Commands.Snapshots;
+using HarmonyDB.Cli.Commands.StoreTools;
+using HarmonyDB.Cli.Commands.Txn;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Import;
+using HarmonyDB.Cli.Playground;
+
+namespace HarmonyDB.Cli;
+
+/// <summary>Builds the command tree, runs the chosen command, and turns failures into two lines on the error stream and an exit code.</summary>
+internal sealed class HarmonyCommandLine
+{
+    // Without response files: a key or value that begins with @ is meant as it stands.
+    private static readonly ParserConfiguration Parsing = new() { ResponseFileTokenReplacer = null };
+
+    private readonly CommandHost _host;
+    private readonly GlobalOptions _globals;
+    private readonly RootCommand _root;
+    private readonly Dictionary<Command, (string Notes, string[] Examples)> _help = [];
+
+    public HarmonyCommandLine(CommandHost host)
+    {
+        _host = host;
+        _globals = new GlobalOptions(host);
+        _root = new RootCommand("harmony runs, uses and looks into HarmonyDB, a replicated, ordered key-value database.");
+        _globals.AddTo(_root);
+
+        Add(_root, new StartCommand(host, _globals));
+        Add(_root, new PlaygroundCommand(host, _globals));
+        Add(_root, new PutCommand(host, _globals));
+        Add(_root, new GetCommand(host, _globals));
+        Add(_root, new RangeCommand(host, _globals));
+        Add(_root, new DeleteCommand(host, _globals));
+        Add(_root, new WatchCommand(host, _globals));
+        Add(_root, new TxnCommand(host, _globals));
+        var lease = new Command("lease", "Leases: keys that are put with one go when it ends.");
+        _root.Add(lease);
+        Add(lease, new LeaseGrantCommand(host, _globals));
+        Add(lease, new LeaseRevokeCommand(host, _globals));
+        Add(lease, new LeaseTimeToLiveCommand(host, _globals));
+        Add(lease, new LeaseListCommand(host, _globals));
+        Add(lease, new LeaseKeepAliveCommand(host, _globals));
+        Add(_root, new CompactCommand(host, _globals));
+        Add(_root, new ImportCommand(host, _globals));
+        Add(_root, new StatusCommand(host, _globals));
+        var member = new Command("member", "The members of the cluster.");
+        _root.Add(member);
+        Add(member, new MemberListCommand(host, _globals));
+        Add(member, new MemberAddCommand(host, _globals));
+        Add(member, new MemberPromoteCommand(host, _globals));
+        Add(member, new MemberRemoveCommand(host, _globals));
+        Add(member, new MemberReplaceCommand(host, _globals));
+        Add(_root, new MoveLeaderCommand(host, _globals));
+        var snapshot = new Command("snapshot", "The whole content of a cluster in a file, and a new cluster made of it.");
+        _root.Add(snapshot);
+        Add(snapshot, new SnapshotSaveCommand(host, _globals));
+        Add(snapshot, new SnapshotStatusCommand(host, _globals));
+        Add(snapshot, new SnapshotRestoreCommand(host, _globals));
+        var store = new Command("store", "Looks into a store file that no node runs on, and mends it.");
+        _root.Add(store);
+        Add(store, new StoreStatCommand(host, _globals));
+        Add(store, new StoreCheckCommand(host, _globals));
+        Add(store, new StoreGetCommand(host, _globals));
+        Add(store, new StoreDumpCommand(host, _globals));
+        Add(store, new StoreLoadCommand(host, _globals));
+        Add(store, new StoreCompactCommand(host, _globals));
+        Add(store, new StoreBackupCommand(host, _globals));
+        Add(store, new StoreRestoreCommand(host, _globals));
+        Add(store, new StoreSalvageCommand(host, _globals));
+        Add(store, new StorePagesCommand(host, _globals));
+
+        _help[_root] = ("",
+        [
+            "harmony playground --demo",
+            "harmony put greeting hello",
+            "harmony get greeting",
+            "harmony status",
+        ]);
+        var help = _root.Options.OfType<HelpOption>().Single();
+        _root.Options.OfType<VersionOption>().Single().Action = new VersionAction();
+
+        // These may be keys or values.
+        help.Aliases.Remove("/h");
+        help.Aliases.Remove("/?");
+        help.Action = new HelpWithExamples((HelpAction)help.Action!, _help, _globals);
+    }
+
+    /// <summary>Parses and runs one command line.</summary>
+    /// <returns>One of <see cref="ExitCode"/>.</returns>
+    public async Task<int> InvokeAsync(IReadOnlyList<string> arguments, CancellationToken cancellationToken = default)
+    {
+        if (arguments.Count == 0)
+        {
+            arguments = ["--help"];
+        }
+
+        var result = _root.Parse(arguments, Parsing);
+        if (result.Action is ParseErrorAction)
+        {
+            foreach (var error in result.Errors)
+            {
+                _host.Terminal.WriteError(error.Message);
+            }
+
+            _host.Terminal.WriteRemedy($"{CommandPath(result.CommandResult.Command)} {Meant(result) ?? "--help"}");
+            return ExitCode.Usage;
+        }
+
+        var configuration = new InvocationConfiguration
+        {
+            Output = _host.Terminal.Out,
+            Error = _host.Terminal.Error,
+            EnableDefaultExceptionHandler = false,
+
+            // Commands stop by their own rules: a node flushes, a playground stops its children first.
+            ProcessTerminationTimeout = null,
+        };
+        try
+        {
+            return await result.InvokeAsync(configuration, cancellationToken);
+        }
+        catch (IOException exception)
+        {
+            // Of help, remarks and progress: results and files have clearer words.
+            _host.Terminal.WriteError(exception.Message);
+            return ExitCode.Failed;
+        }
+    }
+
+    /// <summary>The command or option that was mistyped, if that is what is wrong.</summary>
+    private string? Meant(ParseResult result)
+    {
+        if (result.UnmatchedTokens.Count == 0)
+        {
+            return null;
+        }
+
+        // An option that is not known is taken for an argument where one has its place.
+        var mistyped = result.Tokens.FirstOrDefault(token => token.Type == TokenType.Argument && token.Value.StartsWith("--", StringComparison.Ordinal))?.Value ?? result.UnmatchedTokens[0];
+        var command = result.CommandResult.Command;
+        var options = command.Options.Concat(_root.Options.Where(option => option.Recursive)).Where(option => !option.Hidden);
+        return Spelling.Closest(mistyped, command.Subcommands.Select(known => known.Name).Concat(options.Select(option => option.Name)));
+    }
+
+    private static string CommandPath(Command command)
+    {
+        var parent = command.Parents.OfType<Command>().FirstOrDefault();
+        return parent is null ? "harmony" : $"{CommandPath(parent)} {command.Name}";
+    }
+
+    private void Add(Command parent, ICommand command)
+    {
+        var syntax = command.Describe();
+        syntax.SetAction((arguments, cancellationToken) => RunAsync(command, arguments, cancellationToken));
+        parent.Add(syntax);
+        _help[syntax] = (command.Notes, command.Examples);
+    }
+
+    private async Task<int> RunAsync(ICommand command, ParseResult arguments, CancellationToken cancellationToken)
+    {
+        var readerGone = command.Lasts ? _host.OutputReaderGone() : CancellationToken.None;
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, readerGone);
+        try
+        {
+            return await command.RunAsync(arguments, stopping.Token);
+        }
+        catch (CommandException exception)
+        {
+            _host.Terminal.WriteError(exception.Message);
+            _host.Terminal.WriteRemedy(exception.Remedy);
+            return exception.ExitCode;
+        }
+        catch (RequestFailedException exception)
+        {
+            _host.Terminal.WriteError(exception.Message);
+            _host.Terminal.WriteRemedy(exception.Failure == RequestFailure.OutcomeUnknown ? command.UnknownOutcomeRemedy : exception.Remedy);
+            return exception.ExitCode;
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            _host.Terminal.WriteError("interrupted");
+            return ExitCode.Interrupted;
+        }
+        catch (OperationCanceledException) when (readerGone.IsCancellationRequested)
+        {
+            return ExitCode.OutputClosed;
+        }
+    }
+}

@@ -1,0 +1,125 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Text;
+using Microsoft.AspNetCore.Connections;
+
+namespace HarmonyDB.Server.Connections;
+
+/// <summary>Tells those who speak clear text on a port with TLS so, in the words of what they speak.</summary>
+internal sealed class ClearTextRefusal
+{
+    private const string Reason = "this port speaks TLS: use https://";
+    private const int FrameHeaderBytes = 9;
+    private const int BytesBeforeRequestMax = 4096;
+
+    private static readonly byte[] Http1Answer = Encoding.ASCII.GetBytes(
+        $"HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: {Reason.Length + 12}\r\nConnection: close\r\n\r\n{{\"error\":\"{Reason}\"}}");
+
+    private static readonly byte[] Http2Answer = CreateHttp2Answer();
+
+    // An empty SETTINGS frame, with which each side has to begin (RFC 9113, section 3.4).
+    private static readonly byte[] Http2Opening = [0, 0, 0, 4, 0, 0, 0, 0, 0];
+
+    private static readonly TimeSpan ReadingPatience = TimeSpan.FromSeconds(1);
+
+    private readonly ConnectionDelegate _next;
+    private readonly TimeSpan _patience;
+
+    /// <param name="next">The handshake.</param>
+    /// <param name="patience">How long a connection may stay silent.</param>
+    public ClearTextRefusal(ConnectionDelegate next, TimeSpan patience)
+    {
+        _next = next;
+        _patience = patience;
+    }
+
+    public async Task OnConnectionAsync(ConnectionContext connection)
+    {
+        switch (await connection.ReadOpeningAsync(_patience))
+        {
+            case ConnectionOpening.Tls:
+                await _next(connection);
+                break;
+            case ConnectionOpening.Http2:
+                await connection.Transport.Output.WriteAsync(Http2Opening);
+
+                // A client that is told before it has asked for anything does not know what to do with the reason.
+                await ReadUntilAsync(connection, HasRequest);
+                await RefuseAsync(connection, Http2Answer);
+                break;
+            case not null:
+                await RefuseAsync(connection, Http1Answer);
+                break;
+        }
+    }
+
+    /// <summary>Answers, and reads on until the peer closes: a connection that is closed with something unread is reset, and the answer may be lost with it.</summary>
+    private static async Task RefuseAsync(ConnectionContext connection, byte[] answer)
+    {
+        await connection.Transport.Output.WriteAsync(answer);
+        await ReadUntilAsync(connection, isEnough: null);
+    }
+
+    /// <summary>Reads until the peer closes, has had its time, or has said enough.</summary>
+    /// <param name="connection">The connection.</param>
+    /// <param name="isEnough">Looks at all that has come; null to drop it.</param>
+    private static async Task ReadUntilAsync(ConnectionContext connection, Func<ReadOnlySequence<byte>, bool>? isEnough)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed);
+        deadline.CancelAfter(ReadingPatience);
+        var input = connection.Transport.Input;
+        try
+        {
+            for (var isDone = false; !isDone;)
+            {
+                var arrived = await input.ReadAsync(deadline.Token);
+                isDone = arrived.IsCompleted || isEnough?.Invoke(arrived.Buffer) == true;
+                input.AdvanceTo(isEnough is null ? arrived.Buffer.End : arrived.Buffer.Start, arrived.Buffer.End);
+            }
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or IOException)
+        {
+            // It has closed, or had its time.
+        }
+    }
+
+    /// <summary>Whether there is a HEADERS frame after the preface, or too much else to look through.</summary>
+    private static bool HasRequest(ReadOnlySequence<byte> arrived)
+    {
+        const int PrefaceBytes = 24;
+        const byte Headers = 1;
+        if (arrived.Length > BytesBeforeRequestMax)
+        {
+            // Whoever has said so much without a request is answered all the same (S4).
+            return true;
+        }
+
+        Span<byte> start = stackalloc byte[sizeof(uint)];
+        for (long at = PrefaceBytes; arrived.Length >= at + FrameHeaderBytes;)
+        {
+            // Three bytes for the length of what follows the header, and the type.
+            arrived.Slice(at, start.Length).CopyTo(start);
+            if (start[^1] == Headers)
+            {
+                return true;
+            }
+
+            at += FrameHeaderBytes + (BinaryPrimitives.ReadUInt32BigEndian(start) >> 8);
+        }
+
+        return false;
+    }
+
+    // GOAWAY with the error INADEQUATE_SECURITY and the reason (RFC 9113, section 6.8).
+    private static byte[] CreateHttp2Answer()
+    {
+        const int GoAwayBytes = 8;
+        const byte GoAway = 7, InadequateSecurity = 12;
+        var answer = new byte[FrameHeaderBytes + GoAwayBytes + Reason.Length];
+        BinaryPrimitives.WriteUInt16BigEndian(answer.AsSpan(1), (ushort)(GoAwayBytes + Reason.Length));
+        answer[3] = GoAway;
+        answer[FrameHeaderBytes + 7] = InadequateSecurity;
+        Encoding.ASCII.GetBytes(Reason, answer.AsSpan(FrameHeaderBytes + GoAwayBytes));
+        return answer;
+    }
+}

@@ -1,0 +1,58 @@
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+
+namespace HarmonyDB.Server.Connections;
+
+/// <summary>
+/// Lets HTTP/1.1 and HTTP/2 share a clear-text port. Without TLS there is no ALPN to choose by, and Kestrel takes such a connection for HTTP/1.1;
+/// so this looks at the first bytes and tells Kestrel in ALPN's place. Behind TLS it only sees to it that a connection does not stay silent.
+/// </summary>
+internal sealed class HttpVersionDetector
+{
+    private readonly ConnectionDelegate _next;
+    private readonly TimeSpan _patience;
+
+    /// <param name="next">Kestrel's own handling.</param>
+    /// <param name="patience">How long a connection may stay silent.</param>
+    public HttpVersionDetector(ConnectionDelegate next, TimeSpan patience)
+    {
+        _next = next;
+        _patience = patience;
+    }
+
+    public async Task OnConnectionAsync(ConnectionContext connection)
+    {
+        if (await connection.ReadOpeningAsync(_patience) is not { } opening)
+        {
+            return;
+        }
+
+        if (opening == ConnectionOpening.Http2 && connection.Features.Get<ITlsConnectionFeature>() is null)
+        {
+            // Kestrel asks for the protocol only where it sees TLS, so it takes both features. Its side effect is a request scheme of https.
+            connection.Features.Set<ITlsApplicationProtocolFeature>(Http2Protocol.Instance);
+            connection.Features.Set<ITlsConnectionFeature>(Http2Protocol.Instance);
+        }
+
+        await _next(connection);
+    }
+
+    /// <summary>What a TLS handshake would have left behind. There was none: no certificate, and nothing is encrypted.</summary>
+    private sealed class Http2Protocol : ITlsApplicationProtocolFeature, ITlsConnectionFeature
+    {
+        public static readonly Http2Protocol Instance = new();
+
+        public ReadOnlyMemory<byte> ApplicationProtocol { get; } = "h2"u8.ToArray();
+
+        public X509Certificate2? ClientCertificate
+        {
+            get => null;
+            set => throw new NotSupportedException("A clear-text connection has no certificate.");
+        }
+
+        public Task<X509Certificate2?> GetClientCertificateAsync(CancellationToken cancellationToken)
+            => Task.FromResult<X509Certificate2?>(null);
+    }
+}

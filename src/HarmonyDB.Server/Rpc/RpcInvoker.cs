@@ -1,0 +1,216 @@
+using HarmonyDB.Server.Connections;
+using HarmonyDB.Server.Grpc;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+
+namespace HarmonyDB.Server.Rpc;
+
+/// <summary>Carries a call to its method, whatever form it came in: deadline, limits, and what became of it as a status.</summary>
+internal sealed partial class RpcInvoker
+{
+    private static readonly GrpcStatus Stopped = new(GrpcStatusCode.Unavailable, "etcdserver: server stopped");
+
+    // A smaller answer leaves with the end of its call, which spares it a flush.
+    private const long FlushedFromBytes = 8 * 1024;
+
+    private readonly Func<Exception, GrpcStatus?> _toStatus;
+    private readonly RpcLimits _limits;
+    private readonly RequestPacer _pacer;
+    private readonly CallRequirement _requirement;
+    private readonly CancellationToken _stopping;
+    private readonly ILogger _logger;
+    private int _calls;
+    private int _streams;
+
+    /// <param name="methods">The methods served.</param>
+    /// <param name="toStatus">The status for an exception that is part of the contract; null for any other.</param>
+    /// <param name="limits">What it takes at most.</param>
+    /// <param name="pacer">Counts the calls that are worked on.</param>
+    /// <param name="requirement">What callers may ask of the server for the length of a call.</param>
+    /// <param name="stopping">Cancelled when the server stops: calls that would last end, and new ones are refused.</param>
+    /// <param name="logger">Told of faults only.</param>
+    public RpcInvoker(
+        RpcMethodTable methods, Func<Exception, GrpcStatus?> toStatus, RpcLimits limits, RequestPacer pacer, CallRequirement requirement, CancellationToken stopping, ILogger logger)
+    {
+        Methods = methods;
+        _toStatus = toStatus;
+        _limits = limits;
+        Arriving = new PartialMessageBudget(limits.ArrivingBytesMax, limits.SendTimeout + SendTimeout.TimeFor(limits.MessageBytesMax));
+        _pacer = pacer;
+        _requirement = requirement;
+        _stopping = stopping;
+        _logger = logger;
+    }
+
+    /// <summary>The methods served.</summary>
+    public RpcMethodTable Methods { get; }
+
+    /// <summary>Longest message of a caller, in bytes.</summary>
+    public long MessageBytesMax => _limits.MessageBytesMax;
+
+    /// <summary>Bounds what has come of messages in part.</summary>
+    public PartialMessageBudget Arriving { get; }
+
+    /// <summary>Makes a call and ends it. Whatever comes of it is a status.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="path">The method.</param>
+    public async Task AnswerAsync(RpcCall call, string path)
+    {
+        // Each message has a limit of its own; the one on bodies would end calls that last.
+        if (call.Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } bodySize)
+        {
+            bodySize.MaxRequestBodySize = null;
+        }
+
+        var activity = RpcActivities.HasListeners ? RpcActivities.Start(Methods.IsDeclared(path) ? path : null, call) : null;
+        CancellationTokenSource? deadline = null;
+        GrpcStatus status;
+        try
+        {
+            deadline = BeginDeadline(call);
+            call.Cancellation = deadline?.Token ?? call.Http.RequestAborted;
+            call.Pacer = _pacer;
+            var method = Methods.Find(path);
+            var isRequired = _requirement.IsAskedFor(call);
+            if (isRequired)
+            {
+                await _requirement.ThrowIfUnmetAsync(method.IsLongLived, call.Cancellation);
+            }
+
+            status = GrpcStatus.TooManyRequests;
+            if (method.IsLongLived)
+            {
+                status = await InvokeLastingAsync(call, method, isRequired);
+            }
+            else
+            {
+                try
+                {
+                    // S22: refuse at once what cannot be held, rather than let everyone wait longer.
+                    if (Interlocked.Increment(ref _calls) <= _limits.CallsMax)
+                    {
+                        await method.InvokeAsync(call);
+                        if (call.UnsentBytes >= FlushedFromBytes)
+                        {
+                            await SendAsync(call);
+                        }
+
+                        status = GrpcStatus.Ok;
+                    }
+                }
+                finally
+                {
+                    Interlocked.Decrement(ref _calls);
+                }
+            }
+        }
+        catch (Exception exception)
+        {
+            status = StatusOf(exception, call, deadline, path);
+        }
+        finally
+        {
+            deadline?.Dispose();
+        }
+
+        if (activity is not null)
+        {
+            RpcActivities.Ended(activity, status);
+            activity.Dispose();
+        }
+
+        await call.EndAsync(status);
+    }
+
+    // Most callers of this machine set none: theirs are cancelled by the connection alone.
+    private static CancellationTokenSource? BeginDeadline(RpcCall call)
+    {
+        if (call.Header(GrpcTimeout.Header) is not { } text)
+        {
+            return null;
+        }
+
+        if (!GrpcTimeout.TryParse(text, out var timeout))
+        {
+            throw new GrpcStatusException(GrpcStatusCode.Internal, $"grpc: malformed {GrpcTimeout.Header}: {text}");
+        }
+
+        var deadline = CancellationTokenSource.CreateLinkedTokenSource(call.Http.RequestAborted);
+        deadline.CancelAfter(timeout);
+        return deadline;
+    }
+
+    // The call counts, and has a time limit, until its answer is taken: the answer to a write can be large, too, and who does not read it would keep its memory (S1).
+    private async Task SendAsync(RpcCall call)
+    {
+        await using var timeout = new SendTimeout(_limits.SendTimeout, call.Abort, call.UnsentBytes);
+        await call.FlushAsync();
+    }
+
+    private async Task<GrpcStatus> InvokeLastingAsync(RpcCall call, RpcMethod method, bool isRequired)
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(call.Cancellation, _stopping);
+        call.Cancellation = end.Token;
+        GrpcStatus? unmet = null;
+        IDisposable? watch = null;
+        try
+        {
+            if (Interlocked.Increment(ref _streams) > _limits.StreamsMax)
+            {
+                return GrpcStatus.TooManyRequests;
+            }
+
+            watch = isRequired ? _requirement.Watch(status => End(status)) : null;
+            await method.InvokeAsync(call);
+            return GrpcStatus.Ok;
+        }
+        catch (OperationCanceledException) when (unmet is { } status)
+        {
+            return status;
+        }
+        finally
+        {
+            watch?.Dispose();
+            Interlocked.Decrement(ref _streams);
+        }
+
+        void End(GrpcStatus status)
+        {
+            unmet = status;
+
+            try
+            {
+                // Not here and now: what it sets off is not the watcher's to wait for.
+                end.CancelAfter(TimeSpan.Zero);
+            }
+            catch (ObjectDisposedException)
+            {
+                // The call has just ended by itself. Others have still to be told.
+            }
+        }
+    }
+
+    private GrpcStatus StatusOf(Exception exception, RpcCall call, CancellationTokenSource? deadline, string path) => exception switch
+    {
+        GrpcStatusException known => known.Status,
+        OperationCanceledException or IOException when call.Http.RequestAborted.IsCancellationRequested => GrpcStatus.CallerGone,
+
+        // Before the next one, which says that nothing was written: what the deadline cut off may have been.
+        OperationCanceledException when deadline is { IsCancellationRequested: true } => new GrpcStatus(GrpcStatusCode.DeadlineExceeded, "context deadline exceeded"),
+        OperationCanceledException when _stopping.IsCancellationRequested => Stopped,
+
+        // The body did not come as HTTP has it.
+        BadHttpRequestException bad => new GrpcStatus(GrpcStatusCode.Internal, $"grpc: the request could not be read: {bad.Message}"),
+        _ => _toStatus(exception) ?? Fault(path, exception),
+    };
+
+    private GrpcStatus Fault(string path, Exception exception)
+    {
+        LogFault(_logger, path, exception);
+        return new GrpcStatus(GrpcStatusCode.Internal, $"internal error ({exception.GetType().Name}); the node's log has the details");
+    }
+
+    [LoggerMessage(EventId = 1, Level = LogLevel.Error, Message = "{Path} failed with an exception that is not part of the contract")]
+    private static partial void LogFault(ILogger logger, string path, Exception exception);
+}

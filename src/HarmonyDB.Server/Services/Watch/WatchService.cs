@@ -1,0 +1,29 @@
+using HarmonyDB.Server.Etcd;
+using HarmonyDB.Server.Rpc;
+using Db = HarmonyDB.Client;
+
+namespace HarmonyDB.Server.Services;
+
+/// <summary>The service <c>etcdserverpb.Watch</c>.</summary>
+internal sealed class WatchService
+{
+    private readonly Db.IHarmonyDb _database;
+    private readonly WholeRevisions _wholes;
+    private readonly LargeResponses _large = new();
+
+    /// <param name="database">What it serves.</param>
+    /// <param name="sendTimeout">How long a caller may take nothing of a revision that others wait for before it is cut off.</param>
+    public WatchService(Db.IHarmonyDb database, TimeSpan sendTimeout)
+    {
+        _database = database;
+        _wholes = new WholeRevisions(sendTimeout);
+    }
+
+    /// <summary>Any number of watches over one stream, until the caller is gone, or has said its last and has no watch any more.</summary>
+    public async Task WatchAsync(RpcStream<WatchRequest, WatchResponse> stream)
+    {
+        await using var caller = new StreamCaller(stream.Abort);
+        using var watches = new WatchStream(_database, stream, _wholes, _large, caller);
+        await watches.RunAsync();
+    }
+}

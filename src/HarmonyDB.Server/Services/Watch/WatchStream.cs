@@ -1,0 +1,497 @@
+using HarmonyDB.Server.Etcd;
+using HarmonyDB.Server.Rpc;
+using Db = HarmonyDB.Client;
+
+namespace HarmonyDB.Server.Services;
+
+/// <summary>
+/// The watches of one stream. Requests are read by one task; each watch has a task that writes its responses, so that a watch that has much to tell delays the others
+/// by no more than one response, or one revision if that comes in fragments.
+/// </summary>
+internal sealed class WatchStream : IDisposable
+{
+    /// <summary>Stands for no watch, or for all of the stream.</summary>
+    private const long NoWatch = -1;
+
+    // A stream is one caller's; what is beyond this is a defect of the caller.
+    private const int WatchesMax = 10_000;
+
+    private readonly Db.IHarmonyDb _database;
+    private readonly RpcStream<WatchRequest, WatchResponse> _stream;
+    private readonly WholeRevisions _wholes;
+    private readonly LargeResponses _large;
+    private readonly StreamCaller _caller;
+    private readonly CancellationTokenSource _end;
+    private readonly Db.WatchProgress _progress = new();
+    private readonly object _gate = new();
+    private readonly SemaphoreSlim _turn = new(1, 1);
+    private readonly Dictionary<long, RunningWatch> _watches = [];
+    private readonly HashSet<RunningWatch> _ending = [];
+
+    // As in etcd a watch that a compaction ended keeps its id until the caller cancels it, which is answered.
+    private readonly HashSet<long> _compacted = [];
+    private long _nextId;
+    private bool _isProgressAsked;
+
+    // What a watch was told before the request for progress that is being answered says too little for it. A newer request is answered after that one.
+    private long _progressFrom;
+    private long _progressNext;
+    private ResponseHeader? _progressHeader;
+    private Exception? _failure;
+
+    // The watch that keeps the turn between its fragments.
+    private RunningWatch? _speaker;
+
+    public WatchStream(Db.IHarmonyDb database, RpcStream<WatchRequest, WatchResponse> stream, WholeRevisions wholes, LargeResponses large, StreamCaller caller)
+    {
+        _database = database;
+        _stream = stream;
+        _wholes = wholes;
+        _large = large;
+        _caller = caller;
+        _end = CancellationTokenSource.CreateLinkedTokenSource(stream.Cancellation);
+    }
+
+    /// <summary>
+    /// Serves until the caller gives the stream up, or has said its last and has no watch any more. As in etcd its watches outlive its last word: some clients say it at
+    /// once, and then listen. Others (jetcd) cancel their watch with it, and never give the stream up.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The caller gave it up.</exception>
+    /// <exception cref="Db.HarmonyException">A watch ended for a reason that is the node's.</exception>
+    /// <exception cref="GrpcStatusException">The node makes its store anew: the caller is to resume.</exception>
+    public async Task RunAsync()
+    {
+        try
+        {
+            while (await _stream.ReadAsync(_end.Token) is { } request)
+            {
+                switch (request.RequestUnionCase)
+                {
+                    case WatchRequest.RequestUnionOneofCase.CreateRequest:
+                        await CreateAsync(request.CreateRequest);
+                        break;
+                    case WatchRequest.RequestUnionOneofCase.CancelRequest:
+                        await CancelAsync(request.CancelRequest.WatchId);
+                        break;
+                    case WatchRequest.RequestUnionOneofCase.ProgressRequest:
+                        await AskProgressAsync();
+                        break;
+                }
+            }
+
+            await Task.WhenAll(Running().Select(watch => watch.Completion));
+            _end.Token.ThrowIfCancellationRequested();
+        }
+        catch (Exception exception) when (exception is Db.RequestTimeoutException || (exception is OperationCanceledException && _failure is Db.RequestTimeoutException))
+        {
+            throw new GrpcStatusException(EtcdErrors.WatchInterrupted);
+        }
+        catch (OperationCanceledException) when (_failure is not null)
+        {
+            throw _failure;
+        }
+        finally
+        {
+            await _end.CancelAsync();
+            await Task.WhenAll(Running().Select(watch => watch.Completion));
+        }
+    }
+
+    public void Dispose()
+    {
+        _end.Dispose();
+        _turn.Dispose();
+    }
+
+    private async Task CreateAsync(WatchCreateRequest request)
+    {
+        if (Refusal(request) is { } refusal)
+        {
+            var header = (await _database.StatusAsync(_end.Token)).Header.ToWire();
+            await SendAsync(new WatchResponse { Header = header, WatchId = NoWatch, Created = true, Canceled = true, CancelReason = refusal });
+            return;
+        }
+
+        var id = request.WatchId;
+        lock (_gate)
+        {
+            while (id == 0 && IsTaken(_nextId))
+            {
+                _nextId++;
+            }
+
+            id = id == 0 ? _nextId++ : id;
+        }
+
+        var watch = new RunningWatch(id, request, CancellationTokenSource.CreateLinkedTokenSource(_end.Token));
+        lock (_gate)
+        {
+            _watches.Add(id, watch);
+
+            // A progress notice is for all watches of the stream, so it waits for those that are created meanwhile.
+            watch.IsProgressAwaited = _isProgressAsked;
+        }
+
+        watch.Completion = ServeAsync(watch);
+        if (watch.IsProgressAwaited)
+        {
+            _progress.Request();
+        }
+
+        // The order of the answers is all that tells a caller which of its requests got which id.
+        await watch.Answered.Task;
+    }
+
+    private string? Refusal(WatchCreateRequest request)
+    {
+        var rangeEnd = request.RangeEnd.Span;
+        lock (_gate)
+        {
+            return !rangeEnd.IsEmpty && !rangeEnd.SequenceEqual((byte[])[0]) && KeyOf(request).Span.SequenceCompareTo(rangeEnd) >= 0
+                    ? "mvcc: watcher range is empty"
+                : request.WatchId != 0 && IsTaken(request.WatchId) ? "mvcc: duplicate watch ID provided on the WatchStream"
+                : _watches.Count >= WatchesMax ? EtcdErrors.TooManyRequests.Message
+                : null;
+        }
+    }
+
+    private bool IsTaken(long id) => _watches.ContainsKey(id) || _compacted.Contains(id);
+
+    // As in etcd an empty key is the smallest one.
+    private static ReadOnlyMemory<byte> KeyOf(WatchCreateRequest request) => request.Key.IsEmpty ? new byte[1] : request.Key.Memory;
+
+    private async Task CancelAsync(long id)
+    {
+        RunningWatch? watch;
+        lock (_gate)
+        {
+            // Not here and now: what it sets off takes the same lock.
+            _watches.TryGetValue(id, out watch);
+            watch?.Cancellation.CancelAfter(TimeSpan.Zero);
+        }
+
+        await (watch?.Completion ?? Task.CompletedTask);
+        bool isCompacted;
+        lock (_gate)
+        {
+            isCompacted = _compacted.Remove(id);
+        }
+
+        if (isCompacted)
+        {
+            await SendAsync(new WatchResponse { Header = (await _database.StatusAsync(_end.Token)).Header.ToWire(), WatchId = id, Canceled = true });
+        }
+    }
+
+    private async Task AskProgressAsync()
+    {
+        var now = (await _database.StatusAsync(_end.Token)).Header;
+        bool isAlone;
+        lock (_gate)
+        {
+            _progressNext = now.Revision;
+            isAlone = _watches.Count == 0;
+            if (!isAlone && !_isProgressAsked)
+            {
+                BeginProgress();
+            }
+        }
+
+        if (isAlone)
+        {
+            await SendAsync(new WatchResponse { Header = now.ToWire(), WatchId = NoWatch });
+        }
+    }
+
+    // Under the lock.
+    private void BeginProgress()
+    {
+        (_progressFrom, _isProgressAsked) = (_progressNext, true);
+        foreach (var watch in _watches.Values)
+        {
+            watch.IsProgressAwaited = true;
+        }
+
+        _progress.Request();
+    }
+
+    private async Task ServeAsync(RunningWatch watch)
+    {
+        IAsyncEnumerator<Db.WatchResponse>? responses = null;
+        try
+        {
+            // Off the reader's task: what can be told at once must not keep the next request waiting. The watch itself begins here and now.
+            responses = _database.WatchAsync(ToRequest(watch.Request), watch.Cancellation.Token).GetAsyncEnumerator(watch.Cancellation.Token);
+            var next = responses.MoveNextAsync();
+            await Task.Yield();
+            while (await next)
+            {
+                await (responses.Current.IsFragment && !watch.Request.Fragment ? TellWholeAsync(watch, responses) : TellAsync(watch, responses.Current));
+                next = responses.MoveNextAsync();
+            }
+        }
+        catch (OperationCanceledException) when (watch.Cancellation.IsCancellationRequested)
+        {
+            // The caller wants no more of it, or the stream ends.
+            if (!_end.IsCancellationRequested)
+            {
+                await TellCanceledAsync(watch);
+            }
+        }
+        catch (Db.CompactedRevisionException lost)
+        {
+            lock (_gate)
+            {
+                // Not all callers cancel such a watch. Beyond this its id is free at once.
+                if (_compacted.Count < WatchesMax)
+                {
+                    _compacted.Add(watch.Id);
+                }
+            }
+
+            await TellCanceledAsync(watch, lost.OldestRevision);
+        }
+        catch (Exception exception)
+        {
+            // It is the node that cannot go on, so the whole stream ends with the reason.
+            _failure ??= exception;
+            await _end.CancelAsync();
+        }
+        finally
+        {
+            if (responses is not null)
+            {
+                await responses.DisposeAsync();
+            }
+
+            EndTurn(watch);
+            watch.Answered.TrySetResult();
+            ResponseHeader? progress;
+            lock (_gate)
+            {
+                _watches.Remove(watch.Id);
+                _ending.Add(watch);
+                progress = TakeProgress();
+            }
+
+            watch.Cancellation.Dispose();
+            if (progress is not null)
+            {
+                await TryAsync(() => AnswerProgressAsync(progress));
+            }
+
+            lock (_gate)
+            {
+                _ending.Remove(watch);
+            }
+        }
+    }
+
+    /// <summary>What the answer to a request for progress says, if all watches have had their say; under the lock.</summary>
+    private ResponseHeader? TakeProgress()
+    {
+        if (_watches.Values.Any(watch => watch.IsProgressAwaited))
+        {
+            return null;
+        }
+
+        var header = _progressHeader;
+        if (header is not null && _watches.Count > 0)
+        {
+            // All watches of the stream are at least as far as the one that is least far.
+            header.Revision = _watches.Values.Min(watch => watch.Revision);
+        }
+
+        (_progressHeader, _isProgressAsked) = (null, false);
+        if (header is not null && _watches.Count > 0 && header.Revision < _progressNext)
+        {
+            BeginProgress();
+        }
+
+        return header;
+    }
+
+    /// <summary>
+    /// Answers a request for progress: as in etcd with one revision for all watches. Clients go on from there after a break, so that it must not be before an event
+    /// that one of them was told meanwhile; if it would be, each watch has an answer of its own.
+    /// </summary>
+    private async Task AnswerProgressAsync(ResponseHeader header)
+    {
+        await _turn.WaitAsync(_end.Token);
+        try
+        {
+            foreach (var answer in ProgressAnswers(header))
+            {
+                await _stream.WriteAsync(answer);
+            }
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private List<WatchResponse> ProgressAnswers(ResponseHeader header)
+    {
+        lock (_gate)
+        {
+            // A watch that has failed is not there any more, and may have events to come: its caller would go on behind them.
+            _end.Token.ThrowIfCancellationRequested();
+
+            // A watch that was created since has had no say.
+            var least = _watches.Values.Min(watch => (long?)watch.Revision) ?? header.Revision;
+            return least >= header.Revision && _watches.Values.All(watch => watch.EventRevision <= least)
+                ? [Answer(NoWatch, least)]
+                : [.. _watches.Values.Where(watch => watch.Revision >= header.Revision).Select(watch => Answer(watch.Id, watch.Revision))];
+        }
+
+        WatchResponse Answer(long id, long revision) => new() { Header = new ResponseHeader(header) { Revision = revision }, WatchId = id };
+    }
+
+    /// <summary>
+    /// Sends a response when it is its turn. A watch keeps the turn from its first fragment to its last: etcd's clients lose events when anything else comes in between.
+    /// </summary>
+    /// <param name="response">The response.</param>
+    /// <param name="watch">Whose it is; null for all of the stream.</param>
+    /// <param name="restart">For a large one: called with the size of each piece before it is written.</param>
+    private async ValueTask SendAsync(WatchResponse response, RunningWatch? watch = null, Action<long>? restart = null)
+    {
+        if (watch is null || watch != _speaker)
+        {
+            await _turn.WaitAsync(_end.Token);
+        }
+
+        _speaker = response.Fragment ? watch : null;
+        if (watch is not null && response.Events.Count > 0 && !response.Fragment)
+        {
+            watch.Revision = watch.EventRevision = response.Events[^1].Kv.ModRevision;
+        }
+
+        try
+        {
+            _caller.Take();
+            await _stream.WriteAsync(response, restart is null ? null : WatchPieces.Of(response, restart));
+        }
+        finally
+        {
+            if (!response.Fragment)
+            {
+                _turn.Release();
+            }
+        }
+    }
+
+    /// <summary>For a watch that ends between its fragments.</summary>
+    private void EndTurn(RunningWatch watch)
+    {
+        if (watch == _speaker)
+        {
+            _speaker = null;
+            _turn.Release();
+        }
+    }
+
+    private async Task TryAsync(Func<Task> send)
+    {
+        try
+        {
+            await send();
+        }
+        catch (OperationCanceledException) when (_end.IsCancellationRequested)
+        {
+            // The stream ends; there is nobody to tell.
+        }
+        catch (Exception exception)
+        {
+            _failure ??= exception;
+            await _end.CancelAsync();
+        }
+    }
+
+    /// <summary>To be called while the watch may still have the turn: etcd's clients forget the fragments they have only by this answer.</summary>
+    private Task TellCanceledAsync(RunningWatch watch, long compactRevision = 0) => TryAsync(async () =>
+    {
+        var header = (await _database.StatusAsync(_end.Token)).Header.ToWire();
+        await SendAsync(new WatchResponse { Header = header, WatchId = watch.Id, Canceled = true, CompactRevision = compactRevision }, watch);
+    });
+
+    private async ValueTask TellAsync(RunningWatch watch, Db.WatchResponse response)
+    {
+        if (response.IsCreated)
+        {
+            await SendAsync(new WatchResponse { Header = response.Header.ToWire(), WatchId = watch.Id, Created = true }, watch);
+            watch.Answered.TrySetResult();
+        }
+        else if (response.IsProgress)
+        {
+            await TellProgressAsync(watch, response.Header);
+        }
+        else
+        {
+            var wire = new WatchResponse { Header = response.Header.ToWire(), WatchId = watch.Id, Fragment = response.IsFragment };
+            wire.Events.AddRange(response.Events.Select(EtcdConversions.ToWire));
+            await (wire.CalculateSize() > WatchPieces.PieceBytes ? TellLargeAsync(watch, wire) : SendAsync(wire, watch));
+        }
+    }
+
+    private ValueTask TellLargeAsync(RunningWatch watch, WatchResponse response) =>
+        _large.CountAsync(response, _caller, isCopied: !_stream.SendsPieces, () => UnlessCutOff(() => SendAsync(response, watch, _ => _caller.Take())));
+
+    // What comes after that counts for nobody, and as JSON all of it would be copied.
+    private ValueTask UnlessCutOff(Func<ValueTask> wait) => _caller.IsCutOff ? throw new GrpcStatusException(EtcdErrors.WatchWithoutRoom) : wait();
+
+    /// <summary>Sends a revision that comes in parts to a caller that does not take them.</summary>
+    private async ValueTask TellWholeAsync(RunningWatch watch, IAsyncEnumerator<Db.WatchResponse> parts)
+    {
+        var first = new WatchResponse { Events = { parts.Current.Events.Select(EtcdConversions.ToWire) } };
+        await _large.CountAsync(first, _caller, isCopied: false, () => UnlessCutOff(() => _wholes.EnterAsync(_turn, watch.Cancellation.Token)));
+        _speaker = watch;
+        await _wholes.SendAsync(watch.Id, parts, (whole, restart) => SendAsync(whole, watch, restart + (_ => _caller.Take())), _stream.Abort);
+    }
+
+    private async ValueTask TellProgressAsync(RunningWatch watch, Db.ResponseHeader header)
+    {
+        ResponseHeader? ofAll = null;
+        bool isAwaited;
+        lock (_gate)
+        {
+            isAwaited = watch.IsProgressAwaited && header.Revision >= _progressFrom;
+            if (isAwaited)
+            {
+                watch.IsProgressAwaited = false;
+                watch.Revision = header.Revision;
+                _progressHeader = header.ToWire();
+                ofAll = TakeProgress();
+            }
+        }
+
+        if (ofAll is not null)
+        {
+            await AnswerProgressAsync(ofAll);
+        }
+        else if (!isAwaited && watch.Request.ProgressNotify)
+        {
+            await SendAsync(new WatchResponse { Header = header.ToWire(), WatchId = watch.Id }, watch);
+        }
+    }
+
+    private Db.WatchRequest ToRequest(WatchCreateRequest request) => new(KeyOf(request), request.RangeEnd.Memory)
+    {
+        // A revision below zero is older than any: if there was a compaction the watch ends by it, as in etcd.
+        StartRevision = request.StartRevision < 0 ? 1 : request.StartRevision,
+        PreviousKeyValues = request.PrevKv,
+        ProgressNotify = request.ProgressNotify,
+        WithoutPuts = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Noput),
+        WithoutDeletes = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Nodelete),
+        Progress = _progress,
+    };
+
+    /// <summary>All that may still write, also those that have just ended.</summary>
+    private List<RunningWatch> Running()
+    {
+        lock (_gate)
+        {
+            return [.. _watches.Values, .. _ending];
+        }
+    }
+}
