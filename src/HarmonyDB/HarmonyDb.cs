@@ -23,37 +23,33 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
     private readonly LocalNode _node;
-    private readonly bool _usesSession;
     private readonly LimitSettings _limits;
     private readonly MemberAdministration _members;
     private readonly LeaseAdministration _leases;
     private readonly NodeMaintenance _maintenance;
     private readonly NodeWatches _watches;
     private readonly NodeReads _reads;
-    private readonly NodeRequests _requests;
+    private readonly RequestOptions _options;
     private readonly AlarmAdministration _alarms;
-    private readonly TimeSpan _timeout;
     private readonly Func<CommandResult, PutResult> _toPutResult;
 
     internal HarmonyDb(LocalNode node)
-        : this(node, node.Settings.Limits.RequestTimeout, usesSession: true, null)
+        : this(node, new RequestOptions(node.Settings.Limits.RequestTimeout, UsesSession: true), null)
     {
     }
 
-    private HarmonyDb(LocalNode node, TimeSpan timeout, bool usesSession, HarmonyDb? other)
+    private HarmonyDb(LocalNode node, RequestOptions options, HarmonyDb? other)
     {
         _node = node;
-        _timeout = timeout;
-        _usesSession = usesSession;
+        _options = options;
         _limits = node.Settings.Limits;
         _watches = other?._watches ?? new NodeWatches(
-            node.Settings.Watch.ToLimits(), node.Read, node.Header, message => node.Life.TellWatch(message), () => node.ServingLife);
-        _requests = new NodeRequests(node, timeout, usesSession);
+            node.Settings.Watch.ToLimits(), node.Read, node.Header, message => node.Incarnation.TellWatch(message), () => node.ServingIncarnation);
         _toPutResult = ToPutResult;
-        _alarms = new AlarmAdministration(node, new NodeRequests(node, timeout, usesSession: false));
-        _members = new MemberAdministration(node, timeout);
-        _leases = new LeaseAdministration(node, _requests, timeout);
-        _reads = new NodeReads(node, _requests);
+        _alarms = new AlarmAdministration(node, options with { UsesSession = false });
+        _members = new MemberAdministration(node, options.Timeout);
+        _leases = new LeaseAdministration(node, options);
+        _reads = new NodeReads(node, options.Timeout);
         _maintenance = other?._maintenance ?? new NodeMaintenance(node, node.Header);
     }
 
@@ -67,7 +63,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     /// The same node for callers who see to repetition themselves: a write whose leader fell is not tried again, and is <see cref="OutcomeUnknownException"/> at once. Its
     /// writes take less work, as no member has to remember their answers. etcd's clients are served by it, but for the places of those who wait for a lock or an election.
     /// </summary>
-    public IHarmonyDb WithoutSession => new HarmonyDb(_node, _timeout, usesSession: false, this);
+    public IHarmonyDb WithoutSession => new HarmonyDb(_node, _options with { UsesSession = false }, this);
 
     /// <summary>
     /// Where the node logs: what the call that started it gave, or loggers that write to the ActorSystem's log. For those who serve the node, to log in the same place.
@@ -93,14 +89,14 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _requests.SubmitAsync(new Command { Put = request.ToCommand() }, _toPutResult, cancellationToken);
+        return _node.Gateway.WriteAsync(new Command { Put = request.ToCommand() }, _options, _toPutResult, cancellationToken);
     }
 
     /// <inheritdoc/>
     public async Task<DeleteRangeResult> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        CommandResult result = await _requests.SubmitAsync(new Command { DeleteRange = request.ToCommand() }, cancellationToken).ConfigureAwait(false);
+        CommandResult result = await _node.Gateway.WriteAsync(new Command { DeleteRange = request.ToCommand() }, _options, cancellationToken).ConfigureAwait(false);
         return new DeleteRangeResult(_node.Header(result.Revision), result.Deleted, [.. result.Previous.Select(CommandConversions.ToKeyValue)]);
     }
 
@@ -114,7 +110,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
         CommandResult result;
         if (TxnRules.Writes(txn))
         {
-            result = await _requests.SubmitAsync(command, cancellationToken).ConfigureAwait(false);
+            result = await _node.Gateway.WriteAsync(command, _options, cancellationToken).ConfigureAwait(false);
         }
         else if (CommandLimits.Problem(command, _limits) is { } problem)
         {
@@ -137,7 +133,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     {
         ArgumentNullException.ThrowIfNull(request);
         var command = new Command { Compact = new CompactCommand { Revision = request.Revision } };
-        CommandResult result = await _requests.SubmitAsync(command, cancellationToken).ConfigureAwait(false);
+        CommandResult result = await _node.Gateway.WriteAsync(command, _options, cancellationToken).ConfigureAwait(false);
         CommandRefusals.ThrowIfRefused(result, request.Revision);
 
         try
@@ -145,7 +141,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
             // A step for each answer: other writes go between, and whatever ends this loop, they do the rest of the work.
             while (request.Physical && result.SweepUnfinished)
             {
-                result = await _requests.SubmitAsync(new Command { Compact = new CompactCommand { SweepOnly = true } }, cancellationToken).ConfigureAwait(false);
+                result = await _node.Gateway.WriteAsync(new Command { Compact = new CompactCommand { SweepOnly = true } }, _options, cancellationToken).ConfigureAwait(false);
             }
         }
         catch (HarmonyException e)
@@ -217,7 +213,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TimeSpan.FromDays(1));
-        return new HarmonyDb(_node, timeout, _usesSession, this);
+        return new HarmonyDb(_node, _options with { Timeout = timeout }, this);
     }
 
     /// <inheritdoc/>
@@ -394,7 +390,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
             throw new InvalidRequestException(InvalidRequestReason.Malformed, $"The limit is {request.Limit}; it must be 0, for none, or more.");
         }
 
-        Task confirmed = _requests.ConfirmReadAsync(request.Consistency, cancellationToken);
+        Task confirmed = _node.ConfirmReadAsync(request.Consistency, _options.Timeout, cancellationToken);
         if (!confirmed.IsCompleted)
         {
             // The caller's memory is its own again when it has its task.
@@ -407,36 +403,36 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
 
     private async Task<CommandResult> ReadAsync(TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken)
     {
-        await _requests.ConfirmReadAsync(consistency, cancellationToken).ConfigureAwait(false);
+        await _node.ConfirmReadAsync(consistency, _options.Timeout, cancellationToken).ConfigureAwait(false);
         return _node.Read(transaction => TxnApplier.Read(txn, new KeyspaceView(transaction, KeyspaceReader.State(transaction)), share));
     }
 
     private NodeStatus Status()
     {
         ThrowIfStopped();
-        NodeIncarnation life = _node.Life;
+        NodeIncarnation incarnation = _node.Incarnation;
         ReplicaView view = _node.View;
         StoreStatistics statistics;
         try
         {
-            statistics = life.Files.ReadStatistics();
+            statistics = incarnation.Files.ReadStatistics();
         }
         catch (ObjectDisposedException e)
         {
-            throw life.IsOver(e);
+            throw incarnation.IsOver(e);
         }
 
         return new NodeStatus
         {
-            Header = _node.Header(life.Files.Keyspace.Revision),
+            Header = _node.Header(incarnation.Files.Keyspace.Revision),
             Name = Settings.Name,
             Role = view.Role?.ToString() ?? "Blank",
             Leader = view.Leader.Value,
             RaftIndex = view.LastIndex.Value,
             CommitIndex = view.Commit.Value,
-            AppliedIndex = life.Files.Keyspace.AppliedIndex,
+            AppliedIndex = incarnation.Files.Keyspace.AppliedIndex,
             IsDiskFull = view.IsDiskFull,
-            Alarms = AlarmAdministration.KnownTo(life, view),
+            Alarms = AlarmAdministration.KnownTo(incarnation, view),
             StoreBytes = statistics.FileBytes,
             StoreBytesInUse = (statistics.PageCount - statistics.FreePageCount) * statistics.PageSizeBytes,
             Members = view.Configuration is null ? []

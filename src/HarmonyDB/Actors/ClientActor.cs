@@ -62,9 +62,9 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
 
         Receive<SubmitCommand>(submit =>
         {
-            submit.Counted?.Mailbox.Leave(submit.Counted.Value.Bytes);
+            (Sender as WaitingCall)?.Uncount();
             TimeSpan now = _clock();
-            _writes.Add(new PendingCommand(submit.Command, submit.Counted?.Bytes ?? submit.Command.CalculateSize(), Sender, now + submit.Timeout)
+            _writes.Add(new PendingCommand(submit.Command, submit.Bytes, Sender, now + submit.Timeout)
             {
                 UsesSession = submit.UsesSession,
                 ArrivedAt = now,
@@ -74,7 +74,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         });
         Receive<SubmitRead>(submit =>
         {
-            submit.Counted?.Leave(0);
+            (Sender as WaitingCall)?.Uncount();
             _reads.Add(Sender, _clock(), submit.Timeout);
             Gather();
         });

@@ -1,6 +1,7 @@
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Replication;
+using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;
 
@@ -8,35 +9,35 @@ namespace HarmonyDB.Node;
 internal sealed class AlarmAdministration
 {
     private readonly LocalNode _node;
-    private readonly NodeRequests _requests;
+    private readonly RequestOptions _options;
 
     /// <summary>Creates it for a node.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="requests">Its front door.</param>
-    public AlarmAdministration(LocalNode node, NodeRequests requests)
+    /// <param name="options">How its requests are submitted.</param>
+    public AlarmAdministration(LocalNode node, RequestOptions options)
     {
         _node = node;
-        _requests = requests;
+        _options = options;
     }
 
     /// <summary>What a node knows without asking anyone.</summary>
-    public static IReadOnlyList<Alarm> KnownTo(NodeIncarnation life, ReplicaView view)
+    public static IReadOnlyList<Alarm> KnownTo(NodeIncarnation incarnation, ReplicaView view)
     {
-        IEnumerable<Alarm> alarms = life.Files.Keyspace.Alarms.All.Select(a => new Alarm(a.Member, a.Kind));
-        return [.. alarms.Concat(Own(life, view)).Distinct()];
+        IEnumerable<Alarm> alarms = incarnation.Files.Keyspace.Alarms.All.Select(a => new Alarm(a.Member, a.Kind));
+        return [.. alarms.Concat(Own(incarnation, view)).Distinct()];
     }
 
     /// <summary>All alarms. A node that has one of its own to tell does not wait for a leader, which it may keep from being elected.</summary>
     public async Task<AlarmsResult> ListAsync(CancellationToken cancellationToken)
     {
         _node.ThrowIfStopped();
-        if (!Own(_node.Life, _node.View).Any())
+        if (!Own(_node.Incarnation, _node.View).Any())
         {
-            await _requests.ConfirmReadAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
+            await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken).ConfigureAwait(false);
         }
 
-        NodeIncarnation life = _node.Life;
-        return new AlarmsResult(_node.Header(life.Files.Keyspace.Revision), KnownTo(life, _node.View));
+        NodeIncarnation incarnation = _node.Incarnation;
+        return new AlarmsResult(_node.Header(incarnation.Files.Keyspace.Revision), KnownTo(incarnation, _node.View));
     }
 
     /// <summary>Raises an alarm, or takes it back.</summary>
@@ -48,18 +49,18 @@ internal sealed class AlarmAdministration
         }
 
         var command = new Command { Alarm = new AlarmCommand { MemberId = alarm.MemberId, Kind = (int)alarm.Kind, IsOver = isOver } };
-        CommandResult result = await _requests.SubmitAsync(command, cancellationToken).ConfigureAwait(false);
+        CommandResult result = await _node.Gateway.WriteAsync(command, _options, cancellationToken).ConfigureAwait(false);
         return new AlarmsResult(_node.Header(result.Revision), isOver && result.Deleted == 0 ? [] : [alarm]);
     }
 
-    private static IEnumerable<Alarm> Own(NodeIncarnation life, ReplicaView view)
+    private static IEnumerable<Alarm> Own(NodeIncarnation incarnation, ReplicaView view)
     {
         if (view.IsDiskFull)
         {
             yield return new Alarm(view.Identity.MemberId, AlarmKind.NoSpace);
         }
 
-        if (life.HasCorruptState)
+        if (incarnation.HasCorruptState)
         {
             yield return new Alarm(view.Identity.MemberId, AlarmKind.Corrupt);
         }

@@ -5,6 +5,7 @@ using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
+using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;
 
@@ -14,18 +15,15 @@ internal sealed class LeaseAdministration
     private static readonly TimeSpan AnswerSlack = TimeSpan.FromSeconds(2);
 
     private readonly LocalNode _node;
-    private readonly NodeRequests _requests;
-    private readonly TimeSpan _timeout;
+    private readonly RequestOptions _options;
 
     /// <summary>Creates it for a node.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="requests">Its front door.</param>
-    /// <param name="timeout">How long a request may take.</param>
-    public LeaseAdministration(LocalNode node, NodeRequests requests, TimeSpan timeout)
+    /// <param name="options">How its requests are submitted.</param>
+    public LeaseAdministration(LocalNode node, RequestOptions options)
     {
         _node = node;
-        _requests = requests;
-        _timeout = timeout;
+        _options = options;
     }
 
     // As in etcd: a holder must be able to renew it although the leader falls in between.
@@ -48,7 +46,7 @@ internal sealed class LeaseAdministration
             try
             {
                 var grant = new Command { LeaseGrant = new LeaseGrantCommand { Id = id, TimeToLive = timeToLive } };
-                CommandResult result = await _requests.SubmitAsync(grant, cancellationToken).ConfigureAwait(false);
+                CommandResult result = await _node.Gateway.WriteAsync(grant, _options, cancellationToken).ConfigureAwait(false);
                 return new LeaseResult(_node.Header(result.Revision), id, TimeSpan.FromSeconds(timeToLive));
             }
             catch (LeaseException e) when (request.Id == 0 && e.Reason == LeaseRefusal.AlreadyExists)
@@ -66,7 +64,7 @@ internal sealed class LeaseAdministration
             throw CommandRefusals.LeaseNotFound(id);
         }
 
-        CommandResult result = await _requests.SubmitAsync(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = id } }, cancellationToken).ConfigureAwait(false);
+        CommandResult result = await _node.Gateway.WriteAsync(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = id } }, _options, cancellationToken).ConfigureAwait(false);
         return new RevokeLeaseResult(_node.Header(result.Revision), result.Deleted);
     }
 
@@ -87,7 +85,7 @@ internal sealed class LeaseAdministration
         if (request.Keys)
         {
             // The keys are in this node's store, once it is as new as the leader's answer: they need not travel.
-            await _requests.ConfirmReadAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
+            await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken).ConfigureAwait(false);
             keys = _node.Read(read => LeaseReader.Keys(read, request.Id, request.Share));
         }
 
@@ -97,7 +95,7 @@ internal sealed class LeaseAdministration
     /// <summary>All leases.</summary>
     public async Task<LeasesResult> ListAsync(CancellationToken cancellationToken)
     {
-        await _requests.ConfirmReadAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
+        await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken).ConfigureAwait(false);
         return _node.Read(read => new LeasesResult(_node.Header(KeyspaceReader.Revision(read)), [.. LeaseReader.All(read).Select(l => l.Id)]));
     }
 
@@ -112,23 +110,23 @@ internal sealed class LeaseAdministration
 
     private async Task<LeaseAnswer> AskAsync(long id, bool renews, CancellationToken cancellationToken)
     {
-        NodeIncarnation life = _node.Life;
-        NodeActors actors = await life.ActorsAsync(_timeout, cancellationToken).ConfigureAwait(false);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, life.Ended, life.FoundCorrupt);
+        NodeIncarnation incarnation = _node.Incarnation;
+        NodeActors actors = await incarnation.ActorsAsync(_options.Timeout, cancellationToken).ConfigureAwait(false);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);
         LeaseReply reply;
         try
         {
-            reply = await actors.Parts.Leases.Ask<LeaseReply>(new AskLease(id, renews, _timeout), _timeout + AnswerSlack, either.Token).ConfigureAwait(false);
+            reply = await actors.Parts.Leases.Ask<LeaseReply>(new AskLease(id, renews, _options.Timeout), _options.Timeout + AnswerSlack, either.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw life.IsOver();
+            throw incarnation.IsOver();
         }
         catch (AskTimeoutException e)
         {
             throw new RequestTimeoutException($"The node did not answer in time: {e.Message}");
         }
 
-        return reply.Failure is not null ? throw (reply.Failure is NodeStoppedException ? life.IsOver(reply.Failure) : reply.Failure) : reply.Answer.Outcome == LeaseOutcome.Found ? reply.Answer : throw CommandRefusals.LeaseNotFound(id);
+        return reply.Failure is not null ? throw (reply.Failure is NodeStoppedException ? incarnation.IsOver(reply.Failure) : reply.Failure) : reply.Answer.Outcome == LeaseOutcome.Found ? reply.Answer : throw CommandRefusals.LeaseNotFound(id);
     }
 }

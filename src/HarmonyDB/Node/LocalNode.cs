@@ -24,13 +24,15 @@ namespace HarmonyDB.Node;
 /// <summary>A node in this process, as its callers see it: starts its parts, and holds what they share.</summary>
 internal sealed class LocalNode
 {
+    private static readonly TimeSpan CatchUpInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly TaskCompletionSource<NodeStopReason> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly long _started = TimeProvider.System.GetTimestamp();
     private readonly ExtendedActorSystem _system;
     private readonly NodeLog _log;
     private readonly NodeGauges _gauges;
     private IActorRef _supervisor = ActorRefs.Nobody;
-    private NodeIncarnation _life;
+    private NodeIncarnation _incarnation;
     private ReplicaView _view;
 
     // The supervisor's: a life whose files are open although the next one has begun, what was wrong with its state, when that was, and the work on a thread of the pool.
@@ -45,10 +47,11 @@ internal sealed class LocalNode
         _log = log;
         Settings = settings;
         Loggers = loggers;
-        _life = new NodeIncarnation(NewMailbox());
-        _life.Opened(files, LacksData(Settings, files, restore));
+        Gateway = new RequestGateway(settings.Limits, TimeProvider.System);
+        _incarnation = new NodeIncarnation(Settings.Limits.PendingRequestsMaximum);
+        _incarnation.Opened(files, LacksData(Settings, files, restore));
         _view = ViewOf(restore);
-        _gauges = new NodeGauges(settings.Name, () => View, () => Life.OpenFiles);
+        _gauges = new NodeGauges(settings.Name, () => View, () => Incarnation.OpenFiles);
     }
 
     /// <summary>The settings.</summary>
@@ -57,21 +60,24 @@ internal sealed class LocalNode
     /// <summary>Where it logs.</summary>
     public ILoggerFactory Loggers { get; }
 
+    /// <summary>Takes writes and ReadIndex requests, across all incarnations.</summary>
+    public RequestGateway Gateway { get; }
+
     /// <summary>Ends when all parts have stopped and the data folder is free.</summary>
     public Task<NodeStopReason> Completion => _completion.Task;
 
     /// <summary>What callers deal with now. After it ended there may be another one.</summary>
-    public NodeIncarnation Life => Volatile.Read(ref _life);
+    public NodeIncarnation Incarnation => Volatile.Read(ref _incarnation);
 
     /// <summary>The same, for those who need what it has applied.</summary>
     /// <exception cref="Client.RequestTimeoutException">The node makes its store anew, and serves nothing.</exception>
-    public NodeIncarnation ServingLife
+    public NodeIncarnation ServingIncarnation
     {
         get
         {
-            NodeIncarnation life = Life;
-            life.ThrowUnlessServing();
-            return life;
+            NodeIncarnation incarnation = Incarnation;
+            incarnation.ThrowUnlessServing();
+            return incarnation;
         }
     }
 
@@ -80,7 +86,7 @@ internal sealed class LocalNode
 
     /// <summary>The data folder, for reads of the store.</summary>
     /// <exception cref="Client.RequestTimeoutException">The node begins anew, and it is not open.</exception>
-    public NodeFiles Files => Life.Files;
+    public NodeFiles Files => Incarnation.Files;
 
     /// <summary>What the replica last showed of itself.</summary>
     public ReplicaView View => Volatile.Read(ref _view);
@@ -106,8 +112,8 @@ internal sealed class LocalNode
         try
         {
             var node = new LocalNode(system, settings, files, restore, factory, log) { PeerProblem = peerProblem };
-            node._supervisor = system.ActorOf(Props.Create(() => new HarmonySupervisor(node.Parts(node.Life, restore))).WithMailbox(NodeDispatchers.Mailbox), "harmony");
-            node.CatchUp(node.Life);
+            node._supervisor = system.ActorOf(Props.Create(() => new HarmonySupervisor(node.Parts(node.Incarnation, restore))).WithMailbox(NodeDispatchers.Mailbox), "harmony");
+            node.CatchUp(node.Incarnation);
             return node;
         }
         catch
@@ -138,7 +144,7 @@ internal sealed class LocalNode
             if (!Completion.IsCompleted)
             {
                 await HandOverAsync().ConfigureAwait(false);
-                Life.Stop();
+                Incarnation.Stop();
                 if (!await _supervisor.GracefulStop(timeout, new StopParts()).WaitAsync(timeout).ConfigureAwait(false) && !Completion.IsCompleted)
                 {
                     throw new TimeoutException("Its parts have not stopped.");
@@ -165,9 +171,9 @@ internal sealed class LocalNode
         TimeSpan patience = 2 * Settings.Raft.ElectionTimeoutMaximum;
         try
         {
-            NodeIncarnation life = Life;
-            NodeActors actors = await life.ActorsAsync(patience, CancellationToken.None).ConfigureAwait(false);
-            await actors.Parts.Members.Ask<ChangeAnswer>(new SubmitTransfer(MemberId.None, patience), 2 * patience, life.Ended).ConfigureAwait(false);
+            NodeIncarnation incarnation = Incarnation;
+            NodeActors actors = await incarnation.ActorsAsync(patience, CancellationToken.None).ConfigureAwait(false);
+            await actors.Parts.Members.Ask<ChangeAnswer>(new SubmitTransfer(MemberId.None, patience), 2 * patience, incarnation.Ended).ConfigureAwait(false);
         }
         catch (Exception e) when (e is AskTimeoutException or OperationCanceledException or Client.HarmonyException)
         {
@@ -187,39 +193,39 @@ internal sealed class LocalNode
     /// <exception cref="Client.TooManyRequestsException">All readers of the store are in use.</exception>
     /// <exception cref="Client.NodeStoppedException">The node stops or has stopped, perhaps because its store is damaged.</exception>
     /// <exception cref="Client.RequestTimeoutException">The node makes its store anew, and serves nothing.</exception>
-    public TResult Read<TResult>(Func<ReadTransaction, TResult> read) => Read(Life, read);
+    public TResult Read<TResult>(Func<ReadTransaction, TResult> read) => Read(Incarnation, read);
 
     /// <inheritdoc cref="Read{TResult}(Func{ReadTransaction, TResult})"/>
-    /// <param name="life">Whose store.</param>
+    /// <param name="incarnation">Whose store.</param>
     /// <param name="read">Gets a snapshot, which is valid while it runs.</param>
-    public TResult Read<TResult>(NodeIncarnation life, Func<ReadTransaction, TResult> read)
+    public TResult Read<TResult>(NodeIncarnation incarnation, Func<ReadTransaction, TResult> read)
     {
-        using ReadTransaction transaction = BeginRead(life);
+        using ReadTransaction transaction = BeginRead(incarnation);
         try
         {
             TResult result = read(transaction);
-            return life.EndOfScans.IsCancellationRequested ? throw life.IsOver() : result;
+            return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : result;
         }
-        catch (Exception e) when (e is ObjectDisposedException || (e is StoreDamagedException or KeyspaceCorruptException && life.Ended.IsCancellationRequested))
+        catch (Exception e) when (e is ObjectDisposedException || (e is StoreDamagedException or KeyspaceCorruptException && incarnation.Ended.IsCancellationRequested))
         {
-            throw life.IsOver(e);
+            throw incarnation.IsOver(e);
         }
         catch (StoreDamagedException e)
         {
-            throw StoppedBy(life, e);
+            throw StoppedBy(incarnation, e);
         }
     }
 
     /// <summary>A snapshot of the store, for whoever disposes it soon.</summary>
-    /// <param name="life">Whose store.</param>
+    /// <param name="incarnation">Whose store.</param>
     /// <exception cref="Client.TooManyRequestsException">All readers of the store are in use.</exception>
     /// <exception cref="Client.NodeStoppedException">The node has stopped, or stops now, because its store is damaged.</exception>
     /// <exception cref="Client.RequestTimeoutException">The node makes its store anew, and serves nothing.</exception>
-    public ReadTransaction BeginRead(NodeIncarnation life)
+    public ReadTransaction BeginRead(NodeIncarnation incarnation)
     {
         try
         {
-            return life.BeginRead();
+            return incarnation.BeginRead();
         }
         catch (TooManyReadersException)
         {
@@ -227,25 +233,32 @@ internal sealed class LocalNode
         }
         catch (StoreDamagedException e)
         {
-            throw StoppedBy(life, e);
+            throw StoppedBy(incarnation, e);
         }
     }
 
     /// <summary>
     /// A reader found a damaged page: stops the node, whose next start sets the store aside, and gives what to tell the reader. A store that is given up already is no reason to stop.
     /// </summary>
-    /// <param name="life">Whose store it is.</param>
+    /// <param name="incarnation">Whose store it is.</param>
     /// <param name="damage">What was found.</param>
-    public Client.HarmonyException StoppedBy(NodeIncarnation life, StoreDamagedException damage)
+    public Client.HarmonyException StoppedBy(NodeIncarnation incarnation, StoreDamagedException damage)
     {
-        if (life.FoundCorrupt.IsCancellationRequested)
+        if (incarnation.FoundCorrupt.IsCancellationRequested)
         {
-            return life.IsOver(damage);
+            return incarnation.IsOver(damage);
         }
 
         string finding = damage.IsUnreadable ? "cannot be read" : "is damaged";
         _supervisor.Tell(new PartFailed($"The store {finding}", damage));
         return new Client.NodeStoppedException($"The node stops, its store {finding}: {damage.Message}", damage);
+    }
+
+    /// <summary>Waits until a read of the local store has the requested consistency.</summary>
+    public Task ConfirmReadAsync(ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        ThrowIfStopped();
+        return MayReadNow(consistency) ? Task.CompletedTask : ReadIndexAsync(timeout, cancellationToken);
     }
 
     /// <summary>Whether a read may begin now without a question to anyone.</summary>
@@ -265,32 +278,63 @@ internal sealed class LocalNode
     private bool HoldsLease()
     {
         ReplicaView view = View;
-        return view.LeaseUntil is { } until && Clock() < until && Life.OpenFiles is { } files && files.Keyspace.AppliedIndex >= view.Commit.Value;
+        return view.LeaseUntil is { } until && Clock() < until && Incarnation.OpenFiles is { } files && files.Keyspace.AppliedIndex >= view.Commit.Value;
     }
 
-    private void Publish(NodeIncarnation life, ReplicaView view)
+    private void Publish(NodeIncarnation incarnation, ReplicaView view)
     {
         ReplicaView before = View;
         _gauges.Changed(before, view);
-        if (before.Identity.IsBlank && !view.Identity.IsBlank && view.Configuration is null && !life.LacksData)
+        if (before.Identity.IsBlank && !view.Identity.IsBlank && view.Configuration is null && !incarnation.LacksData)
         {
             // Its settings do not say that it joins, and yet the cluster was there before it: whoever is born with one knows the members.
-            life.HasJoined();
-            CatchUp(life);
+            incarnation.HasJoined();
+            CatchUp(incarnation);
         }
 
         Volatile.Write(ref _view, view);
     }
 
-    // On a thread of the pool: it asks the actor that may be the caller.
-    private void CatchUp(NodeIncarnation life) => _ = Task.Run(() => new NodeRequests(this, Settings.Limits.RequestTimeout, usesSession: false).CatchUpAsync(life));
+    // On the thread pool, because the caller may be the actor that has to respond.
+    private void CatchUp(NodeIncarnation incarnation) => _ = Task.Run(async () =>
+    {
+        while (incarnation.LacksData && !incarnation.Ended.IsCancellationRequested)
+        {
+            try
+            {
+                await ReadIndexAsync(Settings.Limits.RequestTimeout, incarnation.Ended).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is Client.HarmonyException or OperationCanceledException)
+            {
+                // The node is not a member yet, or there is no quorum.
+                await Task.Delay(CatchUpInterval).ConfigureAwait(false);
+            }
+        }
+    });
+
+    // A store that lacked data has caught up once a ReadIndex request of its own incarnation succeeds.
+    private async Task ReadIndexAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        NodeIncarnation incarnation;
+        do
+        {
+            incarnation = Incarnation;
+            await Gateway.ReadIndexAsync(timeout, cancellationToken).ConfigureAwait(false);
+        }
+        while (incarnation != Incarnation);
+
+        if (incarnation.LacksData)
+        {
+            incarnation.CaughtUp();
+        }
+    }
 
     // Monotonic: a wall clock that jumps must not start elections.
     private TimeSpan Clock() => TimeProvider.System.GetElapsedTime(_started);
 
-    private NodeParts Parts(NodeIncarnation life, ReplicaRestore restore)
+    private NodeParts Parts(NodeIncarnation incarnation, ReplicaRestore restore)
     {
-        NodeFiles files = life.Files;
+        NodeFiles files = incarnation.Files;
         RaftSettings raft = Settings.Raft;
         ReplicaOptions options = Settings.ToReplicaOptions();
         var random = new SeededRandomSource(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)));
@@ -302,36 +346,44 @@ internal sealed class LocalNode
         return new NodeParts(
             Log: () => LogActor.Props(files, Settings.LogStallThreshold),
             Storage: () => StorageActor.Props(files, Settings.Store, Settings.LogStallThreshold),
-            Snapshots: () => SnapshotActor.Props(files, life.Stopping),
+            Snapshots: () => SnapshotActor.Props(files, incarnation.Stopping),
             Members: () => MembershipActor.Props(() => View.Identity.ClusterId, Clock, Locator("members")),
-            Client: () => ClientActor.Props(Settings, () => View.Identity.ClusterId, Clock, Locator("client"), () => life.FoundCorrupt.IsCancellationRequested),
+            Client: () => ClientActor.Props(Settings, () => View.Identity.ClusterId, Clock, Locator("client"), () => incarnation.FoundCorrupt.IsCancellationRequested),
             Leases: client => LeaseActor.Props(
                 new LeaseActorSettings(
                     new LessorOptions(Settings.LeaseCheckpointInterval, raft.ElectionTimeoutMaximum),
                     Settings.Limits, () => View.Identity.ClusterId, Clock, Locator("leases"), () => ReadLeases(files))
                 {
-                    WasFoundCorrupt = () => life.FoundCorrupt.IsCancellationRequested,
+                    WasFoundCorrupt = () => incarnation.FoundCorrupt.IsCancellationRequested,
                 },
                 client),
             Housekeeping: client => HousekeepingActor.Props(
                 new HousekeepingSettings(Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, Clock, files.BeginRead, Voters)
                 {
-                    Health = () => Health(life),
-                    StopServing = life.StopServing,
-                    Stopping = life.Stopping,
+                    Health = () => Health(incarnation),
+                    StopServing = () =>
+                    {
+                        Gateway.Suspend();
+                        incarnation.StopServing();
+                    },
+                    Stopping = incarnation.Stopping,
                 },
                 client),
             Raft: parts => RaftActor.Props(new RaftActorSettings(
-                now => new Replica(options, restore, random, now), Clock, tick, Locator("raft"), parts, view => Publish(life, view))
+                now => new Replica(options, restore, random, now), Clock, tick, Locator("raft"), parts, view => Publish(incarnation, view))
             {
                 LateTickThreshold = raft.ElectionTimeoutMinimum / 2,
                 CommitNoticeDelay = Settings.Raft.CommitNoticeDelay,
             }),
             Watch: storage => WatchActor.Props(files, storage, Settings.Watch.ProgressInterval, Settings.Watch.ToLimits()),
-            Started: (parts, watch) => life.Started(new NodeActors(parts, watch)),
+            Started: (parts, watch) =>
+            {
+                incarnation.Started(new NodeActors(parts, watch));
+                Gateway.Connect(parts.Client);
+            },
             Stopped: Stopped)
         {
-            Stopping = life.Stop,
+            Stopping = incarnation.Stop,
             RebuildBlocker = RebuildBlocker,
             Rebuild = RebuildAsync,
             Cluster = !Settings.Discovery.IsOn ? null : (members, raftActor) => ClusterMembershipActor.Props(new ClusterMembershipSettings(
@@ -345,10 +397,10 @@ internal sealed class LocalNode
         return (new LogIndex(read.Mark), LeaseReader.All(read));
     }
 
-    private MemberHealth Health(NodeIncarnation life)
+    private MemberHealth Health(NodeIncarnation incarnation)
     {
         ReplicaView view = View;
-        return new MemberHealth(view.IsDiskFull, life.HasCorruptState, [.. view.Configuration?.Members.Select(m => m.Id.Value) ?? []]);
+        return new MemberHealth(view.IsDiskFull, incarnation.HasCorruptState, [.. view.Configuration?.Members.Select(m => m.Id.Value) ?? []]);
     }
 
     private (ulong Self, IReadOnlyCollection<ulong> Voters) Voters()
@@ -380,8 +432,6 @@ internal sealed class LocalNode
     private static bool LacksData(HarmonySettings settings, NodeFiles files, ReplicaRestore restore) => files.CatchUp.IsSet
         || (restore.Applied == LogIndex.Zero && (restore.Identity.ClusterId != 0 || restore.Identity.Replaces != default || settings.Joins || settings.Discovery.IsOn));
 
-    private ClientMailbox NewMailbox() => new(Settings.Limits.PendingRequestsMaximum, Settings.Limits.PendingBytesMaximum);
-
     // A state unlike the others' is made anew from the log, or theirs: nothing else of the node is at fault. A second time soon after, something is.
     private string? RebuildBlocker(Exception failure)
     {
@@ -398,9 +448,10 @@ internal sealed class LocalNode
         }
 
         (_begunAnewAt, _divergence) = (now, failure);
-        _ending = _life;
+        Gateway.Suspend();
+        _ending = _incarnation;
         _ending.Succeed();
-        Volatile.Write(ref _life, new NodeIncarnation(NewMailbox()));
+        Volatile.Write(ref _incarnation, new NodeIncarnation(Settings.Limits.PendingRequestsMaximum));
         return null;
     }
 
@@ -419,6 +470,7 @@ internal sealed class LocalNode
 
         // All parts have stopped: watchers were told of no later entry.
         ulong servesFrom = Math.Max(_ending.ServesFrom, ended.Keyspace.AppliedIndex);
+        Gateway.Requeue();
         ended.Dispose();
         _ending.End(new Client.NodeStoppedException("The node has begun anew."));
         _ending = null;
@@ -431,9 +483,9 @@ internal sealed class LocalNode
 
         (NodeFiles files, ReplicaRestore restore) = Open(Settings, _log, PeerProblem);
         Volatile.Write(ref _view, ViewOf(restore));
-        _life.Opened(files, LacksData(Settings, files, restore), servesFrom);
-        CatchUp(_life);
-        return Parts(_life, restore);
+        _incarnation.Opened(files, LacksData(Settings, files, restore), servesFrom);
+        CatchUp(_incarnation);
+        return Parts(_incarnation, restore);
     }
 
     private void Stopped(NodeStopReason reason)
@@ -451,9 +503,9 @@ internal sealed class LocalNode
 
     private void End(NodeStopReason reason)
     {
-        _life.Stop();
+        _incarnation.Stop();
         _gauges.Dispose();
-        NodeFiles? files = (_ending ?? _life).OpenFiles;
+        NodeFiles? files = (_ending ?? _incarnation).OpenFiles;
         if (!reason.Failed && _reopening.Exception?.GetBaseException() is { } problem)
         {
             reason = new NodeStopReason($"The store could not be made anew: {problem.Message}", true, problem);
@@ -483,8 +535,9 @@ internal sealed class LocalNode
                 : new NodeStopReason("Akka.Cluster has ended this ActorSystem, as it does when a node is cut off from the majority, or finds no cluster to join.", true);
             _completion.TrySetResult(reason);
             var stopped = new Client.NodeStoppedException(reason.Reason, reason.Failure);
+            Gateway.Stop(stopped);
             _ending?.End(stopped);
-            _life.End(stopped);
+            _incarnation.End(stopped);
         }
     }
 }

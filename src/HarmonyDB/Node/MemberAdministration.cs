@@ -48,10 +48,10 @@ internal sealed class MemberAdministration
         }
 
         // The files of the life that was asked: the next one's may not be open yet, and the change has happened.
-        NodeIncarnation life = _node.Life;
-        ChangeAnswer answer = await AskAsync(life, timeout => new SubmitChange(change, timeout), cancellationToken).ConfigureAwait(false);
+        NodeIncarnation incarnation = _node.Incarnation;
+        ChangeAnswer answer = await AskAsync(incarnation, timeout => new SubmitChange(change, timeout), cancellationToken).ConfigureAwait(false);
         return answer.Outcome == ChangeOutcome.Done
-            ? new MemberChangeResult(_node.Header(life.Files.Keyspace.Revision), answer.Member.Value, [.. (answer.Configuration?.Members ?? []).Select(ToMember)])
+            ? new MemberChangeResult(_node.Header(incarnation.Files.Keyspace.Revision), answer.Member.Value, [.. (answer.Configuration?.Members ?? []).Select(ToMember)])
             : throw Failure(answer, change);
     }
 
@@ -63,7 +63,7 @@ internal sealed class MemberAdministration
             throw new MembershipException(MembershipRefusal.BadTransferTarget, "This node is the only voter: there is nobody to lead instead. Add a member first.");
         }
 
-        ChangeAnswer answer = await AskAsync(_node.Life, timeout => new SubmitTransfer(new MemberId(memberId), timeout), cancellationToken).ConfigureAwait(false);
+        ChangeAnswer answer = await AskAsync(_node.Incarnation, timeout => new SubmitTransfer(new MemberId(memberId), timeout), cancellationToken).ConfigureAwait(false);
         if (answer.Outcome != ChangeOutcome.Done)
         {
             throw answer.Outcome switch
@@ -92,10 +92,10 @@ internal sealed class MemberAdministration
         _ => new OutcomeUnknownException("The leader fell, or did not answer before the deadline, after it was given the change: it may or may not have happened. List the members to find out."),
     };
 
-    private async Task<ChangeAnswer> AskAsync(NodeIncarnation life, Func<TimeSpan, object> question, CancellationToken cancellationToken)
+    private async Task<ChangeAnswer> AskAsync(NodeIncarnation incarnation, Func<TimeSpan, object> question, CancellationToken cancellationToken)
     {
-        NodeActors actors = await life.ActorsAsync(_timeout, cancellationToken).ConfigureAwait(false);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, life.Ended);
+        NodeActors actors = await incarnation.ActorsAsync(_timeout, cancellationToken).ConfigureAwait(false);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended);
         try
         {
             return await actors.Parts.Members.Ask<ChangeAnswer>(question(_timeout), _timeout + AnswerSlack, either.Token).ConfigureAwait(false);

@@ -14,10 +14,7 @@ namespace HarmonyDB.Node;
 internal sealed class NodeIncarnation
 {
     private readonly TaskCompletionSource<NodeActors> _actors = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly EarlyWrites _earlyWrites;
-
-    // Reads and questions that wait for the actors: they take no place of a write.
-    private readonly ClientMailbox _waiting;
+    private readonly AdmissionLimit _waiting;
 
     private readonly CancellationTokenSource _ended = new();
     private readonly CancellationTokenSource _foundCorrupt = new();
@@ -32,24 +29,15 @@ internal sealed class NodeIncarnation
     private bool _hasSuccessor;
 
     /// <summary>Creates it without actors.</summary>
-    /// <param name="mailbox">Counts what is sent to its front door.</param>
-    public NodeIncarnation(ClientMailbox mailbox)
+    /// <param name="maxWaiting">The most callers that may wait for the actors.</param>
+    public NodeIncarnation(int maxWaiting)
     {
         _endOfScans = CancellationTokenSource.CreateLinkedTokenSource(FoundCorrupt, Stopping);
-        Mailbox = mailbox;
-        _waiting = mailbox.CreateAnother();
-        _earlyWrites = new EarlyWrites(mailbox);
-        Calls = new WaitingCalls(mailbox, TimeProvider.System);
+        _waiting = new AdmissionLimit(maxWaiting);
     }
 
     /// <summary>The entry that must be applied before callers may read; known once the data folder is open.</summary>
     public ulong ServesFrom { get; private set; }
-
-    /// <summary>Counts what is sent to the front door.</summary>
-    public ClientMailbox Mailbox { get; }
-
-    /// <summary>Those who wait for the front door.</summary>
-    public WaitingCalls Calls { get; }
 
     /// <summary>Cancelled when it has ended: what its actors have not answered by then never reached them.</summary>
     public CancellationToken Ended => _ended.Token;
@@ -74,7 +62,7 @@ internal sealed class NodeIncarnation
 
     /// <summary>The open data folder.</summary>
     /// <exception cref="RequestTimeoutException">It is not open yet.</exception>
-    public NodeFiles Files => OpenFiles ?? throw NotServing();
+    public NodeFiles Files => OpenFiles ?? throw WriteOutcomes.NotServing();
 
     /// <summary>Whether its state was found wrong, or is made anew for that and has not come as far as callers could see before.</summary>
     public bool HasCorruptState => _foundCorrupt.IsCancellationRequested || OpenFiles is not { } files || (ServesFrom > 0 && files.Keyspace.AppliedIndex < ServesFrom);
@@ -129,7 +117,6 @@ internal sealed class NodeIncarnation
             Volatile.Write(ref _watch, actors.Watch);
         }
 
-        _earlyWrites.Begin(actors);
         _actors.TrySetResult(actors);
     }
 
@@ -150,8 +137,6 @@ internal sealed class NodeIncarnation
             _ = _actors.Task.Exception;
         }
 
-        _earlyWrites.End(reason);
-        Calls.Stop();
         _ended.Cancel();
         lock (_untold)
         {
@@ -169,7 +154,7 @@ internal sealed class NodeIncarnation
     {
         if (_foundCorrupt.IsCancellationRequested)
         {
-            throw NotServing();
+            throw WriteOutcomes.NotServing();
         }
 
         if (_actors.Task.IsCompletedSuccessfully)
@@ -177,35 +162,20 @@ internal sealed class NodeIncarnation
             return _actors.Task.Result;
         }
 
-        _waiting.Enter(0);
+        _waiting.Enter();
         try
         {
             return await _actors.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
-            throw NotServing();
+            throw WriteOutcomes.NotServing();
         }
         finally
         {
-            _waiting.Leave(0);
+            _waiting.Leave();
         }
     }
-
-    /// <summary>Asks the front door to write something: at once if it is there, otherwise when it is, in the order in which the callers began.</summary>
-    /// <typeparam name="TState">What the question needs, so that it can be a static function.</typeparam>
-    /// <param name="beganAt">When the caller began, as <see cref="System.Diagnostics.Stopwatch.GetTimestamp"/> has it.</param>
-    /// <param name="bytes">Size of the command.</param>
-    /// <param name="state">What the question needs.</param>
-    /// <param name="ask">Sends the question without waiting for anything, and gives what will be answered.</param>
-    /// <param name="timeout">How long to wait for the front door.</param>
-    /// <param name="cancellationToken">Gives up waiting for it.</param>
-    /// <inheritdoc cref="ActorsAsync" path="/exception"/>
-    public ValueTask<object?> WriteAsync<TState>(
-        long beganAt, int bytes, TState state, Func<TState, NodeActors, ValueTask<object?>> ask, TimeSpan timeout, CancellationToken cancellationToken) =>
-        _foundCorrupt.IsCancellationRequested ? throw NotServing()
-        : _earlyWrites.Actors is { } actors ? ask(state, actors)
-        : WriteEarlyAsync(beganAt, bytes, state, ask, timeout, cancellationToken);
 
     /// <summary>Tells what tells watchers; what is said before it is there it is told first, so that all stays in order.</summary>
     public void TellWatch(object message)
@@ -250,30 +220,14 @@ internal sealed class NodeIncarnation
     {
         if (!IsServing)
         {
-            throw NotServing();
+            throw WriteOutcomes.NotServing();
         }
     }
 
     /// <summary>What to tell a caller who came upon its end.</summary>
     public HarmonyException IsOver(Exception? cause = null) => HasSuccessor || (_foundCorrupt.IsCancellationRequested && !_ended.IsCancellationRequested)
-        ? NotServing()
+        ? WriteOutcomes.NotServing()
         : new NodeStoppedException("The node has stopped.", cause);
-
-    private async ValueTask<object?> WriteEarlyAsync<TState>(
-        long beganAt, int bytes, TState state, Func<TState, NodeActors, ValueTask<object?>> ask, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await _earlyWrites.AskAsync(beganAt, bytes, actors => ask(state, actors), timeout, cancellationToken).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            throw NotServing();
-        }
-    }
-
-    private static RequestTimeoutException NotServing() => new(
-        "This node makes its store anew, from its log or from what the other members have, and serves nothing until that is done. Ask another node, or this one again in a while.");
 }
 
 /// <summary>The actors that callers talk to.</summary>

@@ -44,8 +44,8 @@ internal sealed class NodeMaintenance
     public async IAsyncEnumerable<SnapshotPart> SnapshotAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using IDisposable turn = TakeTurn();
-        NodeIncarnation life = _node.Life;
-        (SnapshotSource source, ResponseHeader header, long expectedBytes) = OpenSource(life);
+        NodeIncarnation incarnation = _node.Incarnation;
+        (SnapshotSource source, ResponseHeader header, long expectedBytes) = OpenSource(incarnation);
         using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _time);
         using CancellationTokenRegistration abandon = patience.Token.Register(() =>
         {
@@ -54,7 +54,7 @@ internal sealed class NodeMaintenance
             turn.Dispose();
         });
         using CancellationTokenRegistration cancel = cancellationToken.Register(source.Dispose);
-        using CancellationTokenRegistration discard = life.EndOfScans.Register(source.Dispose);
+        using CancellationTokenRegistration discard = incarnation.EndOfScans.Register(source.Dispose);
         try
         {
             using var trailer = new SnapshotTrailer();
@@ -64,16 +64,16 @@ internal sealed class NodeMaintenance
             {
                 // Whoever reads has this long for each part; then the state is let go, whether or not anybody comes back for the rest.
                 patience.CancelAfter(_node.Settings.SnapshotPinTimeout);
-                (byte[] data, isEnd) = await ReadAsync(source, life, patience.Token, cancellationToken).ConfigureAwait(false);
+                (byte[] data, isEnd) = await ReadAsync(source, incarnation, patience.Token, cancellationToken).ConfigureAwait(false);
                 trailer.Append(data);
                 sentBytes += data.Length;
                 yield return new SnapshotPart(header, data, Math.Max(SnapshotTrailer.BytesMin, expectedBytes - sentBytes));
             }
 
             // The trailer vouches for all of it, so it is not for a state that was found wrong, or whose node stopped, while the last part was on its way.
-            if (life.EndOfScans.IsCancellationRequested)
+            if (incarnation.EndOfScans.IsCancellationRequested)
             {
-                throw life.IsOver();
+                throw incarnation.IsOver();
             }
 
             yield return new SnapshotPart(header, trailer.Finish(), 0);
@@ -101,13 +101,13 @@ internal sealed class NodeMaintenance
 
         using IDisposable turn = TakeTurn();
 
-        NodeIncarnation life = _node.Life;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, life.EndOfScans);
+        NodeIncarnation incarnation = _node.Incarnation;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.EndOfScans);
         try
         {
             // All of the store is read: not on the thread of one who asks.
             return await Task.Run(
-                () => _node.Read(life, transaction =>
+                () => _node.Read(incarnation, transaction =>
                 {
                     (ulong hash, long at, long compacted) = KeyspaceHash.Compute(transaction, revision, either.Token);
                     either.Token.ThrowIfCancellationRequested();
@@ -117,16 +117,16 @@ internal sealed class NodeMaintenance
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw life.IsOver();
+            throw incarnation.IsOver();
         }
     }
 
     /// <inheritdoc cref="IHarmonyDb.DefragmentAsync"/>
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken)
     {
-        NodeIncarnation life = _node.Life;
-        IActorRef storage = (await life.ActorsAsync(StepTimeout, cancellationToken).ConfigureAwait(false)).Parts.Storage;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, life.Ended);
+        NodeIncarnation incarnation = _node.Incarnation;
+        IActorRef storage = (await incarnation.ActorsAsync(StepTimeout, cancellationToken).ConfigureAwait(false)).Parts.Storage;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended);
         long moved = 0;
         int idle = 0;
         for (bool isFirst = true; ; isFirst = false)
@@ -138,7 +138,7 @@ internal sealed class NodeMaintenance
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                throw life.IsOver();
+                throw incarnation.IsOver();
             }
             catch (AskTimeoutException e)
             {
@@ -156,15 +156,15 @@ internal sealed class NodeMaintenance
         }
     }
 
-    private async Task<(byte[] Data, bool IsEnd)> ReadAsync(SnapshotSource source, NodeIncarnation life, CancellationToken patience, CancellationToken cancellationToken)
+    private async Task<(byte[] Data, bool IsEnd)> ReadAsync(SnapshotSource source, NodeIncarnation incarnation, CancellationToken patience, CancellationToken cancellationToken)
     {
         try
         {
             return await source.ReadAsync(PartBytes).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && life.EndOfScans.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && incarnation.EndOfScans.IsCancellationRequested)
         {
-            throw life.IsOver();
+            throw incarnation.IsOver();
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && patience.IsCancellationRequested)
         {
@@ -176,27 +176,27 @@ internal sealed class NodeMaintenance
         }
         catch (StoreDamagedException e)
         {
-            throw _node.StoppedBy(life, e);
+            throw _node.StoppedBy(incarnation, e);
         }
     }
 
-    private (SnapshotSource Source, ResponseHeader Header, long ExpectedBytes) OpenSource(NodeIncarnation life)
+    private (SnapshotSource Source, ResponseHeader Header, long ExpectedBytes) OpenSource(NodeIncarnation incarnation)
     {
         while (true)
         {
-            life.ThrowUnlessServing();
-            Store store = life.Files.Store;
+            incarnation.ThrowUnlessServing();
+            Store store = incarnation.Files.Store;
             try
             {
                 return OpenSource(store);
             }
-            catch (ObjectDisposedException) when (store != life.Files.Store)
+            catch (ObjectDisposedException) when (store != incarnation.Files.Store)
             {
                 // A snapshot of the leader's took its place meanwhile.
             }
             catch (ObjectDisposedException e)
             {
-                throw life.IsOver(e);
+                throw incarnation.IsOver(e);
             }
             catch (TooManyReadersException e)
             {

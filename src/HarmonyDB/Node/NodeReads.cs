@@ -10,15 +10,15 @@ namespace HarmonyDB.Node;
 internal sealed class NodeReads
 {
     private readonly LocalNode _node;
-    private readonly NodeRequests _requests;
+    private readonly TimeSpan _timeout;
 
     /// <summary>Creates it for a node.</summary>
     /// <param name="node">The node.</param>
-    /// <param name="requests">Its front door.</param>
-    public NodeReads(LocalNode node, NodeRequests requests)
+    /// <param name="timeout">How long a read may wait for the leader.</param>
+    public NodeReads(LocalNode node, TimeSpan timeout)
     {
         _node = node;
-        _requests = requests;
+        _timeout = timeout;
     }
 
     /// <inheritdoc cref="IHarmonyDb.ReadAsync"/>
@@ -65,7 +65,7 @@ internal sealed class NodeReads
     public async IAsyncEnumerable<ScanPage> ScanAsync(ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         request.ThrowIfOutOfRange();
-        await _requests.ConfirmReadAsync(request.Consistency, cancellationToken).ConfigureAwait(false);
+        await _node.ConfirmReadAsync(request.Consistency, _timeout, cancellationToken).ConfigureAwait(false);
         ReadOnlyMemory<byte> start = request.Key;
         ScanPage page;
         do
@@ -87,14 +87,14 @@ internal sealed class NodeReads
     {
         // The caller's memory is its own again when it has its task.
         byte[] copy = key.ToArray();
-        await _requests.ConfirmReadAsync(consistency, cancellationToken).ConfigureAwait(false);
+        await _node.ConfirmReadAsync(consistency, _timeout, cancellationToken).ConfigureAwait(false);
         return Read(copy, state, read);
     }
 
     private async ValueTask<long> ConfirmAndReadAsync<TState>(RangeCall<TState> call)
     {
         call = call with { Key = call.Key.ToArray(), RangeEnd = call.RangeEnd.ToArray() };
-        await _requests.ConfirmReadAsync(call.Consistency, call.CancellationToken).ConfigureAwait(false);
+        await _node.ConfirmReadAsync(call.Consistency, _timeout, call.CancellationToken).ConfigureAwait(false);
         return Read(call);
     }
 
@@ -119,15 +119,15 @@ internal sealed class NodeReads
 
     private TResult Read<TState, TResult>(ReadOnlySpan<byte> key, TState state, KeyReader<TState, TResult> read)
     {
-        NodeIncarnation life = _node.Life;
-        using ReadTransaction snapshot = _node.BeginRead(life);
-        TResult result = read(Find(life, snapshot, key), state);
+        NodeIncarnation incarnation = _node.Incarnation;
+        using ReadTransaction snapshot = _node.BeginRead(incarnation);
+        TResult result = read(Find(incarnation, snapshot, key), state);
 
         // As in LocalNode.Read: the next node writes to the same file.
-        return life.EndOfScans.IsCancellationRequested ? throw life.IsOver() : result;
+        return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : result;
     }
 
-    private KeyEntry Find(NodeIncarnation life, ReadTransaction snapshot, ReadOnlySpan<byte> key)
+    private KeyEntry Find(NodeIncarnation incarnation, ReadTransaction snapshot, ReadOnlySpan<byte> key)
     {
         try
         {
@@ -136,14 +136,14 @@ internal sealed class NodeReads
         }
         catch (StoreDamagedException e)
         {
-            throw _node.StoppedBy(life, e);
+            throw _node.StoppedBy(incarnation, e);
         }
     }
 
     private long Read<TState>(RangeCall<TState> call)
     {
-        NodeIncarnation life = _node.Life;
-        using ReadTransaction snapshot = _node.BeginRead(life);
+        NodeIncarnation incarnation = _node.Incarnation;
+        using ReadTransaction snapshot = _node.BeginRead(incarnation);
 
         // What the caller's reader throws is not the store's.
         bool isInReader = false;
@@ -153,7 +153,7 @@ internal sealed class NodeReads
             var range = RangeBounds.Of(call.Key.Span, call.RangeEnd.Span);
             using var scan = new KeyScan(new KeyspaceView(snapshot, keyspace), range, keyspace.Revision);
             bool wantsNext = true;
-            while (wantsNext && !life.EndOfScans.IsCancellationRequested && scan.Next())
+            while (wantsNext && !incarnation.EndOfScans.IsCancellationRequested && scan.Next())
             {
                 call.CancellationToken.ThrowIfCancellationRequested();
                 KeyEntry entry = ToEntry(scan.Key, scan.Record, keyspace.Revision);
@@ -163,15 +163,15 @@ internal sealed class NodeReads
             }
 
             // As in LocalNode.Read: the next node writes to the same file.
-            return life.EndOfScans.IsCancellationRequested ? throw life.IsOver() : keyspace.Revision;
+            return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : keyspace.Revision;
         }
-        catch (Exception e) when (!isInReader && life.Ended.IsCancellationRequested && e is StoreDamagedException or KeyspaceCorruptException)
+        catch (Exception e) when (!isInReader && incarnation.Ended.IsCancellationRequested && e is StoreDamagedException or KeyspaceCorruptException)
         {
-            throw life.IsOver(e);
+            throw incarnation.IsOver(e);
         }
         catch (StoreDamagedException e) when (!isInReader)
         {
-            throw _node.StoppedBy(life, e);
+            throw _node.StoppedBy(incarnation, e);
         }
     }
 

@@ -19,7 +19,7 @@ internal sealed class NodeWatches : IDisposable
     private readonly Func<Func<ReadTransaction, WatchHistoryPart>, WatchHistoryPart> _read;
     private readonly Func<long, ResponseHeader> _header;
     private readonly Action<object> _tellHub;
-    private readonly Func<NodeIncarnation> _life;
+    private readonly Func<NodeIncarnation> _incarnation;
     private readonly WatchLimits _limits;
     private readonly SemaphoreSlim _turns;
 
@@ -28,19 +28,19 @@ internal sealed class NodeWatches : IDisposable
     /// <param name="read">Reads in a snapshot of the store.</param>
     /// <param name="header">The header of an answer at a revision.</param>
     /// <param name="tellHub">Tells the hub a message; the hub answers through the watcher's buffer.</param>
-    /// <param name="life">What a watch that begins now lives as long as; throws while nothing is served, as what is told then happened before.</param>
+    /// <param name="incarnation">What a watch that begins now lives as long as; throws while nothing is served, as what is told then happened before.</param>
     public NodeWatches(
         WatchLimits limits,
         Func<Func<ReadTransaction, WatchHistoryPart>, WatchHistoryPart> read,
         Func<long, ResponseHeader> header,
         Action<object> tellHub,
-        Func<NodeIncarnation> life)
+        Func<NodeIncarnation> incarnation)
     {
         _limits = limits;
         _read = read;
         _header = header;
         _tellHub = tellHub;
-        _life = life;
+        _incarnation = incarnation;
         _turns = new SemaphoreSlim(limits.CatchUpReadersMaximum);
         Budget = new WatchBudget(limits.TotalBytesMaximum);
         PartsBudget = new WatchBudget(limits.TotalBytesMaximum / 4);
@@ -64,8 +64,8 @@ internal sealed class NodeWatches : IDisposable
 
     private async IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, WatchTarget target, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var life = _life();
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, life.Ended, life.FoundCorrupt);
+        var incarnation = _incarnation();
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);
         var watcher = new Watcher(target, request.ProgressNotify, Budget, _limits) { StartRevision = request.StartRevision };
         void AskProgress() => _tellHub(new AskWatchProgress(watcher));
         if (request.Progress is not null)
@@ -83,7 +83,7 @@ internal sealed class NodeWatches : IDisposable
             _tellHub(new JoinWatch(watcher));
             while (true)
             {
-                var notice = await NextAsync(watcher, life, cancellationToken, end.Token).ConfigureAwait(false);
+                var notice = await NextAsync(watcher, incarnation, cancellationToken, end.Token).ConfigureAwait(false);
                 switch (notice.Kind)
                 {
                     case WatchNoticeKind.Joined:
@@ -96,7 +96,7 @@ internal sealed class NodeWatches : IDisposable
 
                         for (var next = new HistoryKey(position, 0); next.Revision <= notice.Revision;)
                         {
-                            using var part = await ReadAsync(watcher.Target, next, notice.Revision, life, cancellationToken, end.Token).ConfigureAwait(false);
+                            using var part = await ReadAsync(watcher.Target, next, notice.Revision, incarnation, cancellationToken, end.Token).ConfigureAwait(false);
                             (next, position) = (part.Next, part.Next.Revision);
                             if (part.Events.Count > 0)
                             {
@@ -145,12 +145,12 @@ internal sealed class NodeWatches : IDisposable
 
     private WatchResponse Response(IReadOnlyList<WatchEvent> events) => new(_header(events[^1].Revision), events);
 
-    private async ValueTask<WatchNotice> NextAsync(Watcher watcher, NodeIncarnation life, CancellationToken caller, CancellationToken end)
+    private async ValueTask<WatchNotice> NextAsync(Watcher watcher, NodeIncarnation incarnation, CancellationToken caller, CancellationToken end)
     {
         // What waits in the buffer is of the wrong state, too.
-        if (life.FoundCorrupt.IsCancellationRequested)
+        if (incarnation.FoundCorrupt.IsCancellationRequested)
         {
-            throw life.IsOver();
+            throw incarnation.IsOver();
         }
 
         try
@@ -159,11 +159,11 @@ internal sealed class NodeWatches : IDisposable
         }
         catch (OperationCanceledException) when (!caller.IsCancellationRequested)
         {
-            throw life.IsOver();
+            throw incarnation.IsOver();
         }
     }
 
-    private async ValueTask<WatchHistoryPart> ReadAsync(WatchTarget target, HistoryKey from, long through, NodeIncarnation life, CancellationToken caller, CancellationToken end)
+    private async ValueTask<WatchHistoryPart> ReadAsync(WatchTarget target, HistoryKey from, long through, NodeIncarnation incarnation, CancellationToken caller, CancellationToken end)
     {
         try
         {
@@ -189,7 +189,7 @@ internal sealed class NodeWatches : IDisposable
         }
         catch (OperationCanceledException) when (!caller.IsCancellationRequested)
         {
-            throw life.IsOver();
+            throw incarnation.IsOver();
         }
     }
 }

@@ -6,31 +6,31 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>To ClientActor: commit and apply a command. Answered with <see cref="CommandAnswer"/>.</summary>
-internal sealed record SubmitCommand(Command Command, TimeSpan Timeout) : INoSerializationVerificationNeeded
+/// <summary>A request to <c>ClientActor</c>.</summary>
+/// <param name="Timeout">How long it may take from its arrival.</param>
+/// <param name="Bytes">The size of its command; 0 for a read.</param>
+internal abstract record ClientRequest(TimeSpan Timeout, int Bytes) : INoSerializationVerificationNeeded;
+
+/// <summary>Commit and apply a command. The response is a <see cref="CommandAnswer"/>.</summary>
+internal sealed record SubmitCommand(Command Command, TimeSpan Timeout)
+    : ClientRequest(Timeout, Command.CalculateSize())
 {
-    /// <summary>Whether it is a request of this node's session: tried again until its deadline when a leader falls, and carried out once.</summary>
+    /// <inheritdoc cref="RequestOptions.UsesSession"/>
     public bool UsesSession { get; init; }
 
-    /// <summary>Where it is counted until ClientActor has taken it, and as how many bytes; null for nowhere.</summary>
-    public (ClientMailbox Mailbox, int Bytes)? Counted { get; init; }
-
-    /// <summary>The activity that it belongs to, if somebody records it.</summary>
+    /// <summary>The span of the request, if it is recorded.</summary>
     public Activity? Activity { get; init; }
 }
 
-/// <summary>What became of a command.</summary>
-internal sealed record CommandAnswer(CommandResult? Result, HarmonyException? Failure) : INoSerializationVerificationNeeded;
+/// <summary>The result of a command, or why there is none.</summary>
+internal sealed record CommandAnswer(CommandResult? Result, HarmonyException? Failure)
+    : INoSerializationVerificationNeeded;
 
-/// <summary>To ClientActor: when this node has applied all that was committed before now. Answered with <see cref="ReadAnswer"/>.</summary>
-internal sealed record SubmitRead(TimeSpan Timeout) : INoSerializationVerificationNeeded
-{
-    /// <summary>Where it is counted until ClientActor has taken it; null for nowhere.</summary>
-    public ClientMailbox? Counted { get; init; }
-}
+/// <summary>Respond with a <see cref="ReadAnswer"/> once all that is committed by now is applied here.</summary>
+internal sealed record SubmitRead(TimeSpan Timeout) : ClientRequest(Timeout, 0);
 
-/// <summary>The read may proceed, or why not.</summary>
+/// <summary>The read may proceed, unless there is a failure.</summary>
 internal sealed record ReadAnswer(HarmonyException? Failure) : INoSerializationVerificationNeeded;
 
-/// <summary>From RaftActor to ClientActor: who leads.</summary>
+/// <summary>From <c>RaftActor</c>: the leader, or the lack of one, has changed.</summary>
 internal sealed record LeaderKnown(bool IsSelf, string? Address, Term Term) : INoSerializationVerificationNeeded;

@@ -4,74 +4,100 @@ using Akka.Actor;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// A caller of this process that waits for ClientActor: the sender of its question, and what it awaits. It stands for the future, the timer and the linked token that an Ask
-/// makes for each question; <see cref="WaitingCalls"/> ends it in any case.
+/// A caller that waits for <c>ClientActor</c>: the sender of its request, and what it awaits. It replaces the future,
+/// the timer and the linked token that an Ask allocates.
 /// </summary>
-/// <remarks>May be told an answer from any thread; the first counts. Awaited once.</remarks>
-internal sealed class WaitingCall : ActorRefBase, IValueTaskSource<object?>
+/// <remarks>The first response counts. The settable properties belong to the lock of <see cref="List"/>.</remarks>
+internal sealed class WaitingCall(
+    RequestGateway gateway, WaitingCallList list, AdmissionLimit limit, ClientRequest request, long startedAt)
+    : ActorRefBase, IValueTaskSource<object?>
 {
-    private readonly WaitingCalls _calls;
-    private readonly IActorRef _asked;
+    private static readonly ActorPath CallPath = new RootActorPath(Address.AllSystems) / "harmony-call";
+
     private ManualResetValueTaskSourceCore<object?> _outcome;
     private CancellationTokenRegistration _cancellation;
-    private object? _ending;
+    private int _isCounted = 1;
 
-    /// <summary>Creates the caller of a question.</summary>
-    /// <param name="calls">Where it waits.</param>
-    /// <param name="asked">Who is asked.</param>
-    /// <param name="mayHaveHappened">Whether something may have come of the question although nobody answers.</param>
-    public WaitingCall(WaitingCalls calls, IActorRef asked, bool mayHaveHappened)
-    {
-        _calls = calls;
-        _asked = asked;
-        MayHaveHappened = mayHaveHappened;
-    }
+    /// <summary>No actor has this path: only the reference reaches the call.</summary>
+    public override ActorPath Path => CallPath;
 
-    /// <summary>No actor is there: only who has the reference can tell it something.</summary>
-    public override ActorPath Path => _asked.Path / "call";
+    /// <summary>The list that the call waits in.</summary>
+    public WaitingCallList List => list;
 
-    /// <summary>Whether something may have come of the question although nobody answers.</summary>
-    public bool MayHaveHappened { get; }
+    /// <summary>Counts the call until <c>ClientActor</c> has taken it from its mailbox.</summary>
+    public AdmissionLimit Limit => limit;
 
-    /// <summary>What it ends with. To be awaited once.</summary>
+    /// <summary>The request, with its whole timeout.</summary>
+    public ClientRequest Request => request;
+
+    /// <summary>The timestamp at which the timeout began.</summary>
+    public long StartedAt => startedAt;
+
+    /// <summary>The command's result, null for a read, or an exception. Await it once.</summary>
     public ValueTask<object?> Outcome => new(this, _outcome.Version);
 
-    /// <summary>Its place among those that wait, which is that of <see cref="WaitingCalls"/>.</summary>
-    internal WaitingCalls.Place Place;
+    /// <summary>Whether the call is in its list.</summary>
+    public bool IsWaiting { get; set; }
 
-    /// <summary>Lets the caller give up. To be called once, before the question is sent.</summary>
-    public void EndWith(CancellationToken cancellationToken)
+    /// <summary>Whether a running <c>ClientActor</c> may have the request.</summary>
+    public bool IsSent { get; set; }
+
+    /// <summary>Whether <see cref="Limit"/> counts the call.</summary>
+    public bool IsCounted
+    {
+        get => _isCounted == 1;
+        set => _isCounted = value ? 1 : 0;
+    }
+
+    /// <summary>How many sweeps have found the call past its deadline.</summary>
+    public int OverdueSweeps { get; set; }
+
+    /// <summary>The next newer call of the list.</summary>
+    public WaitingCall? Newer { get; set; }
+
+    /// <summary>The next older call of the list.</summary>
+    public WaitingCall? Older { get; set; }
+
+    /// <summary>Lets a token end the wait. Call it once, before <see cref="Outcome"/> is awaited.</summary>
+    public void CancelWith(CancellationToken cancellationToken)
     {
         if (cancellationToken.CanBeCanceled)
         {
             _cancellation = cancellationToken.UnsafeRegister(
-                static (call, token) => ((WaitingCall)call!)._calls.End((WaitingCall)call, new OperationCanceledException(token)), this);
+                static (call, token) => ((WaitingCall)call!).Respond(new OperationCanceledException(token)), this);
         }
     }
 
-    /// <summary>Keeps what it ends with; <see cref="Continue"/> hands it over.</summary>
-    internal void Ends(object? ending) => _ending = ending;
-
-    /// <summary>Runs what waits for it, here and now.</summary>
-    internal void Continue()
+    /// <summary>Releases the call's share of <see cref="Limit"/>, once.</summary>
+    public void Uncount()
     {
-        if (_ending is Exception exception)
+        if (Interlocked.Exchange(ref _isCounted, 0) == 1)
+        {
+            limit.Leave(request.Bytes);
+        }
+    }
+
+    /// <summary>Runs the caller's continuation on this thread.</summary>
+    public void Resume(object? outcome)
+    {
+        if (outcome is Exception exception)
         {
             _outcome.SetException(exception);
         }
         else
         {
-            _outcome.SetResult(_ending);
+            _outcome.SetResult(outcome);
         }
     }
 
     /// <inheritdoc/>
-    protected override void TellInternal(object message, IActorRef sender) => _calls.End(this, message);
+    protected override void TellInternal(object message, IActorRef sender) => Respond(
+        message is CommandAnswer answer ? answer.Result ?? (object?)answer.Failure : ((ReadAnswer)message).Failure);
 
     /// <inheritdoc/>
     object? IValueTaskSource<object?>.GetResult(short token)
     {
-        // Not sooner: it may end while its registration is still being made.
+        // Not earlier: the call may complete while its registration is still being made.
         _cancellation.Unregister();
         return _outcome.GetResult(token);
     }
@@ -80,6 +106,9 @@ internal sealed class WaitingCall : ActorRefBase, IValueTaskSource<object?>
     ValueTaskSourceStatus IValueTaskSource<object?>.GetStatus(short token) => _outcome.GetStatus(token);
 
     /// <inheritdoc/>
-    void IValueTaskSource<object?>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+    void IValueTaskSource<object?>.OnCompleted(
+        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _outcome.OnCompleted(continuation, state, token, flags);
+
+    private void Respond(object? outcome) => gateway.Respond(this, outcome);
 }

@@ -18,6 +18,11 @@ internal static class WriteOutcomes
     public static OutcomeUnknownException Expired() => new(
         "The leader fell, or did not answer, after it was given the write, and the session that it belongs to is gone: it may or may not have happened. Read to find out.");
 
+    /// <summary>The node has no usable store yet.</summary>
+    public static RequestTimeoutException NotServing() => new(
+        "This node is rebuilding its store from its log or a peer's snapshot and cannot serve requests yet. "
+        + "Retry later or use another node.");
+
     /// <summary>It happened; what it replaced or read may be left out.</summary>
     public static CommandAnswer Applied(CommandResult result) => result.PreviousLeftOut ? new CommandAnswer(null, LeftOut(result)) : new CommandAnswer(result, null);
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
+using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
@@ -96,22 +97,21 @@ public sealed class ClientWaitingTests : ClientScenario
     }
 
     [Fact]
-    public void Mailbox_WhatWasTaken_IsCountedThereNoMore()
+    public void Gateway_RequestsThatTheActorHasTaken_AreNoLongerCounted()
     {
-        var mailbox = new ClientMailbox(requestsMaximum: 2, bytesMaximum: 100);
-        mailbox.Enter(60);
-        mailbox.Enter(0);
-        Assert.Throws<TooManyRequestsException>(() => mailbox.Enter(0));
-        Client.Tell(new SubmitRead(Timeout) { Counted = mailbox }, User.Ref);
-        Pass(TimeSpan.Zero);
-        Assert.Throws<TooManyRequestsException>(() => mailbox.Enter(41));
-        Client.Tell(new SubmitCommand(Put("a"), Timeout) { Counted = (mailbox, 60) }, User.Ref);
-        Pass(TimeSpan.Zero);
+        LimitSettings limits = TestSettings.Read("harmony.limits.max-pending-requests = 1").Limits;
+        var gateway = new RequestGateway(limits, TimeProvider.System);
+        gateway.Connect(Client);
 
-        // One always fits.
-        mailbox.Enter(1000);
-        Assert.Throws<TooManyRequestsException>(() => mailbox.Enter(1));
-        mailbox.Enter(0);
+        for (int i = 0; i < 2; i++)
+        {
+            Task write = gateway.WriteAsync(Put("a"), new RequestOptions(Timeout, UsesSession: false), default);
+            Task read = gateway.ReadIndexAsync(Timeout, default).AsTask();
+            Assert.False(write.IsFaulted || read.IsFaulted);
+            Pass(TimeSpan.Zero);
+        }
+
+        gateway.Stop(new NodeStoppedException("The test is over."));
     }
 
     [Fact]

@@ -6,6 +6,7 @@ using HarmonyDB.Configuration;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Node;
+using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 using HarmonyDB.Testing;
 using HarmonyDB.Tests.Actors;
@@ -52,7 +53,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
     public async Task Stop_WhatPartsAreBusyWithForLong_IsGivenUpBeforeTheyStop()
     {
         bool? hasStopped = null;
-        using CancellationTokenRegistration _ = _node.Life.Stopping.Register(() => hasStopped = _node.Completion.IsCompleted);
+        using CancellationTokenRegistration _ = _node.Incarnation.Stopping.Register(() => hasStopped = _node.Completion.IsCompleted);
         NodeStopReason reason = await _node.StopAsync(Patience);
         Assert.Equal((false, false), (hasStopped, reason.Failed));
     }
@@ -80,7 +81,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
         Assert.True(await snapshot.MoveNextAsync());
         if (isAskedTo)
         {
-            _node.Life.Stop();
+            _node.Incarnation.Stop();
             await Assert.ThrowsAsync<NodeStoppedException>(() => maintenance.HashKeyspaceAsync(0, default));
         }
         else
@@ -95,17 +96,17 @@ public sealed class LocalNodeTests : IAsyncLifetime
     [Fact]
     public void Read_NodeStopsMeanwhile_HasNoResult() => Assert.Throws<NodeStoppedException>(() => _node.Read(_ =>
     {
-        _node.Life.Stop();
+        _node.Incarnation.Stop();
         return 0;
     }));
 
     [Fact]
     public async Task ReadOfOneKey_NodeStopsMeanwhile_HasNoResult()
     {
-        var reads = new NodeReads(_node, new NodeRequests(_node, Patience, usesSession: false));
+        var reads = new NodeReads(_node, Patience);
         await Assert.ThrowsAsync<NodeStoppedException>(async () => await reads.ReadAsync(
             "a"u8.ToArray(),
-            _node.Life,
+            _node.Incarnation,
             static (_, life) =>
             {
                 life.Stop();
@@ -124,7 +125,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
         await Assert.ThrowsAsync<NodeStoppedException>(() => ReadTwoKeysAsync(() =>
         {
             seen++;
-            _node.Life.Stop();
+            _node.Incarnation.Stop();
             return wantsNext;
         }));
         Assert.Equal(1, seen);
@@ -140,7 +141,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
     [Fact]
     public void Read_MeetsWhatTheNextNodeWrote_SaysThatTheNodeHasStopped() => Assert.Throws<NodeStoppedException>(() => _node.Read<int>(_ =>
     {
-        _node.Life.End(new NodeStoppedException("It is a test."));
+        _node.Incarnation.End(new NodeStoppedException("It is a test."));
         throw new KeyspaceCorruptException("It is of another transaction.");
     }));
 
@@ -174,12 +175,12 @@ public sealed class LocalNodeTests : IAsyncLifetime
 
     private async Task ReadTwoKeysAsync(Func<bool> read)
     {
-        var requests = new NodeRequests(_node, Patience, usesSession: false);
+        var options = new RequestOptions(Patience, UsesSession: false);
         foreach (byte[] key in (byte[][])["a"u8.ToArray(), "b"u8.ToArray()])
         {
-            await requests.SubmitAsync(new Command { Put = new PutRequest(key, default).ToCommand() }, default);
+            await _node.Gateway.WriteAsync(new Command { Put = new PutRequest(key, default).ToCommand() }, options, default);
         }
 
-        await new NodeReads(_node, requests).ReadRangeAsync("a"u8.ToArray(), RangeEnd.ToLastKey, read, static (_, read) => read(), ReadConsistency.Serializable, default);
+        await new NodeReads(_node, Patience).ReadRangeAsync("a"u8.ToArray(), RangeEnd.ToLastKey, read, static (_, read) => read(), ReadConsistency.Serializable, default);
     }
 }

@@ -133,10 +133,10 @@ public sealed class SingleNodeTests : IAsyncLifetime
     {
         var system = (ExtendedActorSystem)System();
         var node = LocalNode.Start(system, null);
-        NodeIncarnation before = node.Life;
+        NodeIncarnation before = node.Incarnation;
         await Poll.UntilAsync("the node leads", () => node.View.IsLeader);
         ReportAsWrong(system);
-        await Poll.UntilAsync("the node has begun anew", () => node.Life != before && node.Life.IsServing);
+        await Poll.UntilAsync("the node has begun anew", () => node.Incarnation != before && node.Incarnation.IsServing);
 
         // A long read of the old store may come upon it only now.
         Assert.IsType<RequestTimeoutException>(node.StoppedBy(before, new StoreDamagedException("store.hdb", new PageId(7), "It is a test.")));

@@ -6,7 +6,6 @@ using HarmonyDB.Messages;
 using HarmonyDB.Node;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
-using HarmonyDB.Requests;
 using HarmonyDB.Tests.Keyspace;
 using HarmonyDB.Watches;
 
@@ -15,7 +14,7 @@ namespace HarmonyDB.Tests.Watches;
 /// <summary>A keyspace with a hub that is told by hand what WatchActor would be told, on one thread.</summary>
 internal sealed class WatchFixture : IDisposable
 {
-    private readonly NodeIncarnation _life = new(new ClientMailbox(1, 1));
+    private readonly NodeIncarnation _incarnation = new(maxWaiting: 1);
     private readonly WatchLimits _limits;
     private readonly Queue<object> _mailbox = new();
     private readonly UnreadHistory _unread = new();
@@ -83,7 +82,7 @@ internal sealed class WatchFixture : IDisposable
     public void Dispose()
     {
         SynchronizationContext.SetSynchronizationContext(_context);
-        _life.End(new NodeStoppedException("The node has stopped."));
+        _incarnation.End(new NodeStoppedException("The node has stopped."));
         Watches.Dispose();
         _unread.Dispose();
         Keyspace.Dispose();
@@ -105,7 +104,7 @@ internal sealed class WatchFixture : IDisposable
         },
         revision => new ResponseHeader(1, 2, revision, 3),
         Tell,
-        () => _life);
+        () => _incarnation);
 
     // As in the actor: what is told while a message is handled has its turn afterwards.
     private void Tell(object message)

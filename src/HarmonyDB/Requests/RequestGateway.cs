@@ -1,0 +1,245 @@
+using System.Diagnostics;
+using System.Numerics;
+using Akka.Actor;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Requests;
+
+/// <summary>
+/// The entry to a node for writes and ReadIndex requests: validates a request, admits it, sends it to
+/// <c>ClientActor</c> and completes its caller. While the node starts or rebuilds its store there is no such actor;
+/// requests then wait here until their deadline, and are sent in the order in which they arrived.
+/// </summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class RequestGateway
+{
+    // ClientActor responds by the deadline itself. One that is this many sweeps late (2 s) is taken to hang.
+    private const int MaxOverdueSweeps = 20;
+
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly LimitSettings _limits;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+    private readonly AdmissionLimit _writes;
+    private readonly AdmissionLimit _reads;
+    private readonly CallCompletions _completions = new();
+
+    // One list for each processor, so that callers rarely contend.
+    private readonly WaitingCallList[] _lists = [.. Enumerable
+        .Range(0, (int)BitOperations.RoundUpToPowerOf2((uint)Environment.ProcessorCount))
+        .Select(_ => new WaitingCallList())];
+
+    // Written under the locks of all lists, and read under the lock of one.
+    private IActorRef? _client;
+    private NodeStoppedException? _stopped;
+
+    private int _isTimerSet;
+
+    /// <summary>Creates a gateway that is not connected yet.</summary>
+    public RequestGateway(LimitSettings limits, TimeProvider time)
+    {
+        _limits = limits;
+        _time = time;
+        _writes = new AdmissionLimit(limits.PendingRequestsMaximum, limits.PendingBytesMaximum);
+        _reads = new AdmissionLimit(limits.PendingRequestsMaximum);
+        _timer = time.CreateTimer(_ => Sweep(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Commits and applies a command.</summary>
+    /// <inheritdoc cref="WriteAsync{TResult}" path="/exception"/>
+    public Task<CommandResult> WriteAsync(Command command, RequestOptions options, CancellationToken cancellationToken)
+        => WriteAsync(command, options, static result => result, cancellationToken);
+
+    /// <summary>Commits and applies a command, and converts its result without another task.</summary>
+    /// <exception cref="HarmonyException">The command was rejected, or its outcome is unknown.</exception>
+    public Task<TResult> WriteAsync<TResult>(
+        Command command,
+        RequestOptions options,
+        Func<CommandResult, TResult> convert,
+        CancellationToken cancellationToken) => !NodeActivities.HasListeners
+        ? CommitAsync(command, options, convert, cancellationToken)
+        : NodeActivities.TraceAsync(
+            command.OperationCase.ToString(),
+            (Gateway: this, command, options, convert, cancellationToken),
+            static call => call.Gateway.CommitAsync(call.command, call.options, call.convert, call.cancellationToken));
+
+    /// <summary>Waits until this node has applied all that was committed before the call (ReadIndex).</summary>
+    /// <exception cref="HarmonyException">No leader confirmed the read in time, or the node stopped.</exception>
+    public async ValueTask ReadIndexAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using Activity? activity = NodeActivities.Start("ReadIndex");
+        await Send(new SubmitRead(timeout), _reads, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Sends the waiting requests, and all later ones, to a new <c>ClientActor</c>.</summary>
+    public void Connect(IActorRef client) => WithAllCalls(calls =>
+    {
+        foreach (WaitingCall call in calls.OrderBy(call => call.StartedAt))
+        {
+            TimeSpan left = call.Request.Timeout - _time.GetElapsedTime(call.StartedAt);
+            call.IsSent = true;
+            client.Tell(call.Request with { Timeout = left > TimeSpan.Zero ? left : TimeSpan.Zero }, call);
+        }
+
+        _client = client;
+    });
+
+    /// <summary>Holds new requests back: the node is about to rebuild its store.</summary>
+    public void Suspend() => WithAllCalls(_ => _client = null);
+
+    /// <summary>
+    /// Keeps the waiting requests for the next <c>ClientActor</c>. The previous one has stopped, and has responded to
+    /// every request that may have had an effect.
+    /// </summary>
+    public void Requeue() => WithAllCalls(calls =>
+    {
+        calls.ForEach(call => (call.IsSent, call.IsCounted) = (false, true));
+        foreach (AdmissionLimit limit in (AdmissionLimit[])[_writes, _reads])
+        {
+            WaitingCall[] counted = [.. calls.Where(call => call.Limit == limit)];
+            limit.Reset(counted.Length, counted.Sum(call => (long)call.Request.Bytes));
+        }
+    });
+
+    /// <summary>Fails the waiting requests and all later ones. <c>ClientActor</c> has stopped without them.</summary>
+    public void Stop(NodeStoppedException reason)
+    {
+        WithAllCalls(calls =>
+        {
+            _stopped = reason;
+            calls.ForEach(call => Complete(call, reason));
+        });
+        _timer.Dispose();
+    }
+
+    /// <summary>Completes a call with a response or an exception, unless it is complete already.</summary>
+    internal void Respond(WaitingCall call, object? outcome)
+    {
+        lock (call.List.Gate)
+        {
+            if (outcome is NodeStoppedException && _client is null && _stopped is null)
+            {
+                // Nothing was written, so the rebuilt node gets the request.
+                call.IsSent = false;
+            }
+            else if (call.IsWaiting)
+            {
+                Complete(call, outcome);
+            }
+        }
+    }
+
+    private async Task<TResult> CommitAsync<TResult>(
+        Command command,
+        RequestOptions options,
+        Func<CommandResult, TResult> convert,
+        CancellationToken cancellationToken)
+    {
+        if (CommandLimits.Problem(command, _limits) is { } problem)
+        {
+            throw problem;
+        }
+
+        var request = new SubmitCommand(command, options.Timeout)
+        {
+            UsesSession = options.UsesSession,
+            Activity = NodeActivities.Current,
+        };
+        var result = (CommandResult)(await Send(request, _writes, cancellationToken).ConfigureAwait(false))!;
+        HarmonyException? rejection = CommandRefusals.ForAlarm(result) ?? CommandRefusals.ForLease(command, result);
+        return rejection is null ? convert(result) : throw rejection;
+    }
+
+    private ValueTask<object?> Send(ClientRequest request, AdmissionLimit limit, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        WaitingCallList list = _lists[Thread.GetCurrentProcessorId() & (_lists.Length - 1)];
+        var call = new WaitingCall(this, list, limit, request, _time.GetTimestamp());
+        IActorRef? client;
+        lock (list.Gate)
+        {
+            if (_stopped is { } stopped)
+            {
+                throw new NodeStoppedException(stopped.Message, stopped.InnerException);
+            }
+
+            limit.Enter(request.Bytes);
+            list.Add(call);
+            client = _client;
+            call.IsSent = client is not null;
+        }
+
+        SetTimer();
+        call.CancelWith(cancellationToken);
+        client?.Tell(request, call);
+        return call.Outcome;
+    }
+
+    // The caller holds the lock of the call's list.
+    private void Complete(WaitingCall call, object? outcome)
+    {
+        call.List.Remove(call);
+        if (!call.IsSent)
+        {
+            call.Uncount();
+        }
+
+        _completions.Add(call, outcome);
+    }
+
+    private void SetTimer()
+    {
+        if (Volatile.Read(ref _isTimerSet) == 0 && Interlocked.Exchange(ref _isTimerSet, 1) == 0)
+        {
+            _timer.Change(SweepInterval, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    // The timer runs only while calls wait. A call that is added behind the sweep sets it again.
+    private void Sweep()
+    {
+        Interlocked.Exchange(ref _isTimerSet, 0);
+        long now = _time.GetTimestamp();
+        foreach (WaitingCallList list in _lists)
+        {
+            lock (list.Gate)
+            {
+                foreach (WaitingCall call in list.Calls())
+                {
+                    bool isOverdue = _time.GetElapsedTime(call.StartedAt, now) >= call.Request.Timeout;
+                    if (isOverdue && (!call.IsSent || ++call.OverdueSweeps > MaxOverdueSweeps))
+                    {
+                        Complete(call, TimedOut(call));
+                    }
+                }
+
+                if (!list.IsEmpty)
+                {
+                    SetTimer();
+                }
+            }
+        }
+    }
+
+    private static HarmonyException TimedOut(WaitingCall call) =>
+        !call.IsSent ? WriteOutcomes.NotServing()
+        : call.Request is SubmitRead ? new RequestTimeoutException("The node did not respond in time.")
+        : new OutcomeUnknownException(
+            "The node did not respond in time: the write may or may not have happened. Read to find out.");
+
+    private void WithAllCalls(Action<List<WaitingCall>> action)
+    {
+        Array.ForEach(_lists, list => list.Gate.Enter());
+        try
+        {
+            action([.. _lists.SelectMany(list => list.Calls().Reverse())]);
+        }
+        finally
+        {
+            Array.ForEach(_lists, list => list.Gate.Exit());
+        }
+    }
+}

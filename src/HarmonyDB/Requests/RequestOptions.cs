@@ -1,0 +1,8 @@
+namespace HarmonyDB.Requests;
+
+/// <summary>How a caller's requests are submitted.</summary>
+/// <param name="Timeout">How long one request may take.</param>
+/// <param name="UsesSession">
+/// Whether writes belong to the node's session, so that they are retried after a failover and applied exactly once.
+/// </param>
+internal readonly record struct RequestOptions(TimeSpan Timeout, bool UsesSession);
