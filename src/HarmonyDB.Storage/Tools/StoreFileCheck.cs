@@ -57,7 +57,8 @@ public static class StoreFileCheck
             return Unreadable(problem);
         }
 
-        var checker = new Checker(source.File, source.StateOf(meta), free: null, [], meta.PageCount, progress, cancellationToken);
+        var checker = new Checker(
+            source.File, source.StateOf(meta), free: null, new RetiredList(), meta.PageCount, progress, cancellationToken);
         checker.AddProblem(problem);
         return checker.Run();
     }

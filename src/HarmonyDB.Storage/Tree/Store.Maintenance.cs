@@ -23,8 +23,11 @@ public sealed partial class Store
             lock (StateLock)
             {
                 reader = BeginRead(nameof(Check));
-                (PageBitmap free, List<RetiredPages> pending) = _freelist.Copy();
-                pending.AddRange(_durable.MapPages.Select(static page => new RetiredPages(page, 1, 0)));
+                (PageBitmap free, RetiredList pending) = _freelist.Copy();
+                foreach (ulong page in _durable.MapPages)
+                {
+                    pending.Add(page, 1, 0);
+                }
                 checker = new Checker(_file, reader.Snapshot, free, pending, _freelist.PageCount, progress, cancellationToken);
             }
         }

@@ -194,7 +194,7 @@ public sealed partial class Store : IDisposable
                 _freelist.TrimTail(PageHeader.FirstPageId);
             }
 
-            var pages = new UncommittedPages(_file, _freelist, StateLock, _writerMemory, _current.TxId + 1, _options.ReserveBytes, _makeRoom);
+            var pages = new UncommittedPages(_file, _freelist, StateLock, _writerMemory, _current.TxId + 1, _options, _makeRoom);
             _writer = new WriteTransaction(this, _current, pages);
             return _writer;
         }
@@ -319,8 +319,8 @@ public sealed partial class Store : IDisposable
 
             try
             {
-                // Of deferred commits in between some pages may be written already, and large values are not in the list.
-                _durable.MakeDurable(step, previous.TxId == _durable.Newest.TxId && !pages.HasWrittenOverflow);
+                // Of deferred commits in between some pages may be written already, and large values and spilled pages are not in the list.
+                _durable.MakeDurable(step, previous.TxId == _durable.Newest.TxId && !pages.HasWrittenToFile);
             }
             catch (Exception)
             {

@@ -58,9 +58,16 @@ public sealed class StoreOptions
 
     /// <summary>
     /// Memory in bytes for pages of deferred commits that are not written to the file yet; 256 MiB unless set. A commit that finds more writes them first, without
-    /// flushing. With memory that is kept for the next pages it may be a quarter more; the open transaction's own pages come on top, and what readers may have seen before it was written.
+    /// flushing. With memory that is kept for the next pages it may be a quarter more; <see cref="MaxDirtyBytes"/> comes on top, and what readers may have seen before it was written.
     /// </summary>
     public long MaximumUnwrittenBytes { get; init; } = 256L << 20;
+
+    /// <summary>
+    /// Memory in bytes for the pages that the open write transaction has changed; 256 MiB unless set. A transaction that
+    /// exceeds it writes them to free space in the file and continues, so its size is limited by the disk alone. Readers
+    /// and recovery see nothing of them before the commit.
+    /// </summary>
+    public long MaxDirtyBytes { get; init; } = 256L << 20;
 
     /// <summary>Tells the age of readers; the system's clock unless set.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
@@ -79,6 +86,7 @@ public sealed class StoreOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(MaximumReaderAge, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfNegative(MaximumPinnedBytes);
         ArgumentOutOfRangeException.ThrowIfNegative(MaximumUnwrittenBytes);
+        ArgumentOutOfRangeException.ThrowIfNegative(MaxDirtyBytes);
         ArgumentNullException.ThrowIfNull(TimeProvider);
     }
 }

@@ -94,10 +94,10 @@ public sealed partial class TreeWriter
         _transaction.BeginOperation();
         try
         {
-            value = default;
-            if (Root == 0)
+            if (Root == 0 || _pages.MustSpill)
             {
-                return false;
+                // Spilling is left to the put: until then the caller may hold values that it read before.
+                return TryGet(key, out value);
             }
 
             key.CopyTo(Input);
@@ -234,6 +234,9 @@ public sealed partial class TreeWriter
         return Path.PageId(Path.Depth - 1);
     }
 
+    /// <summary>The pages are about to move: cursors and the kept path must find them again.</summary>
+    internal void ForgetAddresses() => Version++;
+
     internal void ThrowIfTransactionEnded() => _transaction.ThrowIfEnded();
 
     internal void ThrowIfKeyInvalid(ReadOnlySpan<byte> key)
@@ -305,7 +308,7 @@ public sealed partial class TreeWriter
 
     private void PutCopied(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        bool isSought = _soughtVersion == Version && key.SequenceEqual(Input.AsSpan(0, _soughtBytes));
+        bool isSoughtKey = _soughtVersion == Version && key.SequenceEqual(Input.AsSpan(0, _soughtBytes));
 
         // The caller's spans may lie in pages that the insert moves.
         key.CopyTo(Input);
@@ -332,6 +335,7 @@ public sealed partial class TreeWriter
             Root = _pages.AllocateRoot(level: 0);
         }
 
+        bool isSought = isSoughtKey && _soughtVersion == Version;
         bool found = isSought ? _isSoughtFound : !TryStayAtEnd(key) && DescendWritable(key);
         NoteChange();
         ulong leafId = Path.PageId(Path.Depth - 1);
@@ -357,7 +361,15 @@ public sealed partial class TreeWriter
         }
     }
 
-    private void Prepare() => _pages.Prepare(Root == 0 ? 0 : _pages.GetNode(Root, PageSource.AnyLevel).Level + 1);
+    private void Prepare()
+    {
+        if (_pages.MustSpill)
+        {
+            _transaction.Spill();
+        }
+
+        _pages.Prepare(Root == 0 ? 0 : _pages.GetNode(Root, PageSource.AnyLevel).Level + 1);
+    }
 
     private void NoteChange()
     {

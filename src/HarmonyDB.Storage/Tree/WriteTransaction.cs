@@ -3,7 +3,10 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>The one open write transaction of a store. Readers see nothing of it before <see cref="Commit"/>.</summary>
-/// <remarks>Not safe for several threads at once. Changed pages are kept in memory until the commit; large values go to the file at once.</remarks>
+/// <remarks>
+/// Not safe for several threads at once. Changed pages stay in memory up to <see cref="StoreOptions.MaxDirtyBytes"/>;
+/// the rest, and large values, go to free space in the file before the commit.
+/// </remarks>
 public sealed class WriteTransaction : IDisposable
 {
     private readonly Store _store;
@@ -140,6 +143,14 @@ public sealed class WriteTransaction : IDisposable
     }
 
     internal void EndOperation() => Volatile.Write(ref _operations, _operations - 1);
+
+    /// <summary>Moves the changed pages to the file. Only between two operations on a tree.</summary>
+    internal void Spill()
+    {
+        _treeOfTrees.ForgetAddresses();
+        _trees.ForEach(static tree => tree.ForgetAddresses());
+        _pages.Spill();
+    }
 
     internal void ThrowIfEnded() => ObjectDisposedException.ThrowIf(_isEnded, this);
 

@@ -17,6 +17,7 @@ internal sealed record FolderContent(LogContent? Log, StoreContent? Store)
         MaximumReaders = 4,
         StoreId = new Guid("0b7f2e56-7a11-4b53-9d0f-3f6c1f0e5a77"),
         MaximumUnwrittenBytes = maximumUnwrittenBytes,
+        MaxDirtyBytes = maximumUnwrittenBytes / 2,
     };
 
     /// <summary>Recovers a folder: opens what is in it and reads everything.</summary>

@@ -16,14 +16,14 @@ public sealed class FreelistTests
         using var file = new StoreFile(diskFile, 4096);
         var freelist = new Freelist(2, 4096);
         freelist.Allocate(PageCount - 2);
-        freelist.Apply(3, [], []);
+        freelist.Apply(3, [], new RetiredList());
         freelist.Commit();
 
         // Every second page is freed, so that no two free pages are neighbours.
-        var freed = new List<RetiredPages>();
+        var freed = new RetiredList();
         for (ulong page = 3; page < PageCount; page += 2)
         {
-            freed.Add(new RetiredPages(page, 1, 3));
+            freed.Add(page, 1, 3);
         }
 
         freelist.Apply(4, [], freed);
@@ -39,7 +39,7 @@ public sealed class FreelistTests
         Assert.Equal(freelist.PageCount, loaded.PageCount);
 
         // One more commit, which changes one page near the end: one chunk and the index page above it.
-        freelist.Apply(5, [], [new RetiredPages(PageCount - 2, 1, 3)]);
+        freelist.Apply(5, [], Retired(PageCount - 2, 3));
         freelist.Reclaim([]);
         SpaceMapChange next = freelist.CreateMap(5, change.Map);
         Assert.Equal(2, next.Written.Count);
@@ -60,7 +60,7 @@ public sealed class FreelistTests
     {
         var freelist = new Freelist(2, 4096);
         freelist.Allocate(1000);
-        freelist.Apply(3, [], []);
+        freelist.Apply(3, [], new RetiredList());
         freelist.Commit();
         SpaceMap empty = SpaceMap.Empty(4096);
         SpaceMapChange change = freelist.CreateMap(3, empty);
@@ -74,7 +74,7 @@ public sealed class FreelistTests
     {
         var freelist = new Freelist(2, 4096) { Capacity = static () => 1002 };
         freelist.Allocate(1000);
-        freelist.Apply(3, [], []);
+        freelist.Apply(3, [], new RetiredList());
         freelist.Commit();
         SpaceMap empty = SpaceMap.Empty(4096);
         freelist.UndoMap(freelist.CreateMap(3, empty), empty);
@@ -87,8 +87,8 @@ public sealed class FreelistTests
         var freelist = new Freelist(2, 4096);
         ulong page = freelist.Allocate(1);
         freelist.Commit();
-        freelist.Retire(10, [new RetiredPages(99, 1, 1)]);
-        freelist.Retire(12, [new RetiredPages(page, 1, 5)]);
+        freelist.Retire(10, Retired(99, 1));
+        freelist.Retire(12, Retired(page, 5));
         freelist.Reclaim([2, 10, 10, 10, 10]);
         freelist.Reclaim([2, 10]);
         Assert.Equal(2, freelist.PendingCount);
@@ -107,9 +107,58 @@ public sealed class FreelistTests
         var freelist = new Freelist(2, 4096);
         ulong page = freelist.Allocate(1);
         freelist.Commit();
-        freelist.Retire(unlinkedBy, [new RetiredPages(page, 1, birth)]);
+        freelist.Retire(unlinkedBy, Retired(page, birth));
         freelist.Reclaim(pins);
         Assert.Equal(isFree ? 1 : 0, freelist.FreeCount);
+    }
+
+    [Fact]
+    public void Merge_PagesOfManyTransactions_TakeOneEntryPerWordAndPin_AndAreFreedAsBefore()
+    {
+        const int Pages = 64_000;
+        static ulong BirthOf(ulong page) => 1 + (page * 7919 % 99);
+        var retired = new RetiredList();
+        for (ulong page = 0; page < Pages; page++)
+        {
+            retired.Add(page, 1, BirthOf(page));
+        }
+
+        retired.Merge([30, 30, 60, 120], newest: 99);
+
+        Assert.Equal(Pages, retired.PageCount);
+        Assert.InRange(retired.Entries.Length, Pages / 64, 3 * Pages / 64);
+        var freed = new PageBitmap();
+        foreach (ulong pin in (ulong[])[99, 60, 30, 0])
+        {
+            retired.RemoveBornAfter(pin, page => Assert.True(freed.Add(page)));
+            for (ulong page = 0; page < Pages; page++)
+            {
+                Assert.Equal(BirthOf(page) > pin, freed.Contains(page));
+            }
+        }
+    }
+
+    [Fact]
+    public void Add_SamePageAllocatedAndReleasedAgainAndAgain_ListStaysShort()
+    {
+        var allocated = new AllocatedPages();
+        allocated.Add(5);
+        for (int i = 0; i < 10_000; i++)
+        {
+            allocated.Add(700);
+            allocated.Set.Remove(700);
+        }
+
+        Assert.InRange(allocated.Words.Length, 1, 100);
+        allocated.Clear();
+        Assert.Equal(0, allocated.Set.Count);
+    }
+
+    private static RetiredList Retired(ulong page, ulong birth)
+    {
+        var retired = new RetiredList();
+        retired.Add(page, 1, birth);
+        return retired;
     }
 
     private static Freelist Load(StoreFile file, SpaceMap map, ulong pageCount)

@@ -17,14 +17,14 @@ public sealed class StoreFaultTests
         ulong root = reader.Snapshot.Root;
         ulong pageCount = (ulong)store.Statistics.PageCount;
         Assert.Contains(Check([root], []), problem => problem.StartsWith($"Page {root}:", StringComparison.Ordinal));
-        Assert.Contains(Check([], [new RetiredPages(root, 1, 0)]), problem => problem.StartsWith($"Page {root}:", StringComparison.Ordinal));
-        Assert.Contains(Check([], [new RetiredPages(pageCount, 1, 0), new RetiredPages(pageCount, 1, 0)]), problem => problem.Contains("twice", StringComparison.Ordinal));
+        Assert.Contains(Check([], [root]), problem => problem.StartsWith($"Page {root}:", StringComparison.Ordinal));
+        Assert.Contains(Check([], [pageCount, pageCount]), problem => problem.Contains("twice", StringComparison.Ordinal));
 
         // A page that nothing accounts for is lost for ever.
         pageCount++;
         Assert.Contains(Check([], []), problem => problem.StartsWith($"Page {pageCount - 1}: nothing points to it", StringComparison.Ordinal));
 
-        IReadOnlyList<string> Check(ulong[] free, RetiredPages[] pending)
+        IReadOnlyList<string> Check(ulong[] free, ulong[] pending)
         {
             var bitmap = new PageBitmap();
             foreach (ulong page in free)
@@ -32,7 +32,9 @@ public sealed class StoreFaultTests
                 bitmap.Add(page);
             }
 
-            return new Checker(store.File, reader.Snapshot, bitmap, pending, pageCount, null, default).Run().Problems;
+            var retired = new RetiredList();
+            Array.ForEach(pending, page => retired.Add(page, 1, 0));
+            return new Checker(store.File, reader.Snapshot, bitmap, retired, pageCount, null, default).Run().Problems;
         }
     }
 

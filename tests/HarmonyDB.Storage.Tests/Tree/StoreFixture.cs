@@ -21,9 +21,23 @@ internal static class StoreFixture
     }
 
     /// <summary>Opens a store that checks itself when it is disposed, unless told otherwise: where damage is the point.</summary>
-    internal static Store Open(Disk disk, int pageSizeBytes = 4096, bool readOnly = false, int maximumReaders = 64, bool checks = true) => Store.Open(
-        StorePath,
-        new StoreOptions { Disk = disk, PageSizeBytes = pageSizeBytes, ReadOnly = readOnly, MaximumReaders = maximumReaders, ChecksOnDispose = checks });
+    internal static Store Open(
+        Disk disk,
+        int pageSizeBytes = 4096,
+        bool readOnly = false,
+        int maximumReaders = 64,
+        bool checks = true,
+        long maxDirtyBytes = long.MaxValue) => Store.Open(
+            StorePath,
+            new StoreOptions
+            {
+                Disk = disk,
+                PageSizeBytes = pageSizeBytes,
+                ReadOnly = readOnly,
+                MaximumReaders = maximumReaders,
+                ChecksOnDispose = checks,
+                MaxDirtyBytes = maxDirtyBytes,
+            });
 
     internal static byte[] Key(int number) => Encoding.UTF8.GetBytes(number.ToString("D8", CultureInfo.InvariantCulture));
 

@@ -13,12 +13,15 @@ public sealed class StoreModelTests
     [InlineData(4, 16384, 4_000, 30_000)]
     [InlineData(5, 65536, 8_000, 30_000)]
     [InlineData(6, 4096, 100, 25_000)]
-    public void Store_RandomTransactions_EqualsSortedDictionary(int seed, int pageSizeBytes, int keyCount, int operations)
+    [InlineData(7, 4096, 2_000, 6_000, 0)]
+    [InlineData(8, 4096, 4_000, 12_000, 64 << 10)]
+    public void Store_RandomTransactions_EqualsSortedDictionary(
+        int seed, int pageSizeBytes, int keyCount, int operations, long maxDirtyBytes = long.MaxValue)
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk((ulong)seed, 256L << 20);
         var random = new Random(seed);
         var model = new StoreModel(seed, keyCount);
-        Store store = StoreFixture.Open(disk, pageSizeBytes);
+        Store store = StoreFixture.Open(disk, pageSizeBytes, maxDirtyBytes: maxDirtyBytes);
         try
         {
             ulong mark = 0;
@@ -31,7 +34,7 @@ public sealed class StoreModelTests
                 {
                     store.Checkpoint();
                     store.Dispose();
-                    store = StoreFixture.Open(disk);
+                    store = StoreFixture.Open(disk, maxDirtyBytes: maxDirtyBytes);
                 }
 
                 if (random.Next(4) == 0)

@@ -75,7 +75,7 @@ internal sealed partial class Freelist
             older.Add(page);
         }
 
-        var held = new List<RetiredPages>();
+        var held = new RetiredList();
         int words = checked((int)((PageCount + 63) / 64));
         for (int i = 0; i < words; i++)
         {
@@ -84,9 +84,9 @@ internal sealed partial class Freelist
             ulong taken = used.Word(i) | mapPages.Word(i);
             _used.AddWord(i, used.Word(i));
             _free.AddWord(i, all & ~taken & ~older.Word(i));
-            for (ulong rest = all & older.Word(i) & ~taken; rest != 0; rest &= rest - 1)
+            if ((all & older.Word(i) & ~taken) is not 0 and ulong bits)
             {
-                held.Add(new RetiredPages(((ulong)i << 6) + (ulong)System.Numerics.BitOperations.TrailingZeroCount(rest), 1, olderTxId));
+                held.Add(new RetiredPages(i, bits, olderTxId));
             }
         }
 
@@ -94,20 +94,17 @@ internal sealed partial class Freelist
     }
 
     /// <summary>Copies of the free pages (an open transaction's included) and the pending pages, for the checker.</summary>
-    internal (PageBitmap Free, List<RetiredPages> Pending) Copy()
+    internal (PageBitmap Free, RetiredList Pending) Copy()
     {
         PageBitmap free = _free.Clone();
-        foreach (ulong page in _uncommitted)
-        {
-            free.Add(page);
-        }
+        free.AddAll(_uncommitted.Set);
 
         foreach (ulong page in _window?.Free ?? [])
         {
             free.Add(page);
         }
 
-        return (free, _pending.List());
+        return (free, _pending.Copy());
     }
 
     private bool HasFreeBelow(ulong limit, int count)

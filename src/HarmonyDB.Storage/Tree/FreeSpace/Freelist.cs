@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Numerics;
+using System.Runtime.InteropServices;
 
 namespace HarmonyDB.Storage.Tree;
 
@@ -25,8 +26,6 @@ internal sealed partial class Freelist
 
     private const int PagesPerDelete = 5;
 
-    private const int AllocatedCapacityKept = 1 << 16;
-
     private readonly PendingPages _pending;
     private readonly PageBitmap _free = new();
 
@@ -34,12 +33,10 @@ internal sealed partial class Freelist
     private readonly PageBitmap _used = new();
 
     /// <summary>Pages allocated by the open write transaction: free in every committed state.</summary>
-    private readonly PageBitmap _uncommitted = new();
-
-    /// <summary>The same as a list: with some that were given back meanwhile, and some twice.</summary>
-    private readonly List<ulong> _allocated = [];
+    private readonly AllocatedPages _uncommitted = new();
 
     private readonly UnwrittenPages _unwritten = new();
+    private readonly List<ulong> _pins = [];
     private readonly HashSet<int> _changedChunks = [];
     private int _lastChangedChunk = -1;
     private CommitWindow? _window;
@@ -50,7 +47,7 @@ internal sealed partial class Freelist
     internal Freelist(ulong pageCount, int pageSizeBytes)
     {
         PageCount = pageCount;
-        _pending = new PendingPages(Release);
+        _pending = new PendingPages(page => Release(page, 1));
         _pageSizeBytes = pageSizeBytes;
         _pagesPerChunk = SpaceMap.PagesPerChunk(pageSizeBytes);
     }
@@ -93,6 +90,9 @@ internal sealed partial class Freelist
 
     internal long PendingCount => _pending.Count;
 
+    /// <summary>The pinned states at the last <see cref="Reclaim"/>, ascending.</summary>
+    internal ReadOnlySpan<ulong> Pins => CollectionsMarshal.AsSpan(_pins);
+
     /// <summary>The lowest free page, or a number above all pages.</summary>
     internal ulong LowestFree => _free.TryGetLowest(out ulong page) ? page : ulong.MaxValue;
 
@@ -103,7 +103,7 @@ internal sealed partial class Freelist
     /// How many pages a write transaction has to leave free: those of a space map, without which no commit becomes durable; and if it adds entries, enough for one
     /// that deletes some, so that a full store can be emptied.
     /// </summary>
-    internal long KeptCount(bool addsEntries) => KeptCount(PageCount, _used.Count + _uncommitted.Count, _pageSizeBytes, addsEntries);
+    internal long KeptCount(bool addsEntries) => KeptCount(PageCount, _used.Count + _uncommitted.Set.Count, _pageSizeBytes, addsEntries);
 
     /// <summary>The same for a store that is not open.</summary>
     internal static long KeptCount(ulong pageCount, long usedCount, int pageSizeBytes, bool addsEntries)
@@ -187,7 +187,7 @@ internal sealed partial class Freelist
     {
         for (ulong i = first; i < first + (ulong)count; i++)
         {
-            _uncommitted.Remove(i);
+            _uncommitted.Set.Remove(i);
             _unwritten.Remove(i);
             bool added = _window is not null && _window.Contains(i) ? _window.Return(i) : _free.Add(i);
             Debug.Assert(added, "A page was freed twice.");
@@ -198,12 +198,9 @@ internal sealed partial class Freelist
     /// <summary>Takes back every allocation of the open write transaction, down to the page count it began with where the tail is free (B4).</summary>
     internal void Abort(ulong pageCountBefore)
     {
-        foreach (ulong page in _allocated)
+        foreach (int word in _uncommitted.Words)
         {
-            if (_uncommitted.Contains(page))
-            {
-                Release(page, 1);
-            }
+            PageBitmap.ForEach(word, _uncommitted.Set.Word(word), page => Release(page, 1));
         }
 
         Commit();
@@ -234,68 +231,50 @@ internal sealed partial class Freelist
 
     /// <summary>What the open write transaction allocated becomes part of the newest state, and what it unlinked leaves it.</summary>
     /// <param name="txId">The transaction.</param>
-    /// <param name="nodes">The nodes it made, which are in memory only; some of them may not be allocated any more.</param>
+    /// <param name="nodes">Its nodes that are in memory only; some of them may not be allocated any more.</param>
     /// <param name="retired">What it unlinked.</param>
-    internal void Apply(ulong txId, IReadOnlyList<ulong> nodes, IReadOnlyList<RetiredPages> retired)
+    internal void Apply(ulong txId, ReadOnlySpan<ulong> nodes, RetiredList retired)
     {
-        foreach (ulong page in _allocated)
+        foreach (int word in _uncommitted.Words)
         {
-            if (_uncommitted.Contains(page))
+            if (_uncommitted.Set.Word(word) is not 0 and ulong bits)
             {
-                _used.Add(page);
-                NoteChange(page);
+                _used.AddWord(word, bits);
+                NoteChange(word);
             }
         }
 
-        for (int i = 0; i < nodes.Count; i++)
+        foreach (ulong node in nodes)
         {
-            if (_uncommitted.Contains(nodes[i]))
+            if (_uncommitted.Set.Contains(node))
             {
-                _unwritten.Add(nodes[i]);
+                _unwritten.Add(node);
             }
         }
 
-        foreach (RetiredPages pages in retired)
+        foreach (RetiredPages pages in retired.Entries)
         {
-            for (ulong i = pages.First; i < pages.First + (ulong)pages.Count; i++)
-            {
-                _used.Remove(i);
-                NoteChange(i);
-            }
+            _used.RemoveWord(pages.Word, pages.Bits);
+            NoteChange(pages.Word);
         }
 
         Retire(txId, retired);
     }
 
     /// <summary>Ends the write transaction after <see cref="Apply"/>.</summary>
-    internal void Commit()
-    {
-        foreach (ulong page in _allocated)
-        {
-            _uncommitted.Remove(page);
-        }
-
-        _allocated.Clear();
-        if (_allocated.Capacity > AllocatedCapacityKept)
-        {
-            _allocated.Capacity = 0;
-        }
-    }
+    internal void Commit() => _uncommitted.Clear();
 
     /// <summary>Takes back <see cref="Apply"/> for a commit that did not happen.</summary>
-    internal void Undo(ulong txId, IReadOnlyList<RetiredPages> retired)
+    internal void Undo(ulong txId, RetiredList retired)
     {
-        foreach (ulong page in _allocated)
+        foreach (int word in _uncommitted.Words)
         {
-            _used.Remove(page);
+            _used.RemoveWord(word, _uncommitted.Set.Word(word));
         }
 
-        foreach (RetiredPages pages in retired)
+        foreach (RetiredPages pages in retired.Entries)
         {
-            for (ulong i = pages.First; i < pages.First + (ulong)pages.Count; i++)
-            {
-                _used.Add(i);
-            }
+            _used.AddWord(pages.Word, pages.Bits);
         }
 
         _pending.TakeBack(txId);
@@ -348,17 +327,22 @@ internal sealed partial class Freelist
     }
 
     /// <inheritdoc cref="PendingPages.Retire"/>
-    internal void Retire(ulong txId, IReadOnlyList<RetiredPages> pages) => _pending.Retire(txId, pages);
+    internal void Retire(ulong txId, RetiredList pages) => _pending.Retire(txId, pages);
 
     /// <inheritdoc cref="PendingPages.Reclaim"/>
-    internal void Reclaim(ReadOnlySpan<ulong> pins) => _pending.Reclaim(pins);
+    internal void Reclaim(ReadOnlySpan<ulong> pins)
+    {
+        _pins.Clear();
+        _pins.AddRange(pins);
+        _pending.Reclaim(pins);
+    }
 
     /// <inheritdoc cref="PendingPages.PinnedCount"/>
     internal long PinnedCount(ulong txId) => _pending.PinnedCount(txId);
 
-    private void NoteChange(ulong page)
+    private void NoteChange(int word)
     {
-        int chunk = (int)(page / (ulong)_pagesPerChunk);
+        int chunk = word / (_pagesPerChunk / 64);
         if (chunk != _lastChangedChunk)
         {
             _changedChunks.Add(chunk);
@@ -371,7 +355,6 @@ internal sealed partial class Freelist
         for (ulong i = first; i < first + (ulong)count; i++)
         {
             _uncommitted.Add(i);
-            _allocated.Add(i);
         }
     }
 

@@ -132,6 +132,25 @@ internal sealed class PageBitmap
         NoteAdded(index);
     }
 
+    /// <summary>Removes up to 64 pages at once, as bits; those that are not there are ignored.</summary>
+    internal void RemoveWord(int index, ulong bits)
+    {
+        if (index < _words.Length)
+        {
+            Count -= BitOperations.PopCount(bits & _words[index]);
+            _words[index] &= ~bits;
+        }
+    }
+
+    /// <summary>Calls an action with each page of a word, in ascending order.</summary>
+    internal static void ForEach(int index, ulong bits, Action<ulong> action)
+    {
+        for (; bits != 0; bits &= bits - 1)
+        {
+            action(((ulong)index << 6) + (ulong)BitOperations.TrailingZeroCount(bits));
+        }
+    }
+
     /// <summary>Takes out the lowest page.</summary>
     internal bool TryTakeLowest(out ulong page)
     {

@@ -2,20 +2,20 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>Pages that transactions unlinked and that a reader, a durable meta or a checkpoint may still need.</summary>
 /// <param name="release">Is told the pages that nobody needs any more.</param>
-internal sealed class PendingPages(Action<ulong, int> release)
+internal sealed class PendingPages(Action<ulong> release)
 {
     private readonly List<PendingGroup> _groups = [];
 
     internal long Count { get; private set; }
 
     /// <summary>Records what a transaction unlinked.</summary>
-    internal void Retire(ulong txId, IReadOnlyList<RetiredPages> pages)
+    internal void Retire(ulong txId, RetiredList pages)
     {
-        if (pages.Count > 0)
+        if (pages.PageCount > 0)
         {
             var group = new PendingGroup(txId);
-            group.Add(pages);
-            Count += group.PageCount;
+            group.Pages.AddAll(pages);
+            Count += pages.PageCount;
             _groups.Add(group);
         }
     }
@@ -34,7 +34,7 @@ internal sealed class PendingPages(Action<ulong, int> release)
                 FreeBornAfter(group, barrier);
             }
 
-            if (group.Pages.Count == 0)
+            if (group.Pages.PageCount == 0)
             {
                 continue;
             }
@@ -42,7 +42,12 @@ internal sealed class PendingPages(Action<ulong, int> release)
             // With no pin between them, and none to come (new ones are at least the current state), two groups are one.
             if (kept > 0 && _groups[kept - 1].Barrier == barrier)
             {
-                _groups[kept - 1].Add(group.Pages);
+                RetiredList joined = _groups[kept - 1].Pages;
+                joined.AddAll(group.Pages);
+                if (joined.IsLong)
+                {
+                    joined.Merge(pins, barrier);
+                }
             }
             else
             {
@@ -54,19 +59,24 @@ internal sealed class PendingPages(Action<ulong, int> release)
     }
 
     /// <summary>Pending pages whose newest user is the given state, as of the last <see cref="Reclaim"/>.</summary>
-    internal long PinnedCount(ulong txId) => _groups.Where(group => group.Barrier == txId).Sum(static group => group.PageCount);
+    internal long PinnedCount(ulong txId) => _groups.Where(group => group.Barrier == txId).Sum(static group => group.Pages.PageCount);
 
     /// <summary>Takes back what a transaction unlinked.</summary>
     internal void TakeBack(ulong txId)
     {
         foreach (PendingGroup group in _groups.FindAll(group => group.UnlinkedBy == txId))
         {
-            Count -= group.PageCount;
+            Count -= group.Pages.PageCount;
             _groups.Remove(group);
         }
     }
 
-    internal List<RetiredPages> List() => [.. _groups.SelectMany(static group => group.Pages)];
+    internal RetiredList Copy()
+    {
+        var all = new RetiredList();
+        _groups.ForEach(group => all.AddAll(group.Pages));
+        return all;
+    }
 
     private static ulong NewestBelow(ReadOnlySpan<ulong> pins, ulong txId)
     {
@@ -84,9 +94,10 @@ internal sealed class PendingPages(Action<ulong, int> release)
 
     private void FreeBornAfter(PendingGroup group, ulong barrier)
     {
-        Count -= group.PageCount;
-        group.FreeBornAfter(barrier, pages => release(pages.First, pages.Count));
-        Count += group.PageCount;
+        Count -= group.Pages.PageCount;
+        group.Barrier = barrier;
+        group.Pages.RemoveBornAfter(barrier, release);
+        Count += group.Pages.PageCount;
     }
 
     /// <summary>The pages that one transaction, or several with no pinned state between them, unlinked.</summary>
@@ -97,35 +108,8 @@ internal sealed class PendingPages(Action<ulong, int> release)
         /// <summary>
         /// The newest pinned state below <see cref="UnlinkedBy"/> when the group was last looked at; all pages left were born at or before it.
         /// </summary>
-        internal ulong Barrier { get; private set; } = ulong.MaxValue;
+        internal ulong Barrier { get; set; } = ulong.MaxValue;
 
-        internal List<RetiredPages> Pages { get; } = [];
-
-        internal long PageCount { get; private set; }
-
-        internal void Add(IReadOnlyList<RetiredPages> pages)
-        {
-            Pages.AddRange(pages);
-            foreach (RetiredPages run in pages)
-            {
-                PageCount += run.Count;
-            }
-        }
-
-        internal void FreeBornAfter(ulong barrier, Action<RetiredPages> free)
-        {
-            Barrier = barrier;
-            Pages.RemoveAll(pages =>
-            {
-                if (pages.Birth <= barrier)
-                {
-                    return false;
-                }
-
-                PageCount -= pages.Count;
-                free(pages);
-                return true;
-            });
-        }
+        internal RetiredList Pages { get; } = new();
     }
 }

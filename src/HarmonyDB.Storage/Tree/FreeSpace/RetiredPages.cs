@@ -1,7 +1,12 @@
+using System.Numerics;
+
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>Consecutive pages that a transaction unlinked.</summary>
-/// <param name="First">The first page.</param>
-/// <param name="Count">How many.</param>
-/// <param name="Birth">The transaction that wrote them.</param>
-internal readonly record struct RetiredPages(ulong First, int Count, ulong Birth);
+/// <summary>Pages that a transaction unlinked, out of one word of a <see cref="PageBitmap"/>.</summary>
+/// <param name="Word">The word: the page numbers divided by 64.</param>
+/// <param name="Bits">One bit for each page.</param>
+/// <param name="Birth">The transaction that wrote them, or a later one with no pinned state in between.</param>
+internal readonly record struct RetiredPages(int Word, ulong Bits, ulong Birth)
+{
+    internal int Count => BitOperations.PopCount(Bits);
+}

@@ -5,7 +5,6 @@ internal sealed class SpaceMapChange
 {
     private readonly List<(ulong Page, byte[] Image)> _images = [];
     private readonly List<WrittenPage> _written = [];
-    private readonly List<RetiredPages> _retired = [];
 
     /// <summary>The newer map.</summary>
     internal SpaceMap Map { get; set; } = null!;
@@ -20,7 +19,7 @@ internal sealed class SpaceMapChange
     internal IReadOnlyList<WrittenPage> Written => _written;
 
     /// <summary>Pages of the older map that are not part of the newer one.</summary>
-    internal IReadOnlyList<RetiredPages> Retired => _retired;
+    internal RetiredList Retired { get; } = new();
 
     internal void Add(ulong page, byte[] image, uint checksum)
     {
@@ -32,7 +31,7 @@ internal sealed class SpaceMapChange
     {
         if (entry.Page != 0)
         {
-            _retired.Add(new RetiredPages(entry.Page, 1, entry.Transaction));
+            Retired.Add(entry.Page, 1, entry.Transaction);
         }
     }
 

@@ -10,7 +10,7 @@ internal sealed class Checker
     private readonly Snapshot _state;
     private readonly MappedPages _pages;
     private readonly PageBitmap? _free;
-    private readonly IReadOnlyList<RetiredPages> _pending;
+    private readonly RetiredList _pending;
     private readonly ulong _pageCount;
     private readonly Action<CheckProgress>? _progress;
     private readonly CancellationToken _cancellation;
@@ -30,7 +30,7 @@ internal sealed class Checker
         StoreFile file,
         Snapshot state,
         PageBitmap? free,
-        IReadOnlyList<RetiredPages> pending,
+        RetiredList pending,
         ulong pageCount,
         Action<CheckProgress>? progress,
         CancellationToken cancellation)
@@ -202,15 +202,11 @@ internal sealed class Checker
     private long AccountForPages(PageBitmap free)
     {
         var pending = new PageBitmap();
-        foreach (RetiredPages pages in _pending)
+        foreach (RetiredPages pages in _pending.Entries)
         {
-            for (ulong i = pages.First; i < pages.First + (ulong)pages.Count; i++)
-            {
-                if (!pending.Add(i))
-                {
-                    Report(i, "it is pending twice");
-                }
-            }
+            ulong twice = pending.Word(pages.Word) & pages.Bits;
+            PageBitmap.ForEach(pages.Word, twice, page => Report(page, "it is pending twice"));
+            pending.AddWord(pages.Word, pages.Bits);
         }
 
         long hidden = 0;

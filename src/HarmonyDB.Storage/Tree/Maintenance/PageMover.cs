@@ -27,8 +27,6 @@ internal sealed class PageMover
     internal long Run(WriteTransaction transaction, int maximumPages)
     {
         long moved = 0;
-        int counted = 0;
-        IReadOnlyList<RetiredPages> retired = transaction.Pages.Retired;
         TreeWriter? tree = null;
         for (int looked = 0; !IsAtEnd && moved < maximumPages && looked < LeavesMaximum; looked++)
         {
@@ -39,10 +37,7 @@ internal sealed class PageMover
                 LeaveTree();
             }
 
-            for (; counted < retired.Count; counted++)
-            {
-                moved += retired[counted].Count;
-            }
+            moved = transaction.Pages.Retired.PageCount;
         }
 
         return moved;

@@ -12,13 +12,18 @@ namespace HarmonyDB.Storage.Tree;
 /// </remarks>
 internal sealed unsafe class Mapping : IDisposable
 {
+    private const int PagesPerBlock = 4096;
+
     private readonly IDiskMapping _mapping;
     private readonly int _pageSizeBytes;
 
     /// <summary>Pages of the file that were verified, or made by this process, since the store was opened. Never one that is not in the file yet.</summary>
     private ulong* _verified;
 
-    /// <summary>Where the pages are that are not in the file yet; 0 for the others.</summary>
+    /// <summary>
+    /// Where the pages are that are not in the file yet; 0 for the others. In blocks that are allocated when first used:
+    /// one table for the whole mapping would count 128 MiB against a limit on the process's data.
+    /// </summary>
     private readonly nint* _made;
 
     internal Mapping(IDiskMapping mapping, int pageSizeBytes, Mapping? previous)
@@ -28,7 +33,7 @@ internal sealed unsafe class Mapping : IDisposable
         Pointer = mapping.Pointer;
         PageCount = (ulong)(mapping.LengthBytes / pageSizeBytes);
         _verified = (ulong*)NativeMemory.AllocZeroed((nuint)WordCount(PageCount), sizeof(ulong));
-        _made = (nint*)NativeMemory.AllocZeroed((nuint)PageCount, (nuint)sizeof(nint));
+        _made = (nint*)NativeMemory.AllocZeroed((nuint)BlockCount, (nuint)sizeof(nint));
         if (previous is not null)
         {
             ulong keptBytes = Math.Min(WordCount(PageCount), WordCount(previous.PageCount)) * sizeof(ulong);
@@ -40,6 +45,8 @@ internal sealed unsafe class Mapping : IDisposable
 
     /// <summary>Number of pages that have an address. Those behind the end of the file must not be touched.</summary>
     internal ulong PageCount { get; }
+
+    private ulong BlockCount => (PageCount / PagesPerBlock) + 1;
 
     /// <summary>What the file says of a page.</summary>
     internal byte* Page(ulong pageId) => Pointer + (pageId * (ulong)_pageSizeBytes);
@@ -58,7 +65,11 @@ internal sealed unsafe class Mapping : IDisposable
     }
 
     /// <summary>The memory of a page that is not in the file yet, or null.</summary>
-    internal byte* Made(ulong pageId) => (byte*)Volatile.Read(ref _made[pageId]);
+    internal byte* Made(ulong pageId)
+    {
+        nint* block = (nint*)Volatile.Read(ref _made[pageId / PagesPerBlock]);
+        return block == null ? null : (byte*)Volatile.Read(ref block[pageId % PagesPerBlock]);
+    }
 
     internal bool IsVerified(ulong pageId) => (Volatile.Read(ref _verified[pageId >> 6]) & Bit(pageId)) != 0;
 
@@ -74,7 +85,13 @@ internal sealed unsafe class Mapping : IDisposable
             ClearVerified(pageId);
         }
 
-        Volatile.Write(ref _made[pageId], (nint)page);
+        ref nint block = ref _made[pageId / PagesPerBlock];
+        if (block == 0)
+        {
+            Volatile.Write(ref block, (nint)NativeMemory.AllocZeroed(PagesPerBlock, (nuint)sizeof(nint)));
+        }
+
+        Volatile.Write(ref Slot(pageId), (nint)page);
     }
 
     /// <summary>From now on readers find the page in the file, where it is as it was here.</summary>
@@ -83,16 +100,16 @@ internal sealed unsafe class Mapping : IDisposable
         if (pageId < PageCount && Made(pageId) != null)
         {
             SetVerified(pageId);
-            Volatile.Write(ref _made[pageId], 0);
+            Volatile.Write(ref Slot(pageId), 0);
         }
     }
 
     /// <summary>Nobody needs the page any more.</summary>
     internal void Forget(ulong pageId)
     {
-        if (pageId < PageCount)
+        if (pageId < PageCount && Made(pageId) != null)
         {
-            Volatile.Write(ref _made[pageId], 0);
+            Volatile.Write(ref Slot(pageId), 0);
         }
     }
 
@@ -116,10 +133,17 @@ internal sealed unsafe class Mapping : IDisposable
         {
             _mapping.Dispose();
             NativeMemory.Free(_verified);
+            for (ulong block = 0; block < BlockCount; block++)
+            {
+                NativeMemory.Free((void*)_made[block]);
+            }
+
             NativeMemory.Free(_made);
             _verified = null;
         }
     }
+
+    private ref nint Slot(ulong pageId) => ref ((nint*)_made[pageId / PagesPerBlock])[pageId % PagesPerBlock];
 
     private static ulong Bit(ulong pageId) => 1UL << (int)(pageId & 63);
 

@@ -236,31 +236,25 @@ internal sealed class StoreFile : IDisposable
     /// <summary>Memory for a page that the writer makes, in a place that no reader and no durable state needs.</summary>
     internal unsafe byte* MakePage(ulong pageId)
     {
-        byte* page = _mapping.Made(pageId);
-        if (page == null)
-        {
-            page = Memory.Rent();
-            _mapping.SetMade(pageId, page);
-        }
-
+        byte* page = Memory.Rent();
+        _mapping.SetMade(pageId, page);
         return page;
     }
 
     /// <summary>Notes that a page which was made here is in the file now.</summary>
     internal unsafe void NoteWritten(ulong pageId)
     {
-        byte* page;
-        lock (_mappings)
-        {
-            page = _mapping.Made(pageId);
-            _mapping.SetWritten(pageId);
-            foreach (Mapping outgrown in _retired)
-            {
-                outgrown.SetWritten(pageId);
-            }
-        }
-
+        byte* page = SetWritten(pageId);
         Memory.Leave(page, PageHeader.Transaction(page));
+    }
+
+    /// <summary>The same for uncommitted pages: no reader can have seen their memory, so it is free at once.</summary>
+    internal unsafe void NoteSpilled(ReadOnlySpan<ulong> pageIds)
+    {
+        foreach (ulong pageId in pageIds)
+        {
+            Memory.Return(SetWritten(pageId));
+        }
     }
 
     /// <summary>Notes that nobody needs a page any more; it may be one that was never made here.</summary>
@@ -315,6 +309,22 @@ internal sealed class StoreFile : IDisposable
         _mapping.Dispose();
         Memory.Dispose();
         _file.Dispose();
+    }
+
+    /// <returns>The memory that the page had.</returns>
+    private unsafe byte* SetWritten(ulong pageId)
+    {
+        lock (_mappings)
+        {
+            byte* page = _mapping.Made(pageId);
+            _mapping.SetWritten(pageId);
+            foreach (Mapping outgrown in _retired)
+            {
+                outgrown.SetWritten(pageId);
+            }
+
+            return page;
+        }
     }
 
     private void StartWritingLasting()

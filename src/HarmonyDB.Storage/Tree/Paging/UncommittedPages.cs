@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Tree;
@@ -9,6 +10,8 @@ namespace HarmonyDB.Storage.Tree;
 /// <remarks>
 /// A page is the transaction's own if its header has the transaction's id. Places are set aside before an operation begins, so that nothing
 /// moves in the middle of one: see <see cref="Prepare"/>.
+/// Between operations its pages can go to their places in the file (<see cref="Spill"/>), and come back when they are
+/// changed again. No committed state points there, so neither a reader nor a crash can tell.
 /// </remarks>
 internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 {
@@ -26,9 +29,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     private readonly List<ulong> _nodes;
     private readonly Stack<ulong> _setAside;
     private readonly Stack<ulong> _setAsideForRoots;
-    private readonly List<RetiredPages> _retired;
     private readonly ulong _pageCountBefore;
     private readonly long _reservePages;
+    private readonly long _maxDirtyPages;
     private readonly Action _makeRoom;
 
     /// <param name="file">The store file.</param>
@@ -36,9 +39,16 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <param name="stateLock">Guards it.</param>
     /// <param name="memory">Working memory.</param>
     /// <param name="txId">The transaction.</param>
-    /// <param name="reserveBytes">See <see cref="StoreOptions.ReserveBytes"/>.</param>
+    /// <param name="options">The options of the store.</param>
     /// <param name="makeRoom">Frees what only durable states need; for when the file has no room and may not grow.</param>
-    internal UncommittedPages(StoreFile file, Freelist freelist, Lock stateLock, WriterMemory memory, ulong txId, long reserveBytes, Action makeRoom)
+    internal UncommittedPages(
+        StoreFile file,
+        Freelist freelist,
+        Lock stateLock,
+        WriterMemory memory,
+        ulong txId,
+        StoreOptions options,
+        Action makeRoom)
     {
         _file = file;
         _freelist = freelist;
@@ -47,10 +57,10 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         _nodes = memory.Nodes;
         _setAside = memory.SetAside;
         _setAsideForRoots = memory.SetAsideForRoots;
-        _retired = memory.Retired;
         _pages = new MappedPages(file);
         _pageCountBefore = freelist.PageCount;
-        _reservePages = reserveBytes / file.PageSizeBytes;
+        _reservePages = options.ReserveBytes / file.PageSizeBytes;
+        _maxDirtyPages = options.MaxDirtyBytes / file.PageSizeBytes;
         _makeRoom = makeRoom;
         PageSizeBytes = file.PageSizeBytes;
         Transaction = txId;
@@ -74,14 +84,17 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <summary>Whether the transaction adds entries, so that it must leave the reserve alone.</summary>
     internal bool KeepsReserve { get; set; }
 
-    /// <summary>Whether it wrote large values, which are in the file and in no list.</summary>
-    internal bool HasWrittenOverflow { get; private set; }
+    /// <summary>Whether it wrote large values or spilled pages, which are in the file and in no list.</summary>
+    internal bool HasWrittenToFile { get; private set; }
 
-    /// <summary>Nodes that this transaction made; some of them it may have given up again.</summary>
-    internal IReadOnlyList<ulong> Nodes => _nodes;
+    /// <summary>Whether it has more pages in memory than <see cref="StoreOptions.MaxDirtyBytes"/> allows.</summary>
+    internal bool MustSpill => _nodes.Count > _maxDirtyPages;
+
+    /// <summary>Its nodes that are in memory; some of them it may have given up again.</summary>
+    internal ReadOnlySpan<ulong> Nodes => CollectionsMarshal.AsSpan(_nodes);
 
     /// <summary>Committed pages that this transaction unlinked.</summary>
-    internal IReadOnlyList<RetiredPages> Retired => _retired;
+    internal RetiredList Retired => _memory.Retired;
 
     internal override NodePage GetNode(ulong pageId, int level) => _pages.GetNode(pageId, level);
 
@@ -125,7 +138,25 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         SetAside(places[..count], roots);
     }
 
-    /// <summary>A page that this transaction made.</summary>
+    /// <summary>
+    /// Writes the transaction's pages to their places in the file and frees their memory. Every address of such a page
+    /// is void afterwards.
+    /// </summary>
+    /// <exception cref="DiskFullException">No space is left, on a file system that copies on write.</exception>
+    internal void Spill()
+    {
+        // Nodes that were given up again lose their memory here, and are not written.
+        ReleaseSetAside();
+        Mapping mapping = _pages.Mapping!;
+        _nodes.RemoveAll(pageId => mapping.Made(pageId) == null);
+        _nodes.Sort();
+        HasWrittenToFile = true;
+        PageWriter.Write(_file, mapping, Nodes);
+        _file.NoteSpilled(Nodes);
+        _nodes.Clear();
+    }
+
+    /// <summary>A page that the current operation made, or made writable.</summary>
     internal NodeEditor Edit(ulong pageId) => new(_pages.GetTrustedNode(pageId).Pointer, PageSizeBytes);
 
     internal ulong AllocateNode(int level) => Initialize(level, _setAside);
@@ -144,15 +175,22 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     private NodeEditor EditWritable(ulong pageId, int level, Stack<ulong> places)
     {
         NodePage source = _pages.GetNode(pageId, level);
-        if (source.Transaction == Transaction)
+        if (source.Transaction == Transaction && !IsSpilled(pageId))
         {
             return new NodeEditor(source.Pointer, PageSizeBytes);
+        }
+
+        if (source.Transaction == Transaction)
+        {
+            byte* reloaded = Make(pageId);
+            source.CopyTo(reloaded);
+            return new NodeEditor(reloaded, PageSizeBytes);
         }
 
         ulong copyId = Take(places, out byte* copy);
         source.CopyTo(copy);
         PageHeader.Write(copy, (PageType)copy[PageHeader.TypeOffset], source.Level, copyId, Transaction);
-        _retired.Add(new RetiredPages(pageId, 1, source.Transaction));
+        Retire(pageId, 1, source.Transaction);
         return new NodeEditor(copy, PageSizeBytes);
     }
 
@@ -184,7 +222,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         if (isMoved)
         {
             moved = WriteOverflow(_pages.GetOverflow(reference, valueBytes), first, count);
-            _retired.Add(new RetiredPages(reference.FirstPageId, count, reference.Transaction));
+            Retire(reference.FirstPageId, count, reference.Transaction);
         }
 
         return isMoved;
@@ -194,13 +232,20 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     internal void FreeNode(ulong pageId, int level)
     {
         ulong birth = _pages.GetNode(pageId, level).Transaction;
-        if (birth == Transaction)
+        if (birth != Transaction)
         {
-            _setAside.Push(pageId);
+            Retire(pageId, 1, birth);
+        }
+        else if (IsSpilled(pageId))
+        {
+            lock (_stateLock)
+            {
+                _freelist.Release(pageId, 1);
+            }
         }
         else
         {
-            _retired.Add(new RetiredPages(pageId, 1, birth));
+            _setAside.Push(pageId);
         }
     }
 
@@ -237,7 +282,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         }
         else
         {
-            _retired.Add(new RetiredPages(reference.FirstPageId, count, reference.Transaction));
+            Retire(reference.FirstPageId, count, reference.Transaction);
         }
     }
 
@@ -282,7 +327,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 
     private OverflowReference WriteOverflow(ReadOnlySpan<byte> value, ulong first, int count)
     {
-        HasWrittenOverflow = true;
+        HasWrittenToFile = true;
         Mapping mapping = _pages.Mapping!;
         OverflowRun.Write(_file, first, Transaction, value);
         mapping.SetVerified(first);
@@ -309,9 +354,35 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
             throw new InvalidOperationException("An operation took more pages than were set aside for it.");
         }
 
-        page = _file.MakePage(pageId);
-        _nodes.Add(pageId);
+        // A node that was given up has kept its memory.
+        page = _pages.Mapping!.Made(pageId);
+        page = page == null ? Make(pageId) : page;
         return pageId;
+    }
+
+    private byte* Make(ulong pageId)
+    {
+        byte* page = _file.MakePage(pageId);
+        _nodes.Add(pageId);
+        return page;
+    }
+
+    /// <summary>Whether a node of this transaction is in the file only.</summary>
+    private bool IsSpilled(ulong pageId) => HasWrittenToFile && _pages.Mapping!.Made(pageId) == null;
+
+    private void Retire(ulong first, int count, ulong birth)
+    {
+        Retired.Add(first, count, birth);
+        if (Retired.IsLong)
+        {
+            ulong[] pins;
+            lock (_stateLock)
+            {
+                pins = [.. _freelist.Pins];
+            }
+
+            Retired.Merge(pins, newest: Transaction - 1);
+        }
     }
 
     /// <summary>Allocates places for nodes and roots, and more for nodes where it costs nothing.</summary>

@@ -28,7 +28,7 @@ internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
     /// <summary>For whoever changes nodes.</summary>
     internal NodeEntries Entries { get; } = new(pageSizeBytes);
 
-    /// <summary>Nodes that the transaction made.</summary>
+    /// <summary>Pages that the transaction has in memory, each once.</summary>
     internal List<ulong> Nodes { get; } = [];
 
     /// <summary>Places for nodes.</summary>
@@ -38,7 +38,7 @@ internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
     internal Stack<ulong> SetAsideForRoots { get; } = new();
 
     /// <summary>Committed pages that the transaction unlinked.</summary>
-    internal List<RetiredPages> Retired { get; } = [];
+    internal RetiredList Retired { get; } = new();
 
     /// <summary>Memory for the changes of one tree.</summary>
     internal TreeWriterMemory Rent() => _free.TryPop(out TreeWriterMemory? memory) ? memory : new TreeWriterMemory(pageSizeBytes);
@@ -59,10 +59,9 @@ internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
         SetAside.Clear();
         SetAsideForRoots.Clear();
         Retired.Clear();
-        if (Nodes.Capacity > CapacityKept || Retired.Capacity > CapacityKept || SetAside.Capacity > CapacityKept)
+        if (Nodes.Capacity > CapacityKept || SetAside.Capacity > CapacityKept)
         {
             Nodes.Capacity = 0;
-            Retired.Capacity = 0;
             SetAside.TrimExcess();
         }
     }

@@ -95,6 +95,7 @@ internal sealed class FolderRecovery
         StoreId = identity.BirthId,
         MaximumReaders = _settings.Store.ReadersMaximum,
         MaximumUnwrittenBytes = _settings.Store.UnwrittenBytesMaximum,
+        MaxDirtyBytes = _settings.Store.UnwrittenBytesMaximum,
         IsLockedByCaller = true,
     };
 
