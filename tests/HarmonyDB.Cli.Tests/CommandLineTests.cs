@@ -272,25 +272,4 @@ public sealed class CommandLineTests
     [InlineData("61m")]
     [InlineData("5 s")]
     public void Duration_WithoutUnitOrOutOfRange_IsRefused(string text) => Assert.False(Durations.TryParse(text, out _));
-
-    [Theory]
-    [InlineData("harmony.name=n2", "harmony.name = \"n2\"")]
-    [InlineData("harmony.server.listen=0.0.0.0:2379", "harmony.server.listen = \"0.0.0.0:2379\"")]
-    [InlineData("a.b-c=", "a.b-c = \"\"")]
-    [InlineData("a=x=y", "a = \"x=y\"")]
-    [InlineData("a=C:\\data \"x\"", "a = \"C:\\\\data \\\"x\\\"\"")]
-    [InlineData("a=[1, 2]", "a = [1, 2]")]
-    public void Setting_PathAndValue_BecomesHocon(string text, string hocon)
-    {
-        Assert.True(SettingOverride.TryTranslate(text, out var translated));
-        Assert.Equal(hocon, translated);
-    }
-
-    [Theory]
-    [InlineData("")]
-    [InlineData("=x")]
-    [InlineData("a")]
-    [InlineData("a b=1")]
-    [InlineData("a{=1")]
-    public void Setting_WithoutPath_IsRefused(string text) => Assert.False(SettingOverride.TryTranslate(text, out _));
 }

@@ -1,5 +1,3 @@
-using Akka.Configuration;
-using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Playground;
 using HarmonyDB.Configuration;
@@ -33,14 +31,13 @@ public sealed class ConfigurationTests : IDisposable
     [Fact]
     public void ExampleConfig_IsAcceptedOnceInsecureIsOn()
     {
-        var config = HarmonyConfig.Load(Path.Combine(RepositoryRoot(), "hocon", "node.conf"));
+        var file = Path.Combine(RepositoryRoot(), "hocon", "node.conf");
+        var config = HarmonyConfig.Load(file);
         var refused = Assert.Throws<ConfigurationProblemException>(() => HarmonySettings.From(config));
         Assert.All(refused.Problems, problem => Assert.Contains("insecure", problem, StringComparison.Ordinal));
 
-        Assert.True(SettingOverride.TryTranslate("harmony.server.insecure=on", out var insecure));
-        Assert.True(SettingOverride.TryTranslate("harmony.name=n2", out var name));
         var settings = HarmonySettings.From(
-            ConfigurationFactory.ParseString(name).WithFallback(ConfigurationFactory.ParseString(insecure)).WithFallback(config));
+            HarmonyConfig.LoadForNode(file, ["harmony.server.insecure=on", "harmony.name=n2"], Assert.Fail));
         Assert.Equal("n2", settings.Name);
         Assert.Equal("n2:4053", settings.Self.RaftAddress);
     }

@@ -51,16 +51,6 @@ internal sealed class StartCommand : ICommand
             _config, _set, _stopOnStdinClose,
         };
         _globals.RefuseIn(command);
-        command.Validators.Add(result =>
-        {
-            foreach (var setting in result.GetValue(_set) ?? [])
-            {
-                if (!SettingOverride.TryTranslate(setting, out _))
-                {
-                    result.AddError($"--set '{setting}' is not of the form path=value.");
-                }
-            }
-        });
         return command;
     }
 
@@ -68,7 +58,7 @@ internal sealed class StartCommand : ICommand
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         // A node that did not stop in time is told of below; the process then ends without waiting for it once more.
-        var config = ConfigurationFactory.ParseString("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off")
+        var config = HarmonyConfig.Parse("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off")
             .WithFallback(Load(arguments.GetRequiredValue(_config), arguments.GetValue(_set) ?? []));
 
         // Not disposed: the thread that may cancel it outlives this method.
@@ -117,20 +107,11 @@ internal sealed class StartCommand : ICommand
             ExitCode.Failed, $"the node stopped: {reason.Reason}", "the log above tells more; the other nodes go on while they are a majority");
     }
 
-    private static Config Load(string file, IReadOnlyList<string> settings)
+    private Config Load(string file, IReadOnlyList<string> settings)
     {
         try
         {
-            var config = HarmonyConfig.Load(file);
-            foreach (var setting in settings)
-            {
-                if (SettingOverride.TryTranslate(setting, out var hocon))
-                {
-                    config = ConfigurationFactory.ParseString(hocon).WithFallback(config);
-                }
-            }
-
-            return config;
+            return HarmonyConfig.LoadForNode(file, settings, text => _host.Terminal.WriteRemark($"warning: {text}"));
         }
         catch (ConfigurationProblemException exception)
         {
@@ -165,7 +146,7 @@ internal sealed class StartCommand : ICommand
     }
 
     private static CommandException Misconfigured(ConfigurationProblemException exception) =>
-        new(ExitCode.Usage, exception.Message, "hocon/reference.conf explains every setting", exception);
+        new(ExitCode.Usage, exception.Message, "harmony start --help; hocon/reference.conf explains every setting", exception);
 
     /// <summary>The parent holds the other end of the pipe; the system closes it when the parent dies, however it dies.</summary>
     private void CancelWhenInputCloses(CancellationTokenSource inputClosed)

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using HarmonyDB.Cli.CommandLine;
+using System.Text.Json;
 using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.Playground;
@@ -52,7 +52,7 @@ internal sealed class PlaygroundLayout
         text.Append(SharedConfig()).Append('\n');
         text.Append("harmony {\n");
         text.Append("  name = ").Append(node.Name).Append('\n');
-        text.Append("  data-dir = ").Append(SettingOverride.Quote(node.DataFolder)).Append('\n');
+        text.Append("  data-dir = ").Append(Quote(node.DataFolder)).Append('\n');
         text.Append(MembersSetting());
         text.Append("}\n");
         return text.ToString();
@@ -129,8 +129,8 @@ internal sealed class PlaygroundLayout
         foreach (var node in Nodes)
         {
             text.Append("    { name = ").Append(node.Name)
-                .Append(", raft-address = ").Append(SettingOverride.Quote(node.RaftAddress))
-                .Append(", client-urls = [").Append(SettingOverride.Quote(node.ClientEndpoint.GetLeftPart(UriPartial.Authority))).Append("] }\n");
+                .Append(", raft-address = ").Append(Quote(node.RaftAddress))
+                .Append(", client-urls = [").Append(Quote(node.ClientEndpoint.GetLeftPart(UriPartial.Authority))).Append("] }\n");
         }
 
         return text.Append("  ]\n").ToString();
@@ -156,4 +156,6 @@ internal sealed class PlaygroundLayout
             }
         }
     }
+
+    private static string Quote(string value) => $"\"{JsonEncodedText.Encode(value)}\"";
 }

@@ -28,7 +28,7 @@ public sealed record CompactionSettings
             "revision" => CompactionMode.Revision,
             _ => CompactionMode.Off,
         };
-        if (mode == CompactionMode.Off && text is not ("off" or "false"))
+        if (mode == CompactionMode.Off && !reader.IsOff(ModePath))
         {
             reader.Problems.Add($"{ModePath} is \"{text}\"; it must be off, periodic or revision.");
         }
@@ -40,9 +40,21 @@ public sealed record CompactionSettings
             reader.Problems.Add($"{RetentionPath} is \"{reader.Text(RetentionPath)}\"; with {ModePath} = revision it must be a number of revisions, 1 or more.");
         }
 
-        TimeSpan retention = mode == CompactionMode.Periodic || (mode == CompactionMode.Off && !isNumber)
-            ? reader.Duration(RetentionPath, RetentionMinimum, RetentionMaximum)
-            : TimeSpan.Zero;
+        // A number meant as minutes, hours or revisions would be read as milliseconds and discard all history.
+        string given = reader.Text(RetentionPath);
+        TimeSpan retention = TimeSpan.Zero;
+        if (mode == CompactionMode.Periodic && SettingValues.IsBareNumber(given)
+            && SettingValues.ParseTicks(given) < TimeSpan.TicksPerMinute)
+        {
+            reader.Problems.Add(
+                $"{RetentionPath} is {given} without a unit, which is read as milliseconds: less than a minute of "
+                + $"history. Add the unit, as in {given}m or {given}h.");
+        }
+        else if (mode == CompactionMode.Periodic || (mode == CompactionMode.Off && !isNumber))
+        {
+            retention = reader.Duration(RetentionPath, RetentionMinimum, RetentionMaximum);
+        }
+
         return new CompactionSettings
         {
             Mode = mode,

@@ -12,19 +12,17 @@ public static class HarmonyConfig
     /// <summary>Where Akka.Remote has its settings of the network.</summary>
     internal const string Tcp = "akka.remote.dot-netty.tcp";
 
-    private const int FileBytesMaximum = 1 << 20;
-
     /// <summary>The text of <c>hocon/reference.conf</c>: every setting with its default.</summary>
     public static string ReferenceText { get; } = ReadReference();
 
     /// <summary>Every setting with its default.</summary>
-    public static Config Reference { get; } = ConfigurationFactory.ParseString(ReferenceText);
+    public static Config Reference { get; } = Parse(ReferenceText);
 
     /// <summary>
     /// What an ActorSystem with a HarmonyDB node wants in its <c>akka</c> section: the serializer of what travels between nodes. A node registers it
     /// itself when it starts; a system created with this as a fallback understands peers from the first moment.
     /// </summary>
-    public static Config Akka { get; } = ConfigurationFactory.ParseString("""
+    public static Config Akka { get; } = Parse("""
         akka.actor {
           serializers.harmony-peers = "HarmonyDB.Messages.PeerSerializer, HarmonyDB"
           serialization-bindings {
@@ -94,7 +92,7 @@ public static class HarmonyConfig
               }
             }
             """;
-        return config.WithFallback(ConfigurationFactory.ParseString(defaults)).WithFallback(Akka);
+        return config.WithFallback(Parse(defaults)).WithFallback(Akka);
     }
 
     /// <summary>
@@ -105,46 +103,93 @@ public static class HarmonyConfig
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
     public static ActorSystem CreateActorSystem(Config config)
     {
-        Config logged = config.WithFallback(ConfigurationFactory.ParseString($"akka.loggers = [\"{typeof(NodeLogger).AssemblyQualifiedName}\"]"));
+        Config logged = config.WithFallback(Parse($"akka.loggers = [\"{typeof(NodeLogger).AssemblyQualifiedName}\"]"));
         return ActorSystem.Create(HarmonySettings.From(config).ActorSystemName, ForActorSystem(logged));
     }
 
     /// <summary>
-    /// Reads a HOCON file. <c>include "other.conf"</c> is relative to the folder of the file given, in included files too; <c>${?NAME}</c> is looked up in
-    /// the file and then in the environment.
+    /// Parses HOCON text. Unlike <see cref="ConfigurationFactory.ParseString(string)"/> it follows the HOCON
+    /// specification, takes bounded time and memory, and looks substitutions up in the environment too.
+    /// </summary>
+    /// <param name="text">The text. It cannot include files.</param>
+    /// <returns>What the text says, without defaults.</returns>
+    /// <exception cref="ConfigurationProblemException">The text is not HOCON, or exceeds a limit.</exception>
+    public static Config Parse(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        return Read("The configuration", () => new HoconDocument().Read(new HoconSource(text)));
+    }
+
+    /// <summary>
+    /// Reads a HOCON file. <c>${NAME}</c> is looked up in the file and then in the environment.
+    /// <c>include "other.conf"</c> is looked for beside this file, then beside the including one, and is skipped if it
+    /// is missing unless it is <c>required(...)</c>.
+    /// </summary>
+    /// <param name="path">The file: UTF-8, or UTF-16 or UTF-32 with a byte order mark.</param>
+    /// <returns>What the file says, without defaults.</returns>
+    /// <exception cref="ConfigurationProblemException">
+    /// The file, or one it includes, cannot be read, is not HOCON, or exceeds a limit.
+    /// </exception>
+    public static Config Load(string path) => ReadFile(path, _ => { }).Config;
+
+    /// <summary>
+    /// Reads a file that configures a node and nothing else, as <c>harmony start</c> does: like <see cref="Load"/>,
+    /// but settings outside the section <c>harmony</c> are rejected, since they would be ignored.
     /// </summary>
     /// <param name="path">The file.</param>
-    /// <returns>What the file says, without defaults.</returns>
-    /// <exception cref="ConfigurationProblemException">The file, or one it includes, cannot be read or is not HOCON.</exception>
-    public static Config Load(string path)
+    /// <param name="overrides">
+    /// Settings as <c>path=value</c>, applied in order after the file's substitutions. A value is plain text unless
+    /// it begins with <c>[</c>, <c>{</c> or <c>"</c>; <c>[::1]:2379</c> is plain text too.
+    /// </param>
+    /// <param name="warn">Receives a sentence for each skipped include and each key that nothing reads.</param>
+    /// <returns>What the file and the overrides say, without defaults.</returns>
+    /// <exception cref="ConfigurationProblemException">As for <see cref="Load"/>, or a setting is misplaced.</exception>
+    public static Config LoadForNode(string path, IEnumerable<string> overrides, Action<string> warn)
     {
-        ArgumentException.ThrowIfNullOrEmpty(path);
-        string fullPath = Path.GetFullPath(path);
-        string directory = Path.GetDirectoryName(fullPath)!;
-        try
+        ArgumentNullException.ThrowIfNull(overrides);
+        ArgumentNullException.ThrowIfNull(warn);
+        void Warn(string warning) => warn(ConfigurationProblemException.Printable(warning));
+
+        (string Given, string Hocon)[] settings = [.. overrides.Select(s => (s, SettingOverride.ToHocon(s)))];
+        var problems = new List<string>();
+        (Config config, HoconDocument document) = ReadFile(path, Warn);
+        SettingNames.CheckOutside(config, document.SubstitutedPaths, problems, Warn);
+        foreach ((string given, string hocon) in settings)
         {
-            HoconRoot root = HoconParser.Parse(ReadFile(fullPath), name => ReadFile(Path.Combine(directory, name)));
-            return ConfigurationFactory.ParseString(root.ToString());
+            Config overriding = Read($"The setting '{given}'", () => new HoconDocument().Read(new HoconSource(hocon)));
+            SettingNames.CheckOutside(overriding, new HashSet<string>(), problems, Warn);
+            config = overriding.WithFallback(config);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            throw new ConfigurationProblemException($"The configuration file '{fullPath}' cannot be read: {e.Message} Check the path and its permissions.");
-        }
-        catch (HoconParserException e)
-        {
-            throw new ConfigurationProblemException($"The configuration file '{fullPath}' is not valid HOCON: {e.Message}");
-        }
+
+        return problems.Count == 0 ? config : throw new ConfigurationProblemException(problems);
     }
 
     /// <summary>Whether remoting uses TLS: if it is told so, or else if it has a certificate.</summary>
     internal static bool UsesTls(Config config) => config.GetBoolean($"{Tcp}.enable-ssl", config.GetString($"{Tcp}.ssl.certificate.path", "").Length > 0);
 
-    private static string ReadFile(string path)
+    private static (Config Config, HoconDocument Document) ReadFile(string path, Action<string> warn)
     {
-        var info = new FileInfo(path);
-        return info.Exists && info.Length > FileBytesMaximum
-            ? throw new IOException($"'{path}' is larger than {FileBytesMaximum} bytes.")
-            : File.ReadAllText(path, Encoding.UTF8);
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        string fullPath = Path.GetFullPath(path);
+        var files = new HoconFiles(fullPath, warn);
+        var document = new HoconDocument(files);
+        return (Read($"The configuration file '{fullPath}'", () => document.Read(files.ReadMain())), document);
+    }
+
+    private static Config Read(string subject, Func<Config> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new ConfigurationProblemException($"{subject} cannot be read: {e.Message}");
+        }
+        catch (HoconException e)
+        {
+            throw new ConfigurationProblemException($"{subject} is not valid HOCON: {e.Message}");
+        }
     }
 
     private static string ReadReference()

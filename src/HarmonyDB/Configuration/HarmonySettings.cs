@@ -96,6 +96,9 @@ public sealed partial record HarmonySettings
     /// <summary><c>harmony.server</c>.</summary>
     public required ServerSettings Server { get; init; }
 
+    /// <summary>Settings that were accepted but may be mistakes. A node logs them when it starts.</summary>
+    public IReadOnlyList<string> Warnings { get; private init; } = [];
+
     /// <summary>Reads the settings.</summary>
     /// <param name="config">A configuration with a <c>harmony</c> section; defaults need not be in it.</param>
     /// <exception cref="ConfigurationProblemException">With every problem that was found.</exception>
@@ -144,7 +147,9 @@ public sealed partial record HarmonySettings
         };
         settings.CheckTogether(reader.Problems);
         settings.CheckPeers(reader);
-        return reader.Problems.Count == 0 ? settings : throw new ConfigurationProblemException(reader.Problems);
+        return reader.Problems.Count == 0
+            ? settings with { Warnings = [.. reader.Warnings.Select(ConfigurationProblemException.Printable)] }
+            : throw new ConfigurationProblemException([.. reader.Problems.Distinct()]);
     }
 
     /// <summary>Whether a host can be reached from this machine alone.</summary>
@@ -192,20 +197,12 @@ public sealed partial record HarmonySettings
 
     private static string ReadDataDirectory(SettingsReader reader)
     {
-        string directory = reader.Text("harmony.data-dir");
-        if (directory.Length == 0)
+        if (reader.Text("harmony.data-dir").Length == 0)
         {
-            reader.Problems.Add("harmony.data-dir is not set. Name the folder that keeps this node's data.");
-            return "";
+            reader.Problems.Add("harmony.data-dir is not set. Name the directory that keeps this node's data.");
         }
 
-        if (directory.Contains('\0'))
-        {
-            reader.Problems.Add("harmony.data-dir has a zero character in it, which no folder can have.");
-            return "";
-        }
-
-        return Path.GetFullPath(directory);
+        return reader.FilePath("harmony.data-dir") is { Length: > 0 } directory ? Path.GetFullPath(directory) : "";
     }
 
     private static string ReadActorSystemName(SettingsReader reader)

@@ -16,9 +16,9 @@ public sealed record ServerTlsSettings
     internal static ServerTlsSettings? From(SettingsReader reader)
     {
         const string Section = "harmony.server.tls";
-        string certificate = reader.Text($"{Section}.cert-file");
-        string key = reader.Text($"{Section}.key-file");
-        string authorities = reader.Text($"{Section}.trusted-ca-file");
+        string certificate = reader.FilePath($"{Section}.cert-file");
+        string key = reader.FilePath($"{Section}.key-file");
+        string authorities = reader.FilePath($"{Section}.trusted-ca-file");
         if (reader.Switch($"{Section}.client-cert-auth") && authorities.Length == 0)
         {
             reader.Problems.Add(

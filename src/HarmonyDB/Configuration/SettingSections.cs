@@ -81,13 +81,13 @@ public sealed record RaftSettings
     {
         const string Path = "harmony.raft.lease-reads";
         string text = reader.Text(Path);
-        switch (text)
+        switch (SettingValues.ParseSwitch(text))
         {
-            case "on" or "true":
+            case true:
                 return LeaseReadMode.On;
-            case "on-request":
+            case null when text == "on-request":
                 return LeaseReadMode.OnRequest;
-            case "off" or "false":
+            case false:
                 return LeaseReadMode.Off;
             default:
                 reader.Problems.Add($"{Path} is \"{text}\"; it must be off, on-request or on.");

@@ -20,30 +20,80 @@ internal sealed class SettingsReader
 
     public List<string> Problems { get; } = [];
 
+    /// <summary>Values that are accepted, but may not mean what their author thinks.</summary>
+    public List<string> Warnings { get; } = [];
+
     /// <summary>Whether remoting encrypts, and talks to nobody without a certificate that it trusts.</summary>
     public bool AuthenticatesPeers => Read($"{HarmonyConfig.Tcp}.enable-ssl", () => HarmonyConfig.UsesTls(_config), false)
         && Switch($"{HarmonyConfig.Tcp}.ssl.require-mutual-authentication", otherwise: true)
         && !Switch($"{HarmonyConfig.Tcp}.ssl.suppress-validation");
 
-    public string Text(string path) => ReadValue(path, () => _config.GetString(path) ?? "", "");
+    /// <summary>The text of a single value; empty if it is missing or <c>null</c>.</summary>
+    public string Text(string path) => TextOf(path) ?? "";
 
-    public bool Switch(string path, bool otherwise = false) => ReadValue(path, () => _config.GetBoolean(path, otherwise), otherwise);
+    /// <summary>A file or directory name as written; empty if it is missing or rejected.</summary>
+    public string FilePath(string path)
+    {
+        string text = Text(path);
+        string? problem = text switch
+        {
+            _ when text.Any(char.IsControl) => @"has control characters. Write a backslash as \\, or use /",
+            ['~' or '$' or '%', ..] => "is not expanded as in a shell. Write the full path, or ${HOME}\"/data\"; "
+                + $"for a name that does begin with {text[0]}, write \"./{text}\"",
+            ['\'' or '"' or '‘' or '“', ..] => "begins with a quotation mark. HOCON has only double quotes, and an "
+                + "environment variable needs none; for a name that does begin with one, put ./ before it",
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            Problems.Add($"{path} is \"{text}\", which {problem}.");
+            return "";
+        }
 
-    public int Number(string path, int minimum, int maximum) =>
-        (int)InRange(path, ReadValue(path, () => _config.GetLong(path), minimum), minimum, maximum, v => $"{v}");
+        if (text.Contains("${", StringComparison.Ordinal))
+        {
+            Warnings.Add($"{path} is \"{text}\", taken literally: HOCON substitutes only outside quotes.");
+        }
 
-    public long Bytes(string path, long minimum, long maximum) =>
-        InRange(path, ReadValue(path, () => _config.GetByteSize(path) ?? 0, minimum), minimum, maximum, FormatBytes);
+        return text;
+    }
+
+    public bool Switch(string path, bool otherwise = false) =>
+        Parse(path, SettingValues.ParseSwitch, "on or off (or true, false, yes, no)") ?? otherwise;
+
+    public bool IsOff(string path) => SettingValues.ParseSwitch(Text(path)) == false;
+
+    public int Number(string path, int minimum, int maximum) => (int)InRange(
+        path,
+        Parse<long>(
+            path,
+            text => long.TryParse(text, NumberStyles.Integer, CultureInfo.InvariantCulture, out long n) ? n : null,
+            $"a whole number from {minimum} to {maximum}"),
+        minimum,
+        maximum,
+        number => $"{number}");
+
+    public long Bytes(string path, long minimum, long maximum) => InRange(
+        path,
+        Parse(path, SettingValues.ParseBytes, "a size such as 4096, 512KiB, 1.5GiB (powers of 1024) or 64MB (of 1000)"),
+        minimum,
+        maximum,
+        FormatBytes);
 
     public TimeSpan Duration(string path, TimeSpan minimum, TimeSpan maximum)
     {
-        TimeSpan value = ReadValue(path, () => _config.GetTimeSpan(path, allowInfinite: false), minimum);
-        long ticks = InRange(path, value.Ticks, minimum.Ticks, maximum.Ticks, t => $"{TimeSpan.FromTicks(t).TotalMilliseconds}ms");
-        return TimeSpan.FromTicks(ticks);
+        long? ticks = Parse(path, SettingValues.ParseTicks, "a duration such as 250ms, 1.5s, 5m, 1h30m or 7d");
+        if (ticks is not null && SettingValues.IsBareNumber(Text(path)))
+        {
+            Warnings.Add($"{path} = {Text(path)} has no unit and is read as milliseconds. Add one: ms, s, m, h or d.");
+        }
+
+        return TimeSpan.FromTicks(InRange(path, ticks, minimum.Ticks, maximum.Ticks, FormatTicks));
     }
 
     /// <summary>A duration, or null for <c>off</c>.</summary>
-    public TimeSpan? DurationOrOff(string path, TimeSpan minimum, TimeSpan maximum) => Text(path) is "off" or "false" ? null : Duration(path, minimum, maximum);
+    public TimeSpan? DurationOrOff(string path, TimeSpan minimum, TimeSpan maximum) =>
+        IsOff(path) ? null : Duration(path, minimum, maximum);
 
     /// <summary>A <c>host:port</c> pair, checked but not resolved.</summary>
     public bool TryEndpoint(string path, string text, out DnsEndPoint endpoint)
@@ -87,7 +137,7 @@ internal sealed class SettingsReader
 
             string name = fields.GetValueOrDefault("name")?.GetString() ?? "";
             string address = fields.GetValueOrDefault("raft-address")?.GetString() ?? "";
-            string[] urls = [.. fields.GetValueOrDefault("client-urls")?.GetArray().Select(u => u.GetString() ?? "") ?? []];
+            string[] urls = ClientUrls(place, fields.GetValueOrDefault("client-urls"));
             if (Encoding.UTF8.GetByteCount(name) is 0 or > NameBytesMaximum || name.Any(char.IsControl))
             {
                 Problems.Add($"{place}.name is \"{name}\"; it must have 1 to {NameBytesMaximum} bytes of UTF-8 and no control characters.");
@@ -128,10 +178,50 @@ internal sealed class SettingsReader
     private static bool IsAnyAddress(string host) =>
         IPAddress.TryParse(host, out IPAddress? address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
 
-    private T ReadValue<T>(string path, Func<T> read, T instead) => Read(
-        path,
-        () => _config.GetValue(path) is { } value && (value.IsObject() || value.IsArray()) ? throw new FormatException("It must be one value, not a section or a list.") : read(),
-        instead);
+    private static bool IsList(HoconValue value) => value.Values.Exists(element => element.IsArray());
+
+    // One URL stands for a list of one.
+    private string[] ClientUrls(string member, HoconValue? value)
+    {
+        if (value?.IsObject() == true)
+        {
+            Problems.Add($"{member}.client-urls must be a list of URLs, not a section.");
+        }
+
+        return value is null ? []
+            : value.GetString() is { Length: > 0 } single ? [single]
+            : [.. value.GetArray().Select(url => url.GetString() ?? "")];
+    }
+
+    // Null if it is missing, or is no single value.
+    private string? TextOf(string path)
+    {
+        if (_config.GetValue(path) is not { } value)
+        {
+            return null;
+        }
+
+        if (value.IsObject() || IsList(value))
+        {
+            Problems.Add($"{path} must be one value, not a section or a list.");
+            return null;
+        }
+
+        return value.GetString() ?? "";
+    }
+
+    private T? Parse<T>(string path, Func<string, T?> parse, string forms)
+        where T : struct
+    {
+        string? text = TextOf(path);
+        T? value = text is null ? null : parse(text);
+        if (text is not null && value is null)
+        {
+            Problems.Add($"{path} is \"{text}\"; it must be {forms}.");
+        }
+
+        return value;
+    }
 
     private T Read<T>(string path, Func<T> read, T instead)
     {
@@ -146,16 +236,32 @@ internal sealed class SettingsReader
         }
     }
 
-    private long InRange(string path, long value, long minimum, long maximum, Func<long, string> format)
+    private long InRange(string path, long? value, long minimum, long maximum, Func<long, string> format)
     {
-        if (value >= minimum && value <= maximum)
+        // Values too large to represent saturate at long.MaxValue.
+        if (value >= minimum && value <= Math.Min(maximum, long.MaxValue - 1))
         {
-            return value;
+            return value.Value;
         }
 
-        Problems.Add($"{path} is {format(value)}; it must be from {format(minimum)} to {format(maximum)}.");
+        if (value is { } wrong)
+        {
+            string text = Text(path);
+            string given = text == format(wrong) || wrong == long.MaxValue ? text : $"{text} ({format(wrong)})";
+            Problems.Add($"{path} is {given}; it must be from {format(minimum)} to {format(maximum)}.");
+        }
+
         return minimum;
     }
+
+    private static string FormatTicks(long ticks) => TimeSpan.FromTicks(ticks) switch
+    {
+        { TotalDays: >= 1 } time when ticks % TimeSpan.TicksPerDay == 0 => $"{time.TotalDays}d",
+        { TotalHours: >= 1 } time when ticks % TimeSpan.TicksPerHour == 0 => $"{time.TotalHours}h",
+        { TotalMinutes: >= 1 } time when ticks % TimeSpan.TicksPerMinute == 0 => $"{time.TotalMinutes}m",
+        { TotalSeconds: >= 1 } time when ticks % TimeSpan.TicksPerSecond == 0 => $"{time.TotalSeconds}s",
+        var time => FormattableString.Invariant($"{time.TotalMilliseconds}ms"),
+    };
 
     private static string FormatBytes(long bytes) => bytes switch
     {

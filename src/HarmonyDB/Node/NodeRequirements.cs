@@ -51,6 +51,11 @@ internal static class NodeRequirements
     /// <summary>Tells of the system's settings that a node runs with, but should not.</summary>
     public static void Warn(Config config, HarmonySettings settings, NodeLog log)
     {
+        foreach (string warning in settings.Warnings)
+        {
+            log.DoubtfulSetting(warning);
+        }
+
         if (CountPeerAuthorities(config) is > OwnAuthoritiesMaximum and var authorities)
         {
             log.TrustsMany(authorities);

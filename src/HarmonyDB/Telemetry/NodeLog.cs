@@ -159,6 +159,10 @@ internal sealed partial class NodeLog
     [LoggerMessage(EventId = 21, Level = LogLevel.Error, Message = "The node serves nothing until it has made its store anew: {Reason}")]
     public partial void Rebuilding(string reason);
 
+    /// <summary>A setting was accepted but may be a mistake.</summary>
+    [LoggerMessage(EventId = 40, Level = LogLevel.Warning, Message = "{Text}")]
+    public partial void DoubtfulSetting(string text);
+
     [LoggerMessage(EventId = 11, Level = LogLevel.Information, Message = "{Role} in term {Term}, leader is {Leader}.")]
     private partial void LeaderKnown(Role role, Term term, string leader);
 

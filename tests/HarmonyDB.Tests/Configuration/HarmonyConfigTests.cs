@@ -1,3 +1,4 @@
+using System.Text;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
 using Xunit;
@@ -60,8 +61,114 @@ public sealed class HarmonyConfigTests : IDisposable
     public void Load_Folder_IsAProblem() => AssertProblem(_folder.FullPath, "cannot be read", _folder.FullPath);
 
     [Fact]
-    public void Load_MissingInclude_IsAProblemThatNamesIt() =>
-        AssertProblem(_folder.Write("node.conf", "include \"missing.conf\""), "cannot be read", "missing.conf");
+    public void Load_MissingInclude_IsSkippedWithAWarningUnlessRequired()
+    {
+        var warnings = new List<string>();
+        string path = _folder.Write("node.conf", "include \"missing.conf\"\nharmony.name = n1");
+
+        Assert.Equal("n1", HarmonyConfig.LoadForNode(path, [], warnings.Add).GetString("harmony.name"));
+        Assert.Contains("\"missing.conf\" is skipped", Assert.Single(warnings), StringComparison.Ordinal);
+        AssertProblem(_folder.Write("node.conf", "include required(file(\"missing.conf\"))"), "does not exist");
+    }
+
+    [Fact]
+    public void Load_Include_IsFoundBesideTheIncludingFileAndWithoutExtension()
+    {
+        _folder.Write("common/all.conf", "include required(\"more\")\ny = ${x}");
+        _folder.Write("common/more.conf", "x = 5");
+
+        Config config = HarmonyConfig.Load(_folder.Write("node.conf", "a { include \"common/all.conf\" }"));
+
+        Assert.Equal("a={x=5,y=5}", HoconTree.Print(config));
+    }
+
+    [Fact]
+    public void Load_ErrorInAnIncludedFile_NamesThatFile()
+    {
+        _folder.Write("inner.conf", "\n= 1");
+
+        AssertProblem(_folder.Write("node.conf", "include \"inner.conf\""), "inner.conf, line 2");
+    }
+
+    [Fact]
+    public void Load_IncludesThatMultiply_AreAProblem()
+    {
+        for (int i = 0; i < 30; i++)
+        {
+            _folder.Write($"{i}.conf", $"include \"{i + 1}.conf\"\ninclude \"{i + 1}.conf\"");
+        }
+
+        AssertProblem(_folder.File("0.conf"), "More than 100 includes");
+    }
+
+    [Fact]
+    public void Load_DeviceWithoutEnd_IsAProblem() =>
+        AssertProblem("/dev/zero", OperatingSystem.IsWindows() ? "cannot be read" : "larger than");
+
+    [Theory]
+    [InlineData("utf-8", "\r\n")]
+    [InlineData("utf-16", "\r\n")]
+    [InlineData("utf-8", "\r")]
+    public void Load_FileWithByteOrderMarkAndOtherLineEnds_IsRead(string encoding, string lineEnd)
+    {
+        File.WriteAllText(_folder.File("node.conf"), $"# c{lineEnd}a = é{lineEnd}b = 2", Encoding.GetEncoding(encoding));
+
+        Assert.Equal("a=é,b=2", HoconTree.Print(HarmonyConfig.Load(_folder.File("node.conf"))));
+    }
+
+    [Theory]
+    [InlineData("harmony.a=n2", "n2")]
+    [InlineData("harmony.a=0.0.0.0:2379", "0.0.0.0:2379")]
+    [InlineData("harmony.a=[::1]:2379", "[::1]:2379")]
+    [InlineData("harmony.a=[fd00::1]:2379", "[fd00::1]:2379")]
+    [InlineData("harmony.a=", "")]
+    [InlineData("harmony.a=x=${y} # z", "x=${y} # z")]
+    [InlineData("harmony.a=C:\\new \"x\"", "C:\\new \"x\"")]
+    [InlineData("harmony.a=[1, 2]", "[1,2]")]
+    [InlineData("harmony.a = { b = 1 }", "{b=1}")]
+    public void LoadForNode_Override_ReplacesTheValueAfterSubstitution(string setting, string value)
+    {
+        string path = _folder.Write("node.conf", "harmony { a = old, b = ${harmony.a} }");
+
+        Config config = HarmonyConfig.LoadForNode(path, ["harmony.a=first", setting], Assert.Fail);
+
+        Assert.Equal($"harmony={{a={value},b=old}}", HoconTree.Print(config));
+    }
+
+    [Theory]
+    [InlineData("", "=x", "not of the form path=value")]
+    [InlineData("", "a{=1", "not of the form path=value")]
+    [InlineData("", "harmony.a=[http://x]", "must be in double quotes")]
+    [InlineData("", "data-dir=X", "did you mean harmony.data-dir?")]
+    [InlineData("", "harmnoy.name=n2", "did you mean harmony.name?")]
+    [InlineData("server.tls { cert-file = a, key-file = b }", null, "did you mean harmony.server.tls?")]
+    [InlineData("tls.cert-file = a", null, "did you mean harmony.server.tls.cert-file?")]
+    [InlineData("HarmonyDB.server.insecure = off", null, "did you mean harmony.server.insecure?")]
+    [InlineData("\"harmony.name\" = n2", null, "did you mean harmony.name?")]
+    [InlineData("akka { loglevel = INFO, harmony.name = n2 }", null, "did you mean harmony.name?")]
+    public void LoadForNode_SettingThatWouldBeIgnored_IsAProblem(string text, string? setting, string message)
+    {
+        string path = _folder.Write("node.conf", text);
+
+        Assert.Contains(
+            message,
+            Assert.Throws<ConfigurationProblemException>(
+                () => HarmonyConfig.LoadForNode(path, setting is null ? [] : [setting], Assert.Fail)).Message,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void LoadForNode_KeysOutside_AreVariablesOrGetAWarning()
+    {
+        var warnings = new List<string>();
+        string path = _folder.Write("node.conf", """
+            name = n1, server.listen = "localhost:1", shop.colour = red, akka.loglevel = INFO
+            harmony { name = ${name}, server.listen = ${server.listen} }
+            """);
+
+        Assert.Equal("n1", HarmonyConfig.LoadForNode(path, [], warnings.Add).GetString("harmony.name"));
+        Assert.StartsWith("shop.colour is outside", Assert.Single(warnings), StringComparison.Ordinal);
+    }
 
     [Fact]
     public void Load_FileThatIncludesItself_IsAProblem() => AssertProblem(_folder.Write("node.conf", "include \"node.conf\""), "not valid HOCON");

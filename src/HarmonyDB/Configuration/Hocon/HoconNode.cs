@@ -1,77 +1,71 @@
+using System.Runtime.CompilerServices;
+
 namespace HarmonyDB.Configuration.Hocon;
 
-/// <summary>A parsed value. Scalars, lists and maps are final; the other kinds exist only until <see cref="HoconResolver"/> has run.</summary>
-internal abstract record HoconNode
+/// <summary>A value as it was written. Nodes are compared by identity, and substitutions share them.</summary>
+internal abstract class HoconNode(HoconPosition position)
 {
-    /// <summary>The value at a dotted path below, whose elements may be quoted: <c>a.b."c.d"</c>.</summary>
-    public HoconNode? Find(string path)
-    {
-        HoconNode? node = this;
-        foreach (var key in Split(path))
-        {
-            node = (node as HoconMap)?.Fields.GetValueOrDefault(key);
-        }
+    public HoconPosition Position => position;
+}
 
-        return node;
-    }
+/// <summary>A string, number, boolean or <c>null</c>. The setting that reads it decides which.</summary>
+internal sealed class HoconText(string text, HoconPosition position) : HoconNode(position)
+{
+    public string Text => text;
 
-    private static IEnumerable<string> Split(string path)
+    /// <summary>Whether it is the unquoted whitespace between two parts of a concatenation.</summary>
+    public bool IsGap { get; init; }
+}
+
+internal sealed class HoconList(IReadOnlyList<HoconNode> items, HoconPosition position) : HoconNode(position)
+{
+    public IReadOnlyList<HoconNode> Items => items;
+}
+
+internal sealed class HoconMap(Dictionary<string, HoconNode> fields, HoconPosition position) : HoconNode(position)
+{
+    public Dictionary<string, HoconNode> Fields => fields;
+
+    /// <summary>Whether it replaced a value that is no object, and so does not merge with earlier objects.</summary>
+    public bool HidesEarlier { get; init; }
+
+    /// <summary>Makes an object of fields in the order of their definition. A key may occur several times.</summary>
+    public static HoconMap Of(
+        IEnumerable<KeyValuePair<string, HoconNode>> fields, HoconPosition position, bool hidesEarlier = false)
     {
-        // Of the pieces between quotation marks every second one is quoted, and its dots are its own.
-        const char QuotedDot = '\0';
-        var pieces = path.Split('"').Select((piece, i) => i % 2 == 0 ? piece : piece.Replace('.', QuotedDot));
-        return string.Concat(pieces).Split('.').Select(element => element.Replace(QuotedDot, '.'));
+        Dictionary<string, HoconNode> merged = fields.GroupBy(field => field.Key, field => field.Value).ToDictionary(
+            values => values.Key,
+            values => values.Count() == 1 ? values.First() : new HoconLayers([.. values]));
+        return new HoconMap(merged, position) { HidesEarlier = hidesEarlier };
     }
 }
 
-/// <summary>A string, number or boolean as written, or null (no text).</summary>
-internal sealed record HoconScalar(string? Text, bool Quoted) : HoconNode;
-
-internal sealed record HoconList : HoconNode
+/// <summary>The values of a key that is defined several times, the earliest first.</summary>
+internal sealed class HoconLayers(IReadOnlyList<HoconNode> layers) : HoconNode(layers[^1].Position)
 {
-    public List<HoconNode> Items { get; init; } = [];
+    public IReadOnlyList<HoconNode> Layers => layers;
 }
 
-internal sealed record HoconMap : HoconNode
+/// <summary>Several values on one line. They join as strings, as lists or as objects.</summary>
+internal sealed class HoconConcatenation(IReadOnlyList<HoconNode> parts) : HoconNode(parts[0].Position)
 {
-    public Dictionary<string, HoconNode> Fields { get; init; } = new(StringComparer.Ordinal);
-
-    /// <summary>Puts a value at a path below this map, over what is there.</summary>
-    public void Put(ReadOnlySpan<string> path, HoconNode value)
-    {
-        for (var i = path.Length - 1; i > 0; i--)
-        {
-            value = new HoconMap { Fields = { [path[i]] = value } };
-        }
-
-        Fields[path[0]] = Fields.TryGetValue(path[0], out var below) ? Lay(value, below) : value;
-    }
-
-    /// <summary>A value over another: maps merge, anything else hides what is below it; what is not known yet waits in an overlay.</summary>
-    public static HoconNode Lay(HoconNode above, HoconNode below)
-    {
-        if (above is HoconMap upper && below is HoconMap lower)
-        {
-            var merged = new HoconMap { Fields = new(lower.Fields, StringComparer.Ordinal) };
-            foreach (var (key, value) in upper.Fields)
-            {
-                merged.Put([key], value);
-            }
-
-            return merged;
-        }
-
-        var unknown = IsUnresolved(above) || (above is HoconMap && IsUnresolved(below));
-        return unknown ? new HoconOverlay(above, below) : above;
-    }
-
-    private static bool IsUnresolved(HoconNode node) => node is HoconReference or HoconConcatenation or HoconOverlay;
+    public IReadOnlyList<HoconNode> Parts => parts;
 }
 
-/// <summary><c>${path}</c> or <c>${?path}</c>. In an included text the path is tried below the place of the include first.</summary>
-internal sealed record HoconReference(string[] Path, string[] Scope, bool Optional, int Line, int Column) : HoconNode;
+/// <summary><c>${path}</c> or <c>${?path}</c>.</summary>
+internal sealed class HoconReference(string name, HoconPosition position) : HoconNode(position)
+{
+    /// <summary>The path as written, which is also the name of the environment variable.</summary>
+    public string Name => name;
 
-/// <summary>Several values in a row: they join as strings, as lists or as maps.</summary>
-internal sealed record HoconConcatenation(List<HoconNode> Pieces, int Line, int Column) : HoconNode;
+    /// <summary>Where to look, in order. In an included file, the object that includes it comes first.</summary>
+    public required IReadOnlyList<HoconLocation> Targets { get; init; }
 
-internal sealed record HoconOverlay(HoconNode Above, HoconNode Below) : HoconNode;
+    public required bool IsOptional { get; init; }
+}
+
+/// <summary>A path below the document's root or, since no path leads into a list, below an item of a list.</summary>
+internal sealed record HoconLocation(StrongBox<HoconNode> Root, string[] Path)
+{
+    public HoconLocation Below(IEnumerable<string> keys) => new(Root, [.. Path, .. keys]);
+}

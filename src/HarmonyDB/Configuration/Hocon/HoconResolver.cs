@@ -1,155 +1,200 @@
+using System.Runtime.CompilerServices;
+using Akka.Configuration.Hocon;
+
 namespace HarmonyDB.Configuration.Hocon;
 
-/// <summary>Replaces references, concatenations and overlays by the values they stand for.</summary>
-internal sealed class HoconResolver(HoconMap root)
+/// <summary>Resolves substitutions, concatenations and repeated keys, and builds Akka.NET's tree of values.</summary>
+/// <remarks>
+/// Resolution is lazy: an object's fields are resolved only when they are looked up or expanded. So objects can refer
+/// to each other's fields, and a substitution that a later value hides is never evaluated.
+/// </remarks>
+internal sealed class HoconResolver(HoconLimits limits)
 {
-    private readonly Dictionary<HoconNode, HoconNode?> _resolved = new(ReferenceEqualityComparer.Instance);
-    private readonly HashSet<HoconNode> _inProgress = new(ReferenceEqualityComparer.Instance);
-    private readonly HashSet<HoconNode> _done = new(ReferenceEqualityComparer.Instance);
-    public void Run() => Deep(root);
+    private readonly Dictionary<HoconNode, HoconNode?> _resolved = [];
+    private readonly HashSet<HoconNode> _resolving = [];
+    private readonly Dictionary<HoconLayers, int> _currentLayer = [];
+    private readonly HashSet<HoconNode> _expanding = [];
+    private int _substitutionDepth;
 
-    private void Deep(HoconNode node)
+    /// <summary>Copies a value with all that it contains; null if it is an optional substitution of nothing.</summary>
+    public HoconValue? Expand(HoconNode node)
     {
-        if (!_done.Add(node))
+        HoconLimits.CheckDepth(_expanding.Count, node.Position);
+        if (!_expanding.Add(node))
         {
-            return;
+            HoconNode culprit = FirstReference(node) ?? node;
+            string name = culprit is HoconReference reference ? $"${{{reference.Name}}}" : "This value";
+            throw culprit.Position.Error($"{name} contains itself");
         }
 
-        if (node is HoconMap map)
+        HoconNode? value = Resolve(node);
+        limits.Charge(1, (value as HoconText)?.Text.Length ?? 0, node.Position);
+        IHoconElement? element = value switch
         {
-            foreach (var key in map.Fields.Keys.ToArray())
-            {
-                if (Shallow(map.Fields[key]) is { } value)
-                {
-                    map.Fields[key] = value;
-                    Deep(value);
-                }
-                else
-                {
-                    // An optional reference to nothing leaves the field unset.
-                    map.Fields.Remove(key);
-                }
-            }
-        }
-        else if (node is HoconList list)
-        {
-            var items = list.Items.Select(Shallow).OfType<HoconNode>().ToArray();
-            list.Items.Clear();
-            list.Items.AddRange(items);
-            Array.ForEach(items, Deep);
-        }
+            HoconText text => new HoconLiteral { Value = text.Text },
+            HoconList list => ExpandItems(list),
+            HoconMap map => ExpandFields(map),
+            _ => null,
+        };
+        _expanding.Remove(node);
+        return element is null ? null : new HoconValue { Values = { element } };
     }
 
-    /// <summary>The scalar, list or map that a node stands for, its own content not yet resolved; null when it stands for nothing.</summary>
-    private HoconNode? Shallow(HoconNode node)
+    private static HoconReference? FirstReference(HoconNode node) => node switch
     {
-        // A reference to a value that is being computed means what was there before it: a = ${a}":more".
-        while (node is HoconOverlay pending && _inProgress.Contains(pending))
+        HoconLayers layers => layers.Layers.Where(l => l is not HoconLayers).Select(FirstReference)
+            .LastOrDefault(reference => reference is not null),
+        HoconConcatenation concatenation => concatenation.Parts.OfType<HoconReference>().FirstOrDefault(),
+        _ => node as HoconReference,
+    };
+
+    private HoconArray ExpandItems(HoconList list) => [.. list.Items.Select(Expand).OfType<HoconValue>()];
+
+    private HoconObject ExpandFields(HoconMap map)
+    {
+        var result = new HoconObject();
+        foreach ((string key, HoconNode field) in map.Fields)
         {
-            node = pending.Below;
+            limits.Charge(0, key.Length, field.Position);
+            if (Expand(field) is { } value)
+            {
+                result.Items[key] = value;
+            }
         }
 
-        if (node is HoconScalar or HoconList or HoconMap)
+        return result;
+    }
+
+    /// <summary>The text, list or object that a node stands for, its content unresolved; null for nothing.</summary>
+    private HoconNode? Resolve(HoconNode node)
+    {
+        if (node is HoconText or HoconList or HoconMap)
         {
             return node;
         }
 
-        if (_resolved.TryGetValue(node, out var known))
+        if (_resolved.TryGetValue(node, out HoconNode? value))
         {
-            return known;
+            return value;
         }
 
-        if (!_inProgress.Add(node))
+        if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
         {
-            return null;
+            throw node.Position.Error("Substitutions nest too deep");
         }
 
-        var value = node switch
+        if (!_resolving.Add(node))
         {
-            HoconOverlay overlay => Overlay(overlay),
+            // A key that refers to itself sees its earlier definitions: path = ${path}":more".
+            return node is HoconLayers pending ? MergeLayers(pending, _currentLayer[pending]) : null;
+        }
+
+        value = node switch
+        {
+            HoconLayers layers => MergeLayers(layers, layers.Layers.Count - 1),
             HoconConcatenation concatenation => Concatenate(concatenation),
-            HoconReference reference => Follow(reference),
-            _ => throw new InvalidOperationException($"Unknown node {node.GetType().Name}."),
+            _ => Follow((HoconReference)node),
         };
-        _inProgress.Remove(node);
-        _resolved[node] = value;
-        return value;
+        _resolving.Remove(node);
+        return _resolved[node] = value;
     }
 
-    private HoconNode? Overlay(HoconOverlay overlay)
+    // From the last definition backwards: objects merge, and any other value hides all before it.
+    private HoconNode? MergeLayers(HoconLayers node, int last)
     {
-        var above = Shallow(overlay.Above);
-        if (above is null)
+        var maps = new List<HoconMap>();
+        HoconNode? hiding = null;
+        for (int i = last; i >= 0 && hiding is null; i--)
         {
-            return Shallow(overlay.Below);
+            limits.Charge(1, 0, node.Position);
+            _currentLayer[node] = i;
+            HoconNode? layer = Resolve(node.Layers[i]);
+            if (layer is HoconMap map)
+            {
+                maps.Add(map);
+            }
+
+            hiding = layer is HoconMap { HidesEarlier: false } ? null : layer;
         }
 
-        return above is HoconMap && Shallow(overlay.Below) is HoconMap below ? HoconMap.Lay(above, below) : above;
+        _currentLayer[node] = last;
+        maps.Reverse();
+        return maps.Count == 0 ? hiding : MergeMaps(maps, node.Position, hidesEarlier: hiding is not null);
+    }
+
+    private HoconMap MergeMaps(List<HoconMap> maps, HoconPosition position, bool hidesEarlier)
+    {
+        maps.ForEach(map => limits.Charge(map.Fields.Count, map.Fields.Keys.Sum(key => key.Length), position));
+        return HoconMap.Of(maps.SelectMany(map => map.Fields), position, hidesEarlier);
     }
 
     private HoconNode? Follow(HoconReference reference)
     {
-        var found = reference.Scope.Length > 0 ? Find([.. reference.Scope, .. reference.Path]) : null;
-        found ??= Find(reference.Path);
-        var name = string.Join('.', reference.Path);
-        if (found is null && Environment.GetEnvironmentVariable(name) is { } variable)
+        if (++_substitutionDepth > HoconLimits.MaxDepth)
         {
-            found = new HoconScalar(variable, Quoted: true);
+            throw reference.Position.Error($"More than {HoconLimits.MaxDepth} substitutions depend on each other");
         }
 
-        if (found is null && !reference.Optional)
+        HoconNode? found = reference.Targets.Select(Find).FirstOrDefault(target => target is not null);
+        _substitutionDepth--;
+        if (found is null && Environment.GetEnvironmentVariable(reference.Name) is { } variable)
         {
-            throw new HoconParserException($"${{{name}}} stands for nothing, or for itself", reference.Line, reference.Column);
+            return new HoconText(variable, reference.Position);
         }
 
-        return found;
+        return found switch
+        {
+            HoconMap { HidesEarlier: true } map => new HoconMap(map.Fields, map.Position),
+            null when !reference.IsOptional => throw reference.Position.Error(
+                $"${{{reference.Name}}} is neither a setting nor an environment variable, or depends on itself"),
+            _ => found,
+        };
     }
 
-    private HoconNode? Find(string[] path)
+    private HoconNode? Find(HoconLocation location)
     {
-        HoconNode? node = root;
-        foreach (var key in path)
+        HoconNode? node = Resolve(location.Root.Value!);
+        foreach (string key in location.Path)
         {
             if (node is not HoconMap map || !map.Fields.TryGetValue(key, out node))
             {
                 return null;
             }
 
-            node = Shallow(node);
+            limits.Charge(0, key.Length + 1, node.Position);
+            node = Resolve(node);
         }
 
         return node;
     }
 
-    private HoconNode? Concatenate(HoconConcatenation concatenation)
+    private HoconNode? Concatenate(HoconConcatenation node)
     {
-        var values = concatenation.Pieces.Select(Shallow).OfType<HoconNode>().ToList();
-        var solid = values.Where(v => !IsBlank(v)).ToArray();
-        if (solid.Length == 0)
+        List<HoconNode> parts = [.. node.Parts.Select(Resolve).OfType<HoconNode>()];
+        List<HoconNode> values = parts.FindAll(part => part is not HoconText { IsGap: true });
+        if (values.Count == 0)
         {
-            return values.Count == concatenation.Pieces.Count ? Join(values) : null;
+            return null;
         }
 
-        if (Array.TrueForAll(solid, v => v is HoconMap))
+        if (values.TrueForAll(value => value is HoconMap))
         {
-            return solid.Aggregate((below, above) => HoconMap.Lay(above, below));
+            return MergeMaps([.. values.Cast<HoconMap>()], node.Position, hidesEarlier: false);
         }
 
-        if (Array.TrueForAll(solid, v => v is HoconList))
+        if (values.TrueForAll(value => value is HoconList))
         {
-            return new HoconList { Items = [.. solid.SelectMany(v => ((HoconList)v).Items)] };
+            values.ForEach(list => limits.Charge(((HoconList)list).Items.Count, 0, node.Position));
+            return new HoconList([.. values.SelectMany(list => ((HoconList)list).Items)], node.Position);
         }
 
-        if (!Array.TrueForAll(solid, v => v is HoconScalar))
+        if (!values.TrueForAll(value => value is HoconText))
         {
-            throw new HoconParserException("Strings, lists and objects cannot be joined with each other", concatenation.Line, concatenation.Column);
+            throw node.Position.Error("Strings, lists and objects cannot be joined with each other");
         }
 
-        return Join(values);
+        string[] texts = [.. parts.Select(part => ((HoconText)part).Text)];
+        limits.Charge(0, texts.Sum(text => (long)text.Length), node.Position);
+        return new HoconText(string.Concat(texts), node.Position);
     }
-
-    private static HoconScalar Join(List<HoconNode> scalars) =>
-        new(string.Concat(scalars.Select(s => ((HoconScalar)s).Text ?? "null")), Quoted: true);
-
-    private static bool IsBlank(HoconNode value) => value is HoconScalar { Quoted: false, Text: { } text } && string.IsNullOrWhiteSpace(text);
 }
