@@ -23,6 +23,12 @@ public sealed class InvalidRequestException : HarmonyException
         Reason = reason;
     }
 
+    internal InvalidRequestException(InvalidRequestReason reason, string message, Exception? cause)
+        : base(message, cause)
+    {
+        Reason = reason;
+    }
+
     /// <summary>What is wrong with it.</summary>
     public InvalidRequestReason Reason { get; }
 }
@@ -91,6 +97,11 @@ public sealed class TooManyRequestsException : HarmonyException
         : base(message)
     {
     }
+
+    internal TooManyRequestsException(string message, Exception? cause)
+        : base(message, cause)
+    {
+    }
 }
 
 /// <summary>
@@ -104,6 +115,11 @@ public sealed class DiskSpaceException : HarmonyException
         : base(message)
     {
     }
+
+    internal DiskSpaceException(string message, Exception? cause)
+        : base(message, cause)
+    {
+    }
 }
 
 /// <summary>Somebody raised <see cref="AlarmKind.Corrupt"/>: nothing is changed until it is taken back. Nothing was written; reads go on.</summary>
@@ -112,6 +128,11 @@ public sealed class CorruptClusterException : HarmonyException
     /// <summary>Creates the exception.</summary>
     public CorruptClusterException(string message)
         : base(message)
+    {
+    }
+
+    internal CorruptClusterException(string message, Exception? cause)
+        : base(message, cause)
     {
     }
 }
@@ -145,6 +166,11 @@ public sealed class CompactedRevisionException : HarmonyException
     {
     }
 
+    internal CompactedRevisionException(string message, Exception? cause)
+        : base(message, cause)
+    {
+    }
+
     /// <summary>The oldest revision that can be asked for; 0 when that is not known.</summary>
     public long OldestRevision { get; }
 }
@@ -162,6 +188,11 @@ public sealed class FutureRevisionException : HarmonyException
     /// <summary>Creates the exception where only that it is so is known.</summary>
     public FutureRevisionException(string message)
         : base(message)
+    {
+    }
+
+    internal FutureRevisionException(string message, Exception? cause)
+        : base(message, cause)
     {
     }
 
@@ -206,6 +237,12 @@ public sealed class LeaseException : HarmonyException
         Reason = reason;
     }
 
+    internal LeaseException(LeaseRefusal reason, string message, Exception? cause)
+        : base(message, cause)
+    {
+        Reason = reason;
+    }
+
     /// <summary>Why.</summary>
     public LeaseRefusal Reason { get; }
 }
@@ -229,6 +266,12 @@ public sealed class MembershipException : HarmonyException
     /// <summary>Creates the exception.</summary>
     public MembershipException(MembershipRefusal reason, string message)
         : base(message)
+    {
+        Reason = reason;
+    }
+
+    internal MembershipException(MembershipRefusal reason, string message, Exception? cause)
+        : base(message, cause)
     {
         Reason = reason;
     }

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands;
 using HarmonyDB.Cli.Commands.Keys;
@@ -176,15 +175,11 @@ internal sealed class HarmonyCommandLine
         }
         catch (CommandException exception)
         {
-            _host.Terminal.WriteError(exception.Message);
-            _host.Terminal.WriteRemedy(exception.Remedy);
-            return exception.ExitCode;
+            return Fail(exception.ExitCode, exception.Message, exception.Remedy);
         }
-        catch (RequestFailedException exception)
+        catch (Exception exception) when (RequestFailure.Of(exception) is { } failure)
         {
-            _host.Terminal.WriteError(exception.Message);
-            _host.Terminal.WriteRemedy(exception.Failure == RequestFailure.OutcomeUnknown ? command.UnknownOutcomeRemedy : exception.Remedy);
-            return exception.ExitCode;
+            return Fail(failure.ExitCode, failure.Message, failure.Remedy);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -194,6 +189,13 @@ internal sealed class HarmonyCommandLine
         catch (OperationCanceledException) when (readerGone.IsCancellationRequested)
         {
             return ExitCode.OutputClosed;
+        }
+
+        int Fail(int exitCode, string message, string remedy)
+        {
+            _host.Terminal.WriteError(message);
+            _host.Terminal.WriteRemedy(exitCode == ExitCode.OutcomeUnknown ? command.UnknownOutcomeRemedy : remedy);
+            return exitCode;
         }
     }
 }

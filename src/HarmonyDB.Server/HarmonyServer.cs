@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Http;
 using HarmonyDB.Server.Rpc;

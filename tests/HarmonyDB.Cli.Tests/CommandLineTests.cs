@@ -77,7 +77,7 @@ public sealed class CommandLineTests
     [InlineData("range", "")]
     public async Task Invoke_EmptyKey_IsRefusedBeforeAnythingIsSent(params string[] arguments)
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = await CommandRun.OfAsync(client, arguments);
 
         Assert.Equal(ExitCode.Usage, run.ExitCode);
@@ -182,7 +182,7 @@ public sealed class CommandLineTests
     [Fact]
     public async Task Endpoints_NotGiven_AreTheDefaultOnes()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient().With("a", "1"), "get", "a");
+        var run = await CommandRun.OfAsync(new FakeCluster().With("a", "1"), "get", "a");
 
         Assert.Equal([new Uri("http://127.0.0.1:2379")], run.LastEndpoints);
         Assert.Equal(TimeSpan.FromSeconds(5), run.LastTimeout);
@@ -194,7 +194,7 @@ public sealed class CommandLineTests
         foreach (var arguments in (string[][])
             [["--endpoints", "h:1,http://i:2", "get", "a"], ["get", "a", "--endpoints", "h:1,http://i:2"], ["get", "a", "--endpoints", "h:1", "--endpoints", "http://i:2"]])
         {
-            var run = new CommandRun { ClientFor = _ => new FakeStoreClient().With("a", "1") };
+            var run = new CommandRun { ClientFor = _ => new FakeCluster().With("a", "1") };
             run.Environment[GlobalOptions.EndpointsVariable] = "http://e:3";
             await run.RunAsync(arguments);
 
@@ -205,7 +205,7 @@ public sealed class CommandLineTests
     [Fact]
     public async Task Endpoints_FromTheEnvironment_AreUsed()
     {
-        var run = new CommandRun { ClientFor = _ => new FakeStoreClient().With("a", "1") };
+        var run = new CommandRun { ClientFor = _ => new FakeCluster().With("a", "1") };
         run.Environment[GlobalOptions.EndpointsVariable] = "http://e:3";
         await run.RunAsync("get", "a", "--timeout", "250ms");
 
@@ -216,7 +216,7 @@ public sealed class CommandLineTests
     [Fact]
     public async Task Tls_OptionsAndEnvironment_AreTakenAndHoldForEndpointsWithoutAScheme()
     {
-        var run = new CommandRun { ClientFor = _ => new FakeStoreClient().With("a", "1") };
+        var run = new CommandRun { ClientFor = _ => new FakeCluster().With("a", "1") };
         run.Environment["HARMONY_CACERT"] = "e.pem";
         run.Environment["HARMONY_CERT"] = "c.pem";
         run.Environment["HARMONY_KEY"] = "";

@@ -1,5 +1,4 @@
 using System.Text;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Server.Client;
@@ -12,7 +11,7 @@ internal sealed class CommandRun
     private readonly StringWriter _output = new() { NewLine = "\n" };
     private readonly StringWriter _error = new() { NewLine = "\n" };
 
-    public Func<Uri, FakeStoreClient> ClientFor { get; set; } = _ => new FakeStoreClient();
+    public Func<Uri, FakeCluster> ClientFor { get; set; } = _ => new FakeCluster();
 
     public Dictionary<string, string> Environment { get; } = [];
 
@@ -50,7 +49,7 @@ internal sealed class CommandRun
 
     public string Error => _error.ToString();
 
-    public static async Task<CommandRun> OfAsync(FakeStoreClient client, params string[] arguments)
+    public static async Task<CommandRun> OfAsync(FakeCluster client, params string[] arguments)
     {
         var run = new CommandRun { ClientFor = _ => client };
         await run.RunAsync(arguments);
@@ -70,11 +69,11 @@ internal sealed class CommandRun
         ExitCode = await new HarmonyCommandLine(host).InvokeAsync(arguments, Stopping);
     }
 
-    private IStoreClient Connect(IReadOnlyList<Uri> endpoints, TimeSpan timeout, TlsClientOptions? tls)
+    private EtcdClient Connect(EtcdClientOptions options)
     {
-        LastTls = tls;
-        LastEndpoints = endpoints;
-        LastTimeout = timeout;
-        return ClientFor(endpoints[0]);
+        LastTls = options.Tls;
+        LastEndpoints = [.. options.Endpoints.Select(endpoint => new Uri(endpoint))];
+        LastTimeout = options.RequestTimeout;
+        return new EtcdClient(options with { RequestTimeout = TimeSpan.FromMinutes(1) }, ClientFor(LastEndpoints[0]));
     }
 }

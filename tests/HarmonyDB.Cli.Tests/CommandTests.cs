@@ -1,7 +1,8 @@
 using System.Text;
 using System.Text.Json;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
 using Xunit;
 
@@ -12,7 +13,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Put_Answers_WithTheRevision()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = await CommandRun.OfAsync(client, "put", "greeting", "hello");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
@@ -23,7 +24,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Put_ValueThatLooksLikeAnOption_IsStoredAfterDoubleDash()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = await CommandRun.OfAsync(client, "put", "--", "k", "--prefix");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
@@ -33,7 +34,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Put_ValueThatNamesAFileAfterAnAt_IsStoredAsItStands()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var value = "@" + typeof(CommandTests).Assembly.Location;
         var run = await CommandRun.OfAsync(client, "put", "k", value);
 
@@ -46,7 +47,7 @@ public sealed class CommandTests
     [InlineData("/?")]
     public async Task Put_KeyThatIsHelpOnWindows_IsWritten(string key)
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         await CommandRun.OfAsync(client, "put", key, "x");
 
         Assert.Equal("x", client.ValueOf(key));
@@ -55,7 +56,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_Key_PrintsTheValueAlone()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient().With("a", "two\nlines").With("ab", "x"), "get", "a");
+        var run = await CommandRun.OfAsync(new FakeCluster().With("a", "two\nlines").With("ab", "x"), "get", "a");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
         Assert.Equal("two\nlines\n", run.Output);
@@ -67,7 +68,7 @@ public sealed class CommandTests
     [InlineData("--keys-only")]
     public async Task Get_MissingKey_ExitsWith3(params string[] options)
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient(), ["get", "a", .. options]);
+        var run = await CommandRun.OfAsync(new FakeCluster(), ["get", "a", .. options]);
 
         Assert.Equal(ExitCode.NotFound, run.ExitCode);
         Assert.Equal("", run.Output);
@@ -77,7 +78,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_BytesThatAreNoText_AreQuoted()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient().With("a", [0x1b, (byte)'[', 0xff]), "get", "a");
+        var run = await CommandRun.OfAsync(new FakeCluster().With("a", [0x1b, (byte)'[', 0xff]), "get", "a");
 
         Assert.Equal("\"\\x1b[\\xff\"\n", run.Output);
     }
@@ -85,7 +86,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_Hex_TakesAndPrintsHexadecimal()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient().With("a", [0x1b, 0xff]), "get", "--hex", "61");
+        var run = await CommandRun.OfAsync(new FakeCluster().With("a", [0x1b, 0xff]), "get", "--hex", "61");
 
         Assert.Equal("1bff\n", run.Output);
     }
@@ -93,7 +94,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_Prefix_PrintsOneLinePerKeyWhenNobodyLooks()
     {
-        var client = new FakeStoreClient().With("b", "0").With("a1", "x").With("a2", "y\tz").With("a3", "w");
+        var client = new FakeCluster().With("b", "0").With("a1", "x").With("a2", "y\tz").With("a3", "w");
         var run = await CommandRun.OfAsync(client, "get", "--prefix", "a", "--limit", "2");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
@@ -104,7 +105,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_PrefixOnATerminal_PrintsATable()
     {
-        var run = new CommandRun { IsInteractive = true, ClientFor = _ => new FakeStoreClient().With("a1", "[red]x").With("a2", "y") };
+        var run = new CommandRun { IsInteractive = true, ClientFor = _ => new FakeCluster().With("a1", "[red]x").With("a2", "y") };
         await run.RunAsync("get", "--prefix", "a");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
@@ -116,7 +117,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_EmptyPrefix_IsEveryKey()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient().With("a", "1").With("b", "2"), "get", "--prefix", "", "--keys-only");
+        var run = await CommandRun.OfAsync(new FakeCluster().With("a", "1").With("b", "2"), "get", "--prefix", "", "--keys-only");
 
         Assert.Equal("a\nb\n", run.Output);
     }
@@ -124,7 +125,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_CountOnly_PrintsANumber()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient().With("a", "1").With("ab", "2"), "get", "--prefix", "a", "--count-only");
+        var run = await CommandRun.OfAsync(new FakeCluster().With("a", "1").With("ab", "2"), "get", "--prefix", "a", "--count-only");
 
         Assert.Equal("2\n", run.Output);
     }
@@ -132,7 +133,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_Serializable_IsAskedFor()
     {
-        var client = new FakeStoreClient().With("a", "1");
+        var client = new FakeCluster().With("a", "1");
         await CommandRun.OfAsync(client, "get", "a", "--serializable");
         await CommandRun.OfAsync(client, "get", "a");
 
@@ -142,7 +143,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_Json_HasBase64AndNumbersAsStrings()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient().With("a", [0, 0xff]), "get", "a", "-w", "json");
+        var run = await CommandRun.OfAsync(new FakeCluster().With("a", [0, 0xff]), "get", "a", "-w", "json");
 
         Assert.Equal(
             """
@@ -155,7 +156,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_JsonOfMissingKey_PrintsAnEmptyListAndExitsWith3()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient(), "get", "a", "-w", "json");
+        var run = await CommandRun.OfAsync(new FakeCluster(), "get", "a", "-w", "json");
 
         Assert.Equal(ExitCode.NotFound, run.ExitCode);
         Assert.Equal(0, JsonDocument.Parse(run.Output).RootElement.GetProperty("kvs").GetArrayLength());
@@ -164,7 +165,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Range_ExcludesItsEnd()
     {
-        var client = new FakeStoreClient().With("a", "1").With("b", "2").With("c", "3");
+        var client = new FakeCluster().With("a", "1").With("b", "2").With("c", "3");
 
         Assert.Equal("a\t1\nb\t2\n", (await CommandRun.OfAsync(client, "range", "a", "c")).Output);
         Assert.Equal("b\t2\nc\t3\n", (await CommandRun.OfAsync(client, "range", "b")).Output);
@@ -173,7 +174,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Delete_OneAndMany_TellsHowMany()
     {
-        var client = new FakeStoreClient().With("a", "1").With("ab", "2").With("ac", "3");
+        var client = new FakeCluster().With("a", "1").With("ab", "2").With("ac", "3");
 
         Assert.Equal("1 key deleted, revision 5\n", (await CommandRun.OfAsync(client, "del", "a")).Output);
         Assert.Equal("2 keys deleted, revision 6\n", (await CommandRun.OfAsync(client, "del", "--prefix", "a")).Output);
@@ -188,43 +189,44 @@ public sealed class CommandTests
     [InlineData("harmony get", "del", "a")]
     public async Task UnknownOutcome_RemedyIsOfTheCommand(string remedy, params string[] arguments)
     {
-        var client = new FakeStoreClient { FailAttempt = _ => new RequestFailedException(RequestFailure.OutcomeUnknown, "no answer") };
+        var client = new FakeCluster { FailAttempt = _ => EtcdErrors.OutcomeUnknown };
         var run = await CommandRun.OfAsync(client, arguments);
         Assert.Equal(ExitCode.OutcomeUnknown, run.ExitCode);
-        Assert.StartsWith($"error: no answer\n  try: {remedy}", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith($"error: 127.0.0.1:2379: {EtcdErrors.OutcomeUnknown.Message}\n  try: {remedy}",
+            run.Error,
+            StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData((int)RequestFailure.Unavailable, ExitCode.Unavailable, "harmony status")]
-    [InlineData((int)RequestFailure.OutcomeUnknown, ExitCode.OutcomeUnknown, "read the key")]
-    [InlineData((int)RequestFailure.Busy, ExitCode.Failed, "again in a moment")]
-    [InlineData((int)RequestFailure.NoSpace, ExitCode.Failed, "free space on the leader's disk")]
-    [InlineData((int)RequestFailure.TooLarge, ExitCode.Failed, "smaller")]
-    [InlineData((int)RequestFailure.Refused, ExitCode.Failed, "")]
-    public async Task Put_Failing_SaysWhatAndRemedyAndExitsAccordingly(int failure, int exitCode, string remedy)
+    [InlineData(GrpcStatusCode.Unavailable, "etcdserver: request timed out, leader transfer took too long", 4, "harmony status")]
+    [InlineData(GrpcStatusCode.Unavailable, "etcdserver: server stopped", 5, "read the key")]
+    [InlineData(GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests", 1, "again in a moment")]
+    [InlineData(GrpcStatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded", 1, "free space")]
+    [InlineData(GrpcStatusCode.ResourceExhausted, "grpc: received message larger than max (3 vs. 2)", 1, "smaller")]
+    [InlineData(GrpcStatusCode.InvalidArgument, "etcdserver: request is too large", 1, "smaller")]
+    [InlineData(GrpcStatusCode.InvalidArgument, "etcdserver: key is not provided", 1, "")]
+    [InlineData(GrpcStatusCode.InvalidArgument, "etcdserver: something new", 1, "")]
+    [InlineData(GrpcStatusCode.NotFound, "etcdserver: requested lease not found", 3, "")]
+    [InlineData(GrpcStatusCode.NotFound, "etcdserver: member not found", 3, "")]
+    [InlineData(GrpcStatusCode.OutOfRange, "etcdserver: mvcc: required revision has been compacted", 1, "")]
+    [InlineData(GrpcStatusCode.OutOfRange, "etcdserver: mvcc: required revision is a future revision", 1, "")]
+    [InlineData(GrpcStatusCode.DataLoss, "etcdserver: corrupt cluster", 1, "")]
+    public async Task Put_Failing_SaysWhatAndRemedyAndExitsAccordingly(
+        GrpcStatusCode code, string detail, int exitCode, string remedy)
     {
-        var client = new FakeStoreClient { FailAttempt = _ => new RequestFailedException((RequestFailure)failure, "it broke") };
+        var client = new FakeCluster { FailAttempt = _ => new GrpcStatus(code, detail) };
         var run = await CommandRun.OfAsync(client, "put", "a", "1");
 
         Assert.Equal(exitCode, run.ExitCode);
-        Assert.StartsWith("error: it broke\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith($"error: 127.0.0.1:2379: {detail}\n", run.Error, StringComparison.Ordinal);
         Assert.Contains(remedy, run.Error, StringComparison.Ordinal);
         Assert.Equal(1, client.Attempts);
     }
 
-    [Theory]
-    [InlineData((int)RequestFailure.Busy, GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests")]
-    [InlineData((int)RequestFailure.NoSpace, GrpcStatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded")]
-    [InlineData((int)RequestFailure.TooLarge, GrpcStatusCode.ResourceExhausted, "grpc: received message larger than max (3 vs. 2)")]
-    [InlineData((int)RequestFailure.TooLarge, GrpcStatusCode.InvalidArgument, "etcdserver: request is too large")]
-    [InlineData((int)RequestFailure.Refused, GrpcStatusCode.InvalidArgument, "etcdserver: key is not provided")]
-    public void Failure_OfOneStatus_IsToldApartByItsText(int failure, GrpcStatusCode status, string detail) =>
-        Assert.Equal((RequestFailure)failure, EtcdStoreClient.Classify(status, detail));
-
     [Fact]
     public async Task Status_OneEndpointDown_ShowsItAndExitsWith4()
     {
-        var run = new CommandRun { ClientFor = uri => uri.Port == 1 ? new FakeStoreClient() : new FakeStoreClient { Status = null } };
+        var run = new CommandRun { ClientFor = uri => uri.Port == 1 ? new FakeCluster() : new FakeCluster { Status = null } };
         await run.RunAsync("status", "--endpoints", "http://h:1,http://h:2");
 
         Assert.Equal(ExitCode.Unavailable, run.ExitCode);
@@ -237,7 +239,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Status_AllWell_ExitsWith0()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient(), "status");
+        var run = await CommandRun.OfAsync(new FakeCluster(), "status");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
         Assert.Equal("", run.Error);
@@ -246,39 +248,40 @@ public sealed class CommandTests
     [Fact]
     public async Task Status_Roles_AreToldApart()
     {
-        var healthy = new FakeStoreClient().Status!;
+        var healthy = new FakeCluster().Status!;
         Assert.Equal("leader", new EndpointReport("", "", healthy, null).Role);
-        Assert.Equal("follower", new EndpointReport("", "", healthy with { Leader = 5 }, null).Role);
-        Assert.Equal("learner", new EndpointReport("", "", healthy with { Leader = 5, IsLearner = true }, null).Role);
-        Assert.Equal("no leader", new EndpointReport("", "", healthy with { Leader = 0 }, null).Role);
-        Assert.Equal("blank", new EndpointReport("", "", healthy with { MemberId = 0, Leader = 0 }, null).Role);
+        Assert.Equal("follower", new EndpointReport("", "", new(healthy) { Leader = 5 }, null).Role);
+        Assert.Equal("learner", new EndpointReport("", "", new(healthy) { Leader = 5, IsLearner = true }, null).Role);
+        Assert.Equal("no leader", new EndpointReport("", "", new(healthy) { Leader = 0 }, null).Role);
+        Assert.Equal("blank", new EndpointReport("", "", new(healthy) { Header = new(), Leader = 0 }, null).Role);
 
-        var run = await CommandRun.OfAsync(new FakeStoreClient { Status = healthy with { Leader = 0 } }, "status");
+        var run = await CommandRun.OfAsync(new FakeCluster { Status = new(healthy) { Leader = 0 } }, "status");
         Assert.Equal(ExitCode.Unavailable, run.ExitCode);
     }
 
     [Fact]
     public async Task Status_Json_TellsErrorsToo()
     {
-        var run = new CommandRun { ClientFor = uri => uri.Port == 1 ? new FakeStoreClient() : new FakeStoreClient { Status = null } };
+        var run = new CommandRun { ClientFor = uri => uri.Port == 1 ? new FakeCluster() : new FakeCluster { Status = null } };
         await run.RunAsync("-w", "json", "status", "--endpoints", "http://h:1,http://h:2");
 
         var endpoints = JsonDocument.Parse(run.Output).RootElement.GetProperty("endpoints");
         Assert.Equal("leader", endpoints[0].GetProperty("status").GetProperty("role").GetString());
         Assert.Equal("11", endpoints[0].GetProperty("status").GetProperty("raftAppliedIndex").GetString());
-        Assert.Equal("connection refused", endpoints[1].GetProperty("error").GetString());
+        Assert.Equal("h:2: connection refused", endpoints[1].GetProperty("error").GetString());
         Assert.Equal(JsonValueKind.Null, endpoints[1].GetProperty("status").ValueKind);
     }
 
     [Fact]
     public async Task Status_DiskIsFull_TableAndJsonSayIt()
     {
-        var full = new FakeStoreClient().Status! with { Errors = ["memberID:161 alarm:NOSPACE"] };
+        var full = new FakeCluster().Status!;
+        full.Errors.Add("memberID:161 alarm:NOSPACE ");
 
-        var table = await CommandRun.OfAsync(new FakeStoreClient { Status = full }, "status");
+        var table = await CommandRun.OfAsync(new FakeCluster { Status = full }, "status");
         Assert.Matches(@"64\.0 KiB\s+memberID:161 alarm:NOSPACE", table.Output);
 
-        var json = await CommandRun.OfAsync(new FakeStoreClient { Status = full }, "status", "-w", "json");
+        var json = await CommandRun.OfAsync(new FakeCluster { Status = full }, "status", "-w", "json");
         var errors = JsonDocument.Parse(json.Output).RootElement.GetProperty("endpoints")[0].GetProperty("status").GetProperty("errors");
         Assert.Equal("memberID:161 alarm:NOSPACE", errors[0].GetString());
     }
@@ -286,10 +289,10 @@ public sealed class CommandTests
     [Fact]
     public async Task MemberList_TableAndJson()
     {
-        var table = await CommandRun.OfAsync(new FakeStoreClient(), "member", "list");
+        var table = await CommandRun.OfAsync(new FakeCluster(), "member", "list");
         Assert.Matches(@"a1\s+n1\s+127\.0\.0\.1:4053\s+http://127\.0\.0\.1:2379\s+yes", table.Output);
 
-        var json = await CommandRun.OfAsync(new FakeStoreClient(), "member", "list", "-w", "json");
+        var json = await CommandRun.OfAsync(new FakeCluster(), "member", "list", "-w", "json");
         var member = JsonDocument.Parse(json.Output).RootElement.GetProperty("members")[0];
         Assert.Equal("161", member.GetProperty("ID").GetString());
         Assert.Equal("n1", member.GetProperty("name").GetString());
@@ -298,7 +301,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Import_FromStandardInput_WritesAndReportsBadLines()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = new CommandRun { ClientFor = _ => client, Input = "x:a\nnofields\ny:b\n" };
         await run.RunAsync("import", "-", "--delimiter", ":", "--key-field", "2", "--prefix", "p/");
 
@@ -324,7 +327,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Import_MissingFile_SaysSo()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient(), "import", "/does/not/exist");
+        var run = await CommandRun.OfAsync(new FakeCluster(), "import", "/does/not/exist");
 
         Assert.Equal(ExitCode.Usage, run.ExitCode);
         Assert.Contains("/does/not/exist", run.Error, StringComparison.Ordinal);
@@ -337,7 +340,7 @@ public sealed class CommandTests
         try
         {
             File.WriteAllText(file, "a;1\nb;2\n", Encoding.UTF8);
-            var client = new FakeStoreClient();
+            var client = new FakeCluster();
             var run = new CommandRun { ClientFor = _ => client, IsInteractive = true };
             await run.RunAsync("import", file);
 

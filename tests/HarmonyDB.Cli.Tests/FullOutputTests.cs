@@ -1,7 +1,8 @@
 using System.Text;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Playground;
+using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Testing;
 using Xunit;
 
@@ -43,16 +44,16 @@ public sealed class FullOutputTests : IDisposable
     [Fact]
     public async Task KeepAlive_RenewsTheLeaseAllTheSame()
     {
-        var client = new FakeStoreClient
+        var client = new FakeCluster
         {
             Leases = { [0x77] = TimeSpan.FromSeconds(30) },
-            FailAttempt = attempt => attempt < 4 ? null : new RequestFailedException(RequestFailure.NotFound, "no lease"),
+            FailAttempt = attempt => attempt < 4 ? null : EtcdErrors.ToStatus(LeaseRefusal.NotFound),
         };
         var run = new CommandRun { ClientFor = _ => client, TextOutput = _full, Time = new HurriedTime() };
         await run.RunAsync("lease", "keep-alive", "77");
 
         Assert.Equal((ExitCode.NotFound, 4), (run.ExitCode, client.Attempts));
-        Assert.Equal($"renewing the lease all the same: the output cannot be written: {Problem}\nerror: no lease\n", run.Error);
+        Assert.Equal($"renewing the lease all the same: the output cannot be written: {Problem}\nerror: 127.0.0.1:2379: etcdserver: requested lease not found\n", run.Error);
     }
 
     [Fact]

@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text;
-using HarmonyDB.Cli.Client;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Import;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Server.Client;
+using HarmonyDB.Server.Grpc;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
@@ -11,7 +13,7 @@ public sealed class ImporterTests
 {
     private static readonly RetryPolicy Retry = new(5, TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(40));
 
-    private readonly FakeStoreClient _client = new();
+    private readonly FakeCluster _client = new();
     private readonly ConcurrentQueue<TimeSpan> _pauses = new();
 
     [Theory]
@@ -39,12 +41,12 @@ public sealed class ImporterTests
     }
 
     [Theory]
-    [InlineData((int)RequestFailure.Unavailable)]
-    [InlineData((int)RequestFailure.OutcomeUnknown)]
-    [InlineData((int)RequestFailure.Busy)]
-    public async Task Run_TransientFailures_AreRetriedWithGrowingPauses(int failure)
+    [InlineData(GrpcStatusCode.Unavailable, "etcdserver: request timed out, leader transfer took too long")]
+    [InlineData(GrpcStatusCode.Unavailable, "etcdserver: request timed out, possibly due to previous leader failure")]
+    [InlineData(GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests")]
+    public async Task Run_TransientFailures_AreRetriedWithGrowingPauses(GrpcStatusCode code, string detail)
     {
-        _client.FailAttempt = attempt => attempt <= 4 ? new RequestFailedException((RequestFailure)failure, "election") : null;
+        _client.FailAttempt = attempt => attempt <= 4 ? new GrpcStatus(code, detail) : null;
         var summary = await RunAsync("a;1\n", 1);
 
         Assert.Equal(1, summary.Written);
@@ -56,23 +58,23 @@ public sealed class ImporterTests
     [Fact]
     public async Task Run_FailureThatStays_StopsAndNamesTheLine()
     {
-        _client.FailAttempt = _ => new RequestFailedException(RequestFailure.Unavailable, "nobody there");
-        var failure = await Assert.ThrowsAsync<RequestFailedException>(() => RunAsync("a;1\nb;2\n", 1));
+        _client.Status = null;
+        var failure = await Assert.ThrowsAsync<CommandException>(() => RunAsync("a;1\nb;2\n", 1));
 
-        Assert.Equal(RequestFailure.Unavailable, failure.Failure);
-        Assert.Contains("line 1 could not be written after 5 attempts: nobody there", failure.Message, StringComparison.Ordinal);
-        Assert.Equal(5, _client.Attempts);
+        Assert.Equal(ExitCode.Unavailable, failure.ExitCode);
+        Assert.Equal("line 1 could not be written after 5 attempts: 127.0.0.1:2379: connection refused", failure.Message);
+        Assert.Equal(4, _pauses.Count);
     }
 
     [Fact]
     public async Task Run_RefusedRecord_IsNotRetried()
     {
-        _client.FailAttempt = _ => new RequestFailedException(RequestFailure.Refused, "too large");
+        _client.FailAttempt = _ => EtcdErrors.EmptyKey;
         var text = string.Concat(Enumerable.Range(0, 5000).Select(i => $"k{i};v\n"));
-        var failure = await Assert.ThrowsAsync<RequestFailedException>(() => RunAsync(text, 4));
+        var failure = await Assert.ThrowsAsync<CommandException>(() => RunAsync(text, 4));
 
-        Assert.Equal(RequestFailure.Refused, failure.Failure);
-        Assert.EndsWith("could not be written: too large", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Failed, failure.ExitCode);
+        Assert.EndsWith("written: 127.0.0.1:2379: etcdserver: key is not provided", failure.Message, StringComparison.Ordinal);
         Assert.Empty(_pauses);
         Assert.InRange(_client.Attempts, 1, 4);
     }
@@ -80,7 +82,7 @@ public sealed class ImporterTests
     [Fact]
     public async Task Run_RecordsThatAreTooLarge_AreBadLinesAndTheOthersAreWritten()
     {
-        _client.FailAttempt = attempt => attempt > 1 ? new RequestFailedException(RequestFailure.TooLarge, "too large") : null;
+        _client.FailAttempt = attempt => attempt > 1 ? EtcdErrors.RequestTooLarge : null;
         var summary = await RunAsync("a;1\nb;22\n;\nc;3\n", 1);
         Assert.Equal((1, 0, 3), (summary.Written, summary.Retries, summary.BadLineCount));
         Assert.Equal([2, 3, 4], summary.FirstBadLines.Select(bad => bad.LineNumber));
@@ -117,7 +119,7 @@ public sealed class ImporterTests
 
     private Task<ImportSummary> RunAsync(string text, int concurrency, CancellationToken cancellationToken = default)
     {
-        var importer = new Importer(_client, concurrency, Retry, PauseAsync);
+        var importer = new Importer(_client.Connect(), concurrency, Retry, PauseAsync);
         var reader = new DelimitedReader(new MemoryStream(Encoding.UTF8.GetBytes(text)), ";", 1, "");
         return importer.RunAsync(reader, Report, cancellationToken);
     }

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
@@ -11,7 +11,7 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task Add_Address_SaysWhatToDoNextAndPrintsTheMembers()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = await CommandRun.OfAsync(client, "member", "add", "10.0.0.4:4053", "--learner");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
@@ -23,7 +23,7 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task Add_Json_IsOneDocumentWithAllMembers()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient(), "member", "add", "10.0.0.4:4053", "-w", "json");
+        var run = await CommandRun.OfAsync(new FakeCluster(), "member", "add", "10.0.0.4:4053", "-w", "json");
 
         using var json = JsonDocument.Parse(run.Output);
         Assert.Equal(2, json.RootElement.GetProperty("members").GetArrayLength());
@@ -31,7 +31,7 @@ public sealed class MemberCommandTests
 
     [Fact]
     public async Task Add_HostNameWithCapitals_IsAnAddress() =>
-        Assert.Equal(ExitCode.Success, (await CommandRun.OfAsync(new FakeStoreClient(), "member", "add", "Node4.example:4053")).ExitCode);
+        Assert.Equal(ExitCode.Success, (await CommandRun.OfAsync(new FakeCluster(), "member", "add", "Node4.example:4053")).ExitCode);
 
     [Theory]
     [InlineData("10.0.0.4")]
@@ -40,7 +40,7 @@ public sealed class MemberCommandTests
     [InlineData("")]
     public async Task Add_WhatIsNoAddress_IsAUsageError(string address)
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = await CommandRun.OfAsync(client, "member", "add", address);
 
         Assert.Equal(ExitCode.Usage, run.ExitCode);
@@ -50,7 +50,7 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task PromoteAndRemove_Id_InHexadecimalAsListed()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         client.Members.Add(new Member(0xa2, "n2", "127.0.0.1:4063", [], IsLearner: true));
         Assert.Equal(ExitCode.Success, (await CommandRun.OfAsync(client, "member", "promote", "a2")).ExitCode);
         Assert.False(client.Members[1].IsLearner);
@@ -61,7 +61,7 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task Remove_WhatIsNoId_IsAUsageErrorThatSaysWhereIdsAre()
     {
-        var run = await CommandRun.OfAsync(new FakeStoreClient(), "member", "remove", "n2");
+        var run = await CommandRun.OfAsync(new FakeCluster(), "member", "remove", "n2");
         Assert.Equal(ExitCode.Usage, run.ExitCode);
         Assert.Contains("harmony member list", run.Error, StringComparison.Ordinal);
     }
@@ -69,16 +69,16 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task Remove_Refused_SaysWhyAndFails()
     {
-        var client = new FakeStoreClient { FailAttempt = _ => new RequestFailedException(RequestFailure.Refused, "127.0.0.1:2379: etcdserver: member not found") };
+        var client = new FakeCluster { FailAttempt = _ => EtcdErrors.ToStatus(MembershipRefusal.TooFewVoters) };
         var run = await CommandRun.OfAsync(client, "member", "remove", "9");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("member not found", run.Error, StringComparison.Ordinal);
+        Assert.Contains("not enough started members", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Replace_NewMemberHasCaughtUp_TakesTheOldOnesPlaceInOneChange()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = await CommandRun.OfAsync(client, "member", "replace", "a1", "10.0.0.4:4053");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
@@ -90,7 +90,7 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task Replace_ByAVoter_IsRefusedAndRemovesNobody()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         client.Members.Add(new Member(0xa2, "n2", "n2.example:4053", [], IsLearner: false));
         var run = await CommandRun.OfAsync(client, "member", "replace", "a1", "N2.example:4053");
 
@@ -102,7 +102,7 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task Replace_ByALearnerThatIsThere_AddsNoOther()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         client.Members.Add(new Member(0xa2, "n2", "10.0.0.4:4053", [], IsLearner: true));
         var run = await CommandRun.OfAsync(client, "member", "replace", "a1", "10.0.0.4:4053");
 
@@ -114,7 +114,7 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task Replace_NewMemberNeverCatchesUp_TheOldOneStays()
     {
-        var client = new FakeStoreClient { PromotesAtOnce = false };
+        var client = new FakeCluster { PromotesAtOnce = false };
         var run = await CommandRun.OfAsync(client, "member", "replace", "a1", "10.0.0.4:4053", "--wait", "1ms");
 
         Assert.Equal(ExitCode.Unavailable, run.ExitCode);
@@ -125,7 +125,7 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task Replace_MemberThatIsNotThere_ExitsWith3AndAddsNothing()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         Assert.Equal(ExitCode.NotFound, (await CommandRun.OfAsync(client, "member", "replace", "9", "10.0.0.4:4053")).ExitCode);
         Assert.Single(client.Members);
     }
@@ -135,7 +135,7 @@ public sealed class MemberCommandTests
     [InlineData(0ul)]
     public async Task MoveLeader_TheLeaderIsAsked(ulong target, params string[] id)
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = await CommandRun.OfAsync(client, ["move-leader", .. id]);
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
@@ -147,7 +147,7 @@ public sealed class MemberCommandTests
     public async Task MoveLeader_LeaderIsAnEndpointUnderAnotherName_IsAskedThere()
     {
         var (first, second) = (FollowerOf(0xa2, "http://n2:2379"), FollowerOf(0xa2, "http://n2:2379"));
-        second.Status = second.Status! with { MemberId = 0xa2 };
+        second.Status!.Header.MemberId = 0xa2;
         var run = new CommandRun { ClientFor = endpoint => endpoint.Port == 2389 ? second : first };
         await run.RunAsync("move-leader", "--endpoints", "127.0.0.1:2379,127.0.0.1:2389");
 
@@ -180,15 +180,15 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task MoveLeader_NoLeader_ExitsWith4()
     {
-        var client = new FakeStoreClient();
-        client.Status = client.Status! with { Leader = 0 };
+        var client = new FakeCluster();
+        client.Status!.Leader = 0;
         Assert.Equal(ExitCode.Unavailable, (await CommandRun.OfAsync(client, "move-leader", "a2")).ExitCode);
     }
 
-    private static FakeStoreClient FollowerOf(ulong leader, string leaderUrl)
+    private static FakeCluster FollowerOf(ulong leader, string leaderUrl)
     {
-        var client = new FakeStoreClient();
-        client.Status = client.Status! with { Leader = leader };
+        var client = new FakeCluster();
+        client.Status!.Leader = leader;
         client.Members.Add(new Member(leader, "n2", "n2:4053", [leaderUrl], IsLearner: false));
         return client;
     }

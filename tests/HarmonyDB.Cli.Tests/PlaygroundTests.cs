@@ -96,7 +96,7 @@ public sealed class PlaygroundTests : IDisposable
     public async Task ContentReader_ManyPages_SumsUpWhatTheSourceHas()
     {
         var text = string.Concat(Enumerable.Range(0, 4500).Select(i => $"{i:x};value {i}\n"));
-        var client = new FakeStoreClient().With("p", "before").With("q", "after");
+        var client = new FakeCluster().With("p", "before").With("q", "after");
         foreach (var line in text.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             client.With("p/" + line.Split(';')[0], line);
@@ -104,11 +104,11 @@ public sealed class PlaygroundTests : IDisposable
 
         var expected = await ContentReader.ExpectAsync(new DelimitedReader(new MemoryStream(Encoding.UTF8.GetBytes(text)), ";", 1, "p/"), default);
         Assert.Equal(4500, expected.Count);
-        Assert.Equal(expected, await ContentReader.ReadAsync(client, "p/"u8.ToArray(), default));
+        Assert.Equal(expected, await ContentReader.ReadAsync(client.Connect(), "p/"u8.ToArray(), default));
         Assert.Equal(3, client.RangeRequests.Count);
 
         client.With("p/7", "changed");
-        Assert.NotEqual(expected, await ContentReader.ReadAsync(client, "p/"u8.ToArray(), default));
+        Assert.NotEqual(expected, await ContentReader.ReadAsync(client.Connect(), "p/"u8.ToArray(), default));
     }
 
     [Fact]

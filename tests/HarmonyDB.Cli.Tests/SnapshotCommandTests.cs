@@ -13,7 +13,7 @@ public sealed class SnapshotCommandTests : IDisposable
     [Fact]
     public async Task Save_WhatIsNoSnapshot_LeavesNoFile()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         client.Snapshot.Add([1, 2, 3]);
         var run = await CommandRun.OfAsync(client, "snapshot", "save", Path.Combine(_folder, "a.snapshot"));
         Assert.Equal(ExitCode.Failed, run.ExitCode);
@@ -26,7 +26,7 @@ public sealed class SnapshotCommandTests : IDisposable
     {
         var path = Path.Combine(_folder, "a.snapshot");
         await File.WriteAllTextAsync(path, "precious");
-        Assert.Equal(ExitCode.Usage, (await CommandRun.OfAsync(new FakeStoreClient(), "snapshot", "save", path)).ExitCode);
+        Assert.Equal(ExitCode.Usage, (await CommandRun.OfAsync(new FakeCluster(), "snapshot", "save", path)).ExitCode);
         Assert.Equal("precious", await File.ReadAllTextAsync(path));
     }
 
@@ -36,12 +36,12 @@ public sealed class SnapshotCommandTests : IDisposable
         var path = Path.Combine(_folder, "bad.snapshot");
         await File.WriteAllBytesAsync(path, new byte[512 + 32]);
         var data = Path.Combine(_folder, "data");
-        var status = await CommandRun.OfAsync(new FakeStoreClient(), "snapshot", "status", path);
+        var status = await CommandRun.OfAsync(new FakeCluster(), "snapshot", "status", path);
         Assert.Equal(ExitCode.Failed, status.ExitCode);
         Assert.Contains("damaged", status.Error, StringComparison.Ordinal);
         string[] restore = ["--data-dir", data, "--name", "n1", "--raft-address", "127.0.0.1:4053"];
-        Assert.Equal(ExitCode.Failed, (await CommandRun.OfAsync(new FakeStoreClient(), ["snapshot", "restore", path, .. restore])).ExitCode);
-        Assert.Equal(ExitCode.Failed, (await CommandRun.OfAsync(new FakeStoreClient(), ["snapshot", "restore", path + ".none", .. restore])).ExitCode);
+        Assert.Equal(ExitCode.Failed, (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path, .. restore])).ExitCode);
+        Assert.Equal(ExitCode.Failed, (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path + ".none", .. restore])).ExitCode);
         Assert.False(Directory.Exists(data));
     }
 }

@@ -12,7 +12,7 @@ public sealed class TxnCommandTests
     [Fact]
     public async Task Txn_AllParts_AreSentAndAnsweredInOrder()
     {
-        var client = new FakeStoreClient
+        var client = new FakeCluster
         {
             TxnAnswer = header => new TxnResult(header, true,
             [
@@ -61,12 +61,13 @@ public sealed class TxnCommandTests
     [Fact]
     public async Task Txn_AsJson_HasEtcdsNames()
     {
-        var client = new FakeStoreClient { TxnAnswer = header => new TxnResult(header, false, [new DeleteRangeResult(header, 2, [])]) };
+        var client = new FakeCluster { TxnAnswer = header => new TxnResult(header, false, [new DeleteRangeResult(header, 2, [])]) };
         var run = new CommandRun { ClientFor = _ => client, Input = "\n\ndel a\n\n" };
         await run.RunAsync("txn", "-w", "json");
         const string Header = """{"cluster_id":"1","member_id":"161","revision":"1","raft_term":"3"}""";
+        const string Nested = """{"cluster_id":"0","member_id":"0","revision":"1","raft_term":"0"}""";
         Assert.Equal(
-            $$$"""{"header":{{{Header}}},"succeeded":false,"responses":[{"response_delete_range":{"header":{{{Header}}},"deleted":"2"}}]}""" + "\n", run.Output);
+            $$$"""{"header":{{{Header}}},"succeeded":false,"responses":[{"response_delete_range":{"header":{{{Nested}}},"deleted":"2"}}]}""" + "\n", run.Output);
     }
 
     [Fact]
@@ -98,7 +99,7 @@ public sealed class TxnCommandTests
     [InlineData("\nput a b --lease=xyz", "not a lease's id")]
     public async Task Txn_MalformedLine_IsRefusedBeforeAnythingIsSent(string input, string what)
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = new CommandRun { ClientFor = _ => client, Input = input + "\n\n\n\n" };
         await run.RunAsync("txn");
         Assert.Equal(ExitCode.Usage, run.ExitCode);
@@ -115,7 +116,7 @@ public sealed class TxnCommandTests
     [InlineData("\ndel a\n\n ")]
     public async Task Txn_InputThatWasCutOff_IsRefused(string input)
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = new CommandRun { ClientFor = _ => client, Input = input };
         await run.RunAsync("txn");
         Assert.Equal(ExitCode.Usage, run.ExitCode);
@@ -126,7 +127,7 @@ public sealed class TxnCommandTests
     [Fact]
     public async Task Txn_BytesThatAreNotUtf8_AreRefused()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = new CommandRun { ClientFor = _ => client, ByteInput = new MemoryStream([.. "\nput k caf"u8, 0xe9, .. "\n\n\n"u8]) };
         await run.RunAsync("txn");
         Assert.Equal(ExitCode.Usage, run.ExitCode);
@@ -137,7 +138,7 @@ public sealed class TxnCommandTests
     [Fact]
     public async Task Txn_EmptyPrefix_IsEveryKey()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         var run = new CommandRun { ClientFor = _ => client, Input = "\nget \"\" --prefix\ndel '' --prefix\n\n\n" };
         await run.RunAsync("txn");
         Assert.True(run.ExitCode == 0, run.Error);

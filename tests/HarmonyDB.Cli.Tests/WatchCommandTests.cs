@@ -10,11 +10,12 @@ namespace HarmonyDB.Cli.Tests;
 public sealed class WatchCommandTests
 {
     [Fact]
-    public async Task Watch_Changes_PrintsALineForEach()
+    public async Task Watch_ChangesThenCompaction_PrintsALineForEachAndTheOldestRevision()
     {
         var client = Client();
         var run = await CommandRun.OfAsync(client, "watch", "--prefix", "a", "--rev", "5");
-        Assert.Equal(0, run.ExitCode);
+        Assert.Equal(ExitCode.Failed, run.ExitCode);
+        Assert.EndsWith("compacted; the oldest revision to watch from is 40\n", run.Error, StringComparison.Ordinal);
         Assert.Equal("PUT\ta1\tone\nDELETE\ta2\n", run.Output);
         var request = Assert.Single(client.WatchRequests);
         Assert.Equal((5L, "a", "b"), (request.StartRevision, Encoding.UTF8.GetString(request.Key.Span), Encoding.UTF8.GetString(request.RangeEnd.Span)));
@@ -66,11 +67,11 @@ public sealed class WatchCommandTests
     [Theory]
     [InlineData("watch", "")]
     [InlineData("watch", "a", "--rev", "-1")]
-    public async Task Watch_OfNothing_IsRefused(params string[] arguments) => Assert.NotEqual(0, (await CommandRun.OfAsync(Client(), arguments)).ExitCode);
+    public async Task Watch_OfNothing_IsRefused(params string[] arguments) => Assert.Equal(ExitCode.Usage, (await CommandRun.OfAsync(Client(), arguments)).ExitCode);
 
-    private static FakeStoreClient Client()
+    private static FakeCluster Client()
     {
-        var client = new FakeStoreClient();
+        var client = new FakeCluster();
         client.Watched.Add(new WatchResponse(Header(4), []) { IsCreated = true });
         client.Watched.Add(new WatchResponse(Header(6),
         [

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text;
 using Google.Protobuf;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Services;
 using Xunit;
 using Wire = HarmonyDB.Server.Etcd;
 
@@ -20,11 +20,11 @@ public sealed class GrpcWireTests : ServerFixture
     {
         string[] served =
         [
-            EtcdApi.Range, EtcdApi.RangeStream, EtcdApi.Put, EtcdApi.DeleteRange, EtcdApi.Txn, EtcdApi.Compact, EtcdApi.Status, EtcdApi.Alarm, EtcdApi.MoveLeader,
-            EtcdApi.Defragment, EtcdApi.Hash, EtcdApi.HashKV, EtcdApi.Snapshot,
-            EtcdApi.LeaseGrant, EtcdApi.LeaseRevoke, EtcdApi.LeaseKeepAlive, EtcdApi.LeaseTimeToLive, EtcdApi.LeaseLeases,
-            EtcdApi.Watch, EtcdApi.MemberList, EtcdApi.MemberAdd, EtcdApi.MemberRemove, EtcdApi.MemberUpdate, EtcdApi.MemberPromote,
-            EtcdApi.Authenticate, EtcdApi.AuthStatus,
+            EtcdMethods.Range, EtcdMethods.RangeStream, EtcdMethods.Put, EtcdMethods.DeleteRange, EtcdMethods.Txn, EtcdMethods.Compact, EtcdMethods.Status, EtcdMethods.Alarm, EtcdMethods.MoveLeader,
+            EtcdMethods.Defragment, EtcdMethods.Hash, EtcdMethods.HashKV, EtcdMethods.Snapshot,
+            EtcdMethods.LeaseGrant, EtcdMethods.LeaseRevoke, EtcdMethods.LeaseKeepAlive, EtcdMethods.LeaseTimeToLive, EtcdMethods.LeaseLeases,
+            EtcdMethods.Watch, EtcdMethods.MemberList, EtcdMethods.MemberAdd, EtcdMethods.MemberRemove, EtcdMethods.MemberUpdate, EtcdMethods.MemberPromote,
+            EtcdMethods.Authenticate, EtcdMethods.AuthStatus,
         ];
         var data = new TheoryData<string>();
         data.AddRange([.. RpcReflection.Descriptor.Services
@@ -36,7 +36,7 @@ public sealed class GrpcWireTests : ServerFixture
     [Fact]
     public async Task S13_MessageThatDoesNotParse_IsInternal()
     {
-        var status = await PostAsync(EtcdApi.Range, Frame([0x0A, 0xFF, 0xFF, 0xFF, 0xFF, 0x0F, 0x01]));
+        var status = await PostAsync(EtcdMethods.Range, Frame([0x0A, 0xFF, 0xFF, 0xFF, 0xFF, 0x0F, 0x01]));
         Assert.Equal(GrpcStatusCode.Internal, status.Code);
         Assert.Contains("does not parse", status.Message, StringComparison.Ordinal);
         await AssertServesAsync();
@@ -51,7 +51,7 @@ public sealed class GrpcWireTests : ServerFixture
             txn = new Wire.TxnRequest { Success = { new Wire.RequestOp { RequestTxn = txn } } };
         }
 
-        Assert.Equal(GrpcStatusCode.InvalidArgument, (await PostAsync(EtcdApi.Txn, Frame(txn.ToByteArray()))).Code);
+        Assert.Equal(GrpcStatusCode.InvalidArgument, (await PostAsync(EtcdMethods.Txn, Frame(txn.ToByteArray()))).Code);
         await AssertServesAsync();
     }
 
@@ -60,17 +60,17 @@ public sealed class GrpcWireTests : ServerFixture
     {
         foreach (var cut in Enumerable.Range(1, GoodRange.Length - 1))
         {
-            Assert.Equal(GrpcStatusCode.Internal, (await PostAsync(EtcdApi.Range, GoodRange[..cut])).Code);
+            Assert.Equal(GrpcStatusCode.Internal, (await PostAsync(EtcdMethods.Range, GoodRange[..cut])).Code);
         }
 
-        Assert.Equal(GrpcStatusCode.Internal, (await PostAsync(EtcdApi.Range, [])).Code);
+        Assert.Equal(GrpcStatusCode.Internal, (await PostAsync(EtcdMethods.Range, [])).Code);
         await AssertServesAsync();
     }
 
     [Fact]
     public async Task TwoMessages_ToAUnaryMethod_AreInternal()
     {
-        var status = await PostAsync(EtcdApi.Range, [.. GoodRange, .. GoodRange]);
+        var status = await PostAsync(EtcdMethods.Range, [.. GoodRange, .. GoodRange]);
         Assert.Equal(GrpcStatusCode.Internal, status.Code);
         Assert.Equal(0, Database.Requests);
     }
@@ -79,19 +79,19 @@ public sealed class GrpcWireTests : ServerFixture
     public async Task MessageOverTheLimit_IsRefusedByItsPrefixAlone()
     {
         const int LimitBytes = 1024 + (512 * 1024);
-        var status = await PostAsync(EtcdApi.Put, Frame([], announcedLength: LimitBytes + 1));
+        var status = await PostAsync(EtcdMethods.Put, Frame([], announcedLength: LimitBytes + 1));
         Assert.Equal(new GrpcStatus(GrpcStatusCode.ResourceExhausted, $"grpc: received message larger than max ({LimitBytes + 1} vs. {LimitBytes})"), status);
-        Assert.Equal(GrpcStatusCode.ResourceExhausted, (await PostAsync(EtcdApi.Put, Frame([], announcedLength: uint.MaxValue))).Code);
+        Assert.Equal(GrpcStatusCode.ResourceExhausted, (await PostAsync(EtcdMethods.Put, Frame([], announcedLength: uint.MaxValue))).Code);
 
         var largest = new Wire.PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[LimitBytes - 7]) };
         Assert.Equal(LimitBytes, largest.CalculateSize());
-        Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdApi.Put, Frame(largest.ToByteArray())));
+        Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdMethods.Put, Frame(largest.ToByteArray())));
     }
 
     [Fact]
     public async Task CompressedMessage_IsUnimplemented()
     {
-        var status = await PostAsync(EtcdApi.Range, Frame([1, 2, 3], compressed: 1));
+        var status = await PostAsync(EtcdMethods.Range, Frame([1, 2, 3], compressed: 1));
         Assert.Equal(GrpcStatusCode.Unimplemented, status.Code);
         Assert.Contains("compress", status.Message, StringComparison.Ordinal);
     }
@@ -99,7 +99,7 @@ public sealed class GrpcWireTests : ServerFixture
     [Fact]
     public async Task CompressedMessage_IsToldWhichEncodingIsUnderstood()
     {
-        using var request = GrpcRequest(EtcdApi.Range, Frame([1, 2, 3], compressed: 1));
+        using var request = GrpcRequest(EtcdMethods.Range, Frame([1, 2, 3], compressed: 1));
         using var response = await Http.SendAsync(request);
         Assert.Equal("identity", response.Headers.GetValues("grpc-accept-encoding").Single());
     }
@@ -122,7 +122,7 @@ public sealed class GrpcWireTests : ServerFixture
 
     [Fact]
     public async Task Authenticate_IsRefusedInTheWordsAfterWhichClientsGoOnWithoutAToken() =>
-        Assert.Equal(new GrpcStatus(GrpcStatusCode.FailedPrecondition, "etcdserver: authentication is not enabled"), await PostAsync(EtcdApi.Authenticate, Frame([])));
+        Assert.Equal(new GrpcStatus(GrpcStatusCode.FailedPrecondition, "etcdserver: authentication is not enabled"), await PostAsync(EtcdMethods.Authenticate, Frame([])));
 
     [Theory]
     [InlineData("application/json")]
@@ -130,7 +130,7 @@ public sealed class GrpcWireTests : ServerFixture
     [InlineData("application/grpc+json")]
     public async Task OtherContentType_Is415(string contentType)
     {
-        using var request = GrpcRequest(EtcdApi.Range, GoodRange, contentType);
+        using var request = GrpcRequest(EtcdMethods.Range, GoodRange, contentType);
         using var response = await Http.SendAsync(request);
         Assert.Equal(HttpStatusCode.UnsupportedMediaType, response.StatusCode);
     }
@@ -141,7 +141,7 @@ public sealed class GrpcWireTests : ServerFixture
     public async Task AuthorityThatIsNoHost_AsOfOlderClients_IsServed(string authority)
     {
         // Header fields of HPACK's static table, the first two with their values: :method POST, :scheme http; :path, :authority, content-type.
-        byte[] headers = [0x83, 0x86, 0x04, .. Text(EtcdApi.Range), 0x01, .. Text(authority), 0x0F, 0x10, .. Text("application/grpc")];
+        byte[] headers = [0x83, 0x86, 0x04, .. Text(EtcdMethods.Range), 0x01, .. Text(authority), 0x0F, 0x10, .. Text("application/grpc")];
         using var socket = await ConnectAsync();
         await socket.SendAsync((byte[])
         [
@@ -156,7 +156,7 @@ public sealed class GrpcWireTests : ServerFixture
     [Fact]
     public async Task GrpcOverHttp11_Is426()
     {
-        using var request = GrpcRequest(EtcdApi.Range, GoodRange);
+        using var request = GrpcRequest(EtcdMethods.Range, GoodRange);
         request.Version = HttpVersion.Version11;
         using var response = await Http.SendAsync(request);
         Assert.Equal(HttpStatusCode.UpgradeRequired, response.StatusCode);
@@ -166,10 +166,10 @@ public sealed class GrpcWireTests : ServerFixture
     public async Task GrpcTimeout_Passes_IsDeadlineExceeded()
     {
         Database.Wait = token => Task.Delay(Timeout.Infinite, token);
-        Assert.Equal(GrpcStatusCode.DeadlineExceeded, (await PostAsync(EtcdApi.Range, GoodRange, timeout: "5m")).Code);
+        Assert.Equal(GrpcStatusCode.DeadlineExceeded, (await PostAsync(EtcdMethods.Range, GoodRange, timeout: "5m")).Code);
         Database.Wait = _ => Task.CompletedTask;
-        Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdApi.Range, GoodRange, timeout: "99999999H"));
-        Assert.Equal(GrpcStatusCode.Internal, (await PostAsync(EtcdApi.Range, GoodRange, timeout: "5 minutes")).Code);
+        Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdMethods.Range, GoodRange, timeout: "99999999H"));
+        Assert.Equal(GrpcStatusCode.Internal, (await PostAsync(EtcdMethods.Range, GoodRange, timeout: "5 minutes")).Code);
     }
 
     [Fact]
@@ -186,7 +186,7 @@ public sealed class GrpcWireTests : ServerFixture
                 body = Frame(body);
             }
 
-            var status = await PostAsync(EtcdApi.DeleteRange, body);
+            var status = await PostAsync(EtcdMethods.DeleteRange, body);
             Assert.True(
                 status.Code is GrpcStatusCode.Ok or GrpcStatusCode.Internal or GrpcStatusCode.InvalidArgument or GrpcStatusCode.ResourceExhausted
                     or GrpcStatusCode.Unimplemented,
@@ -216,5 +216,5 @@ public sealed class GrpcWireTests : ServerFixture
 
     private static byte[] Http2Frame(byte type, byte flags, byte stream, byte[] payload) => [0, 0, (byte)payload.Length, type, flags, 0, 0, 0, stream, .. payload];
 
-    private async Task AssertServesAsync() => Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdApi.Range, GoodRange));
+    private async Task AssertServesAsync() => Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdMethods.Range, GoodRange));
 }

@@ -136,16 +136,16 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         var answers = new AnswerBudget(3 << 20);
         await using var server = await ServeAsync(answers, TimeSpan.FromMinutes(1));
 
-        using var response = await AskAsync(server, EtcdApi.Range, await PutUnreadAsync());
+        using var response = await AskAsync(server, EtcdMethods.Range, await PutUnreadAsync());
         Assert.InRange(answers.Bytes, UnreadBytes, 128 * 1024);
         Assert.InRange((await response.Content.ReadAsByteArrayAsync()).Length, UnreadBytes, 128 * 1024);
         await UntilFreeAsync(answers);
     }
 
     [Theory(Timeout = TestTimeoutMilliseconds)]
-    [InlineData(EtcdApi.Range, true)]
-    [InlineData(EtcdApi.Range, false)]
-    [InlineData(EtcdApi.RangeStream, true)]
+    [InlineData(EtcdMethods.Range, true)]
+    [InlineData(EtcdMethods.Range, false)]
+    [InlineData(EtcdMethods.RangeStream, true)]
     [InlineData("/v3/kv/range", false)]
     public async Task S1_ACallerThatStopsReading_IsCutOff_AndItsMemoryIsFree(string path, bool isLarge)
     {
@@ -159,9 +159,9 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     }
 
     [Theory(Timeout = TestTimeoutMilliseconds)]
-    [InlineData(EtcdApi.Put)]
-    [InlineData(EtcdApi.DeleteRange)]
-    [InlineData(EtcdApi.Txn)]
+    [InlineData(EtcdMethods.Put)]
+    [InlineData(EtcdMethods.DeleteRange)]
+    [InlineData(EtcdMethods.Txn)]
     [InlineData("/v3/kv/txn")]
     public async Task S1_AWriterThatStopsReading_CountsAsACallUntilItIsCutOff(string path)
     {
@@ -170,8 +170,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         var put = new Etcd.PutRequest { Key = read.Key, IgnoreValue = true, PrevKv = true };
         using var response = await AskAsync(server, path, path switch
         {
-            EtcdApi.Put => put,
-            EtcdApi.DeleteRange => new Etcd.DeleteRangeRequest { Key = read.Key, PrevKv = true },
+            EtcdMethods.Put => put,
+            EtcdMethods.DeleteRange => new Etcd.DeleteRangeRequest { Key = read.Key, PrevKv = true },
             _ => new Etcd.TxnRequest { Success = { new RequestOp { RequestPut = put }, new RequestOp { RequestRange = read } } },
         });
 
@@ -184,14 +184,14 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
 
         async Task<bool> IsFreeAsync()
         {
-            using var other = await AskAsync(server, EtcdApi.Range, new Etcd.RangeRequest { Key = First });
+            using var other = await AskAsync(server, EtcdMethods.Range, new Etcd.RangeRequest { Key = First });
             return (await other.Content.ReadAsByteArrayAsync()).Length > 0;
         }
     }
 
     [Theory(Timeout = TestTimeoutMilliseconds)]
-    [InlineData(EtcdApi.Range)]
-    [InlineData(EtcdApi.RangeStream)]
+    [InlineData(EtcdMethods.Range)]
+    [InlineData(EtcdMethods.RangeStream)]
     public async Task S1_ACallerThatReadsALargeValueSlowly_GetsItWhole(string path)
     {
         const int valueBytes = 1 << 20;
@@ -205,7 +205,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         var taken = answers.Bytes;
 
         // Somebody who asks for less, and later, is cut off first.
-        using var stopped = await AskAsync(server, EtcdApi.Range, smaller);
+        using var stopped = await AskAsync(server, EtcdMethods.Range, smaller);
         await UntilFreeAsync(answers, taken);
         await body.ReadExactlyAsync(new byte[valueBytes]);
     }
@@ -214,7 +214,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     public async Task S1_CallersThatStopReadingTheirSnapshots_GiveTheirTurnsBack()
     {
         await using var server = await ServeAsync(new AnswerBudget(3 << 20), TimeSpan.FromMilliseconds(200));
-        var stuck = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => AskAsync(server, EtcdApi.Snapshot, new SnapshotRequest())));
+        var stuck = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => AskAsync(server, EtcdMethods.Snapshot, new SnapshotRequest())));
         foreach (var response in stuck)
         {
             await (await response.Content.ReadAsStreamAsync()).ReadExactlyAsync(new byte[1]);
@@ -372,8 +372,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
 
     private async Task<List<RangeResponse>> StreamAsync(Etcd.RangeRequest request)
     {
-        using var stream = await new StreamingCaller(_full.Http, 1 << 20).OpenAsync<Etcd.RangeRequest, RangeStreamResponse>(
-            _full.Node!.ClientEndpoint, EtcdApi.RangeStream, RangeStreamResponse.Parser, TimeSpan.FromSeconds(30), CancellationToken.None, request);
+        using var stream = await new GrpcTransport(_full.Http, 1 << 20).OpenAsync<Etcd.RangeRequest, RangeStreamResponse>(
+            _full.Node!.ClientEndpoint, EtcdMethods.RangeStream, RangeStreamResponse.Parser, TimeSpan.FromSeconds(30), CancellationToken.None, request);
         var pieces = new List<RangeResponse>();
         while (await stream.ReadAsync() is { } piece)
         {
@@ -386,8 +386,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     private async Task<EtcdStream<Etcd.WatchRequest, Etcd.WatchResponse>> WatchAsync(string key)
     {
         var request = new Etcd.WatchRequest { CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFromUtf8(key) } };
-        var stream = await new StreamingCaller(_full.Http, int.MaxValue).OpenAsync<Etcd.WatchRequest, Etcd.WatchResponse>(
-            _full.Node!.ClientEndpoint, EtcdApi.Watch, Etcd.WatchResponse.Parser, TimeSpan.FromSeconds(30), CancellationToken.None, request, goesOn: true);
+        var stream = await new GrpcTransport(_full.Http, int.MaxValue).OpenAsync<Etcd.WatchRequest, Etcd.WatchResponse>(
+            _full.Node!.ClientEndpoint, EtcdMethods.Watch, Etcd.WatchResponse.Parser, TimeSpan.FromSeconds(30), CancellationToken.None, request, goesOn: true);
         Assert.True((await stream.ReadAsync())!.Created);
         return stream;
     }

@@ -101,12 +101,12 @@ public sealed class LeaderRequirementTests : ServerFixture
     {
         using var deadline = new CancellationTokenSource(Patience);
         await response.Content.CopyToAsync(Stream.Null, deadline.Token);
-        return GrpcHttp.StatusOf(response);
+        return StatusOf(response);
     }
 
     private async Task<GrpcStatus> CallAsync(string? header)
     {
-        using var request = GrpcRequest(EtcdApi.Range, Frame(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }.ToByteArray()));
+        using var request = GrpcRequest(EtcdMethods.Range, Frame(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }.ToByteArray()));
         if (header is not null)
         {
             request.Headers.Add(HeaderName, header);
@@ -114,14 +114,15 @@ public sealed class LeaderRequirementTests : ServerFixture
 
         using var response = await Http.SendAsync(request);
         await response.Content.ReadAsByteArrayAsync();
-        return GrpcHttp.StatusOf(response);
+        return StatusOf(response);
     }
 
     // The body never ends, as that of a client that may create more watches.
     private async Task<HttpResponseMessage> OpenAsync(string? header)
     {
-        var request = GrpcRequest(EtcdApi.Watch, []);
-        var body = new RequestPipeContent();
+        var request = GrpcRequest(EtcdMethods.Watch, []);
+        var watch = new WatchCreateRequest { Key = ByteString.CopyFromUtf8("a") };
+        var body = new OpenEndedContent(new WatchRequest { CreateRequest = watch });
         body.Headers.ContentType = request.Content!.Headers.ContentType;
         request.Content = body;
         if (header is not null)
@@ -129,7 +130,6 @@ public sealed class LeaderRequirementTests : ServerFixture
             request.Headers.Add(HeaderName, header);
         }
 
-        await body.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFromUtf8("a") } }, default);
         return await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
     }
 

@@ -3,7 +3,6 @@ using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Services;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;
@@ -57,7 +56,7 @@ public sealed class LeaseServiceTests : ServerFixture
             await stream.WriteAsync(new LeaseKeepAliveRequest { ID = i % 2 == 0 ? 5 : 6 });
         }
 
-        stream.CompleteWriting();
+        await stream.CompleteWritingAsync();
         for (var i = 0; i < 500; i++)
         {
             var renewed = (await stream.ReadAsync())!;
@@ -80,8 +79,8 @@ public sealed class LeaseServiceTests : ServerFixture
         Assert.Equal((GrpcStatusCode.Unavailable, "etcdserver: no leader"), (failed.StatusCode, failed.Detail));
     }
 
-    private Task<EtcdStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>> OpenAsync() => new StreamingCaller(Http, int.MaxValue).OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
-        Server.Url, EtcdApi.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, Patience, CancellationToken.None);
+    private Task<EtcdStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>> OpenAsync() => new GrpcTransport(Http, int.MaxValue).OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
+        Server.Url, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, Patience, CancellationToken.None);
 
     [Fact]
     public async Task Revoke_OfNoLease_IsNotFound()

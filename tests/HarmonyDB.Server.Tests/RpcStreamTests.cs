@@ -51,14 +51,14 @@ public sealed class RpcStreamTests : IAsyncLifetime
             Assert.Equal(i, (await ReadAsync(stream))!.WatchId);
         }
 
-        stream.CompleteWriting();
+        await stream.CompleteWritingAsync();
         Assert.Null(await ReadAsync(stream));
     }
 
     [Fact]
     public async Task OneMessageIn_AnyNumberOut()
     {
-        using var stream = await new StreamingCaller(_http, int.MaxValue).OpenAsync<SnapshotRequest, SnapshotResponse>(
+        using var stream = await new GrpcTransport(_http, int.MaxValue).OpenAsync<SnapshotRequest, SnapshotResponse>(
             _server!.Url, OneWayPath, SnapshotResponse.Parser, Patience, _deadline.Token, new SnapshotRequest());
         for (var i = 3; i > 0; i--)
         {
@@ -123,7 +123,7 @@ public sealed class RpcStreamTests : IAsyncLifetime
         request.Content.Headers.ContentType = new("application/grpc");
         request.Headers.Add(GrpcTimeout.Header, "5m");
         using var response = await _http.SendAsync(request, _deadline.Token);
-        Assert.Equal(GrpcStatusCode.DeadlineExceeded, GrpcHttp.StatusOf(response).Code);
+        Assert.Equal(GrpcStatusCode.DeadlineExceeded, ServerFixture.StatusOf(response).Code);
     }
 
     [Fact]
@@ -170,7 +170,7 @@ public sealed class RpcStreamTests : IAsyncLifetime
             using var third = await OpenAsync();
             var exception = await Assert.ThrowsAsync<EtcdException>(() => ReadAsync(third));
             Assert.Equal(GrpcStatusCode.ResourceExhausted, exception.StatusCode);
-            second.CompleteWriting();
+            await second.CompleteWritingAsync();
             Assert.Null(await ReadAsync(second));
         }
 
@@ -209,7 +209,7 @@ public sealed class RpcStreamTests : IAsyncLifetime
         }
     }
 
-    private Task<EtcdStream<WatchRequest, WatchResponse>> OpenAsync() => new StreamingCaller(_http, int.MaxValue)
+    private Task<EtcdStream<WatchRequest, WatchResponse>> OpenAsync() => new GrpcTransport(_http, int.MaxValue)
         .OpenAsync<WatchRequest, WatchResponse>(_server!.Url, Path, WatchResponse.Parser, Patience, _deadline.Token);
 
     private Task<WatchResponse?> ReadAsync(EtcdStream<WatchRequest, WatchResponse> stream) => stream.ReadAsync(_deadline.Token).AsTask();

@@ -67,9 +67,16 @@ public abstract class ServerFixture : IAsyncLifetime
         using var response = await Http.SendAsync(request);
         await response.Content.ReadAsByteArrayAsync();
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
-        var code = int.Parse(response.TrailingHeaders.GetValues(GrpcStatus.CodeHeader).Single(), System.Globalization.CultureInfo.InvariantCulture);
-        var text = response.TrailingHeaders.TryGetValues(GrpcStatus.MessageHeader, out var values) ? PercentEncoding.Decode(values.Single()) : "";
-        return new GrpcStatus((GrpcStatusCode)code, text);
+        return StatusOf(response);
+    }
+
+    /// <summary>The status in the trailers of a response that was read to its end.</summary>
+    internal static GrpcStatus StatusOf(HttpResponseMessage response)
+    {
+        var trailers = response.TrailingHeaders;
+        var code = Enum.Parse<GrpcStatusCode>(trailers.GetValues(GrpcStatus.CodeHeader).Single());
+        var text = trailers.TryGetValues(GrpcStatus.MessageHeader, out var values) ? values.Single() : "";
+        return new GrpcStatus(code, Uri.UnescapeDataString(text));
     }
 
     private protected static HttpRequestMessage GrpcRequest(string path, byte[] body, string contentType = "application/grpc")

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Text;
 using Google.Protobuf;
 using HarmonyDB.Client;
-using HarmonyDB.Server.Services;
+using HarmonyDB.Server.Client;
 using Xunit;
 using Wire = HarmonyDB.Server.Etcd;
 
@@ -32,7 +32,7 @@ public sealed class TraceTests : ServerFixture
         };
         ActivitySource.AddActivityListener(listener);
 
-        using (var grpc = Traced(GrpcRequest(EtcdApi.Range, Range)))
+        using (var grpc = Traced(GrpcRequest(EtcdMethods.Range, Range)))
         using (var answer = await Http.SendAsync(grpc))
         {
             await answer.Content.ReadAsByteArrayAsync();

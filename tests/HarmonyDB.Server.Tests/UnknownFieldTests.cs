@@ -1,7 +1,7 @@
 using Google.Protobuf;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Services;
 using Xunit;
 
 namespace HarmonyDB.Server.Tests;
@@ -16,7 +16,7 @@ public sealed class UnknownFieldTests : ServerFixture
 
         // Field 500: a number, then bytes.
         byte[] unknown = [0xa0, 0x1f, 0x07, 0xa2, 0x1f, 0x02, 0x01, 0x02];
-        Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdApi.Put, Frame([.. unknown, .. known, .. unknown])));
+        Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdMethods.Put, Frame([.. unknown, .. known, .. unknown])));
         var found = await Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") });
         Assert.Equal("1", Assert.Single(found.Kvs).Value.ToStringUtf8());
     }

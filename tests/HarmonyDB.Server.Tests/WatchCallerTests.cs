@@ -62,7 +62,7 @@ public sealed class WatchCallerTests
     }
 
     private static IAsyncEnumerator<WatchResponse> Watch(HttpClient http, long startRevision = 0, bool progressNotify = false) =>
-        new WatchCaller(new StreamingCaller(http, int.MaxValue), [new Uri("http://127.0.0.1:2379")], Patience)
+        new WatchCaller(new GrpcTransport(http, int.MaxValue), [new Uri("http://127.0.0.1:2379")], Patience)
             .WatchAsync(new WatchCreateRequest { StartRevision = startRevision, ProgressNotify = progressNotify }, null, 0, default).GetAsyncEnumerator();
 
     /// <summary>As etcd it answers nothing, not even with headers, before it has read a message. Then it says that the watch is created, and breaks off.</summary>
@@ -88,7 +88,9 @@ public sealed class WatchCallerTests
                 GrpcFrame.Write(answer, new WatchResponse { Header = new ResponseHeader { ClusterId = clusters[StartRevisions.Count - 1], Revision = 9 } });
             }
 
-            return new HttpResponseMessage { Content = new ByteArrayContent(answer.WrittenSpan.ToArray()) };
+            var content = new ByteArrayContent(answer.WrittenSpan.ToArray());
+            content.Headers.ContentType = new("application/grpc");
+            return new HttpResponseMessage { Version = new(2, 0), Content = content };
         }
     }
 }

@@ -1,11 +1,8 @@
-using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using Google.Protobuf;
-using Google.Protobuf.Reflection;
+using Grpc.Core;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
-using HarmonyDB.Server.Grpc;
 using Xunit;
 using Wire = HarmonyDB.Server.Etcd;
 
@@ -68,11 +65,11 @@ public sealed class WatchProgressTests : ServerFixture
         Assert.True(await next);
     }
 
-    [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task Request_MadeThreeTimes_ConnectionBreaksAfterTwoAnswers_IsMadeOnceMore()
+    [Fact]
+    public void Request_MadeThreeTimes_ConnectionBreaksAfterTwoAnswers_IsMadeOnceMore()
     {
         using var requests = new ProgressRequests(_progress);
-        using var first = StreamOf(new RequestPipeContent());
+        using var first = StreamOf(new SentMessages());
         requests.GoOnWith(first);
         _progress.Request();
         _progress.Request();
@@ -80,11 +77,10 @@ public sealed class WatchProgressTests : ServerFixture
         requests.Received(new Wire.WatchResponse { WatchId = -1 });
         requests.Received(new Wire.WatchResponse { WatchId = -1 });
 
-        var asked = new RequestPipeContent();
+        var asked = new SentMessages();
         using var second = StreamOf(asked);
         requests.GoOnWith(second);
-        second.CompleteWriting();
-        Assert.NotEmpty(await asked.ReadAsByteArrayAsync());
+        Assert.Equal(1, asked.Count);
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -100,24 +96,10 @@ public sealed class WatchProgressTests : ServerFixture
         await (await _opened.Reader.ReadAsync()).Asked.Task;
     }
 
-    [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task Write_CallEndsMeanwhile_KeepsItsMemoryUntilItIsDone()
-    {
-        var requests = new RequestPipeContent();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => requests.CopyToAsync(Stream.Null, new CancellationToken(canceled: true)));
-        var end = new Thread(requests.Complete) { IsBackground = true };
-        var message = new InterruptedMessage(() =>
-        {
-            end.Start();
-            SpinWait.SpinUntil(() => (end.ThreadState & (ThreadState.WaitSleepJoin | ThreadState.Stopped)) != 0);
-        });
-        Assert.False(await requests.WriteAsync(message, CancellationToken.None));
-        end.Join();
-    }
-
-    private static EtcdStream<Wire.WatchRequest, Wire.WatchResponse> StreamOf(RequestPipeContent requests) => new(
-        new Uri("http://127.0.0.1"), new HttpRequestMessage { Content = requests }, requests, new HttpResponseMessage(),
-        new GrpcMessageReader(PipeReader.Create(Stream.Null), messageBytesMax: 1), Wire.WatchResponse.Parser, CancellationToken.None);
+    private static EtcdStream<Wire.WatchRequest, Wire.WatchResponse> StreamOf(SentMessages sent) => new(
+        new Uri("http://127.0.0.1"),
+        new AsyncDuplexStreamingCall<OutgoingMessage, Wire.WatchResponse>(sent, null!, null!, null!, null!, () => { }),
+        CancellationToken.None);
 
     private IAsyncEnumerator<WatchResponse> Watch(HarmonyDbClient client)
     {
@@ -137,27 +119,15 @@ public sealed class WatchProgressTests : ServerFixture
         }
     }
 
-    /// <summary>A request for progress; something happens while it is written.</summary>
-    private sealed class InterruptedMessage(Action interrupt) : IBufferMessage
+    private sealed class SentMessages : IClientStreamWriter<OutgoingMessage>
     {
-        private readonly Wire.WatchRequest _request = new() { ProgressRequest = new Wire.WatchProgressRequest() };
+        public int Count { get; private set; }
 
-        public MessageDescriptor Descriptor => Wire.WatchRequest.Descriptor;
+        public WriteOptions? WriteOptions { get; set; }
 
-        public int CalculateSize() => 2 * _request.CalculateSize();
+        public Task WriteAsync(OutgoingMessage message) => Task.FromResult(++Count);
 
-        public void InternalWriteTo(ref WriteContext output)
-        {
-            ((IBufferMessage)_request).InternalWriteTo(ref output);
-            interrupt();
-            ((IBufferMessage)_request).InternalWriteTo(ref output);
-        }
-
-        public void WriteTo(CodedOutputStream output) => _request.WriteTo(output);
-
-        public void MergeFrom(CodedInputStream input) => _request.MergeFrom(input);
-
-        public void InternalMergeFrom(ref ParseContext input) => ((IBufferMessage)_request).InternalMergeFrom(ref input);
+        public Task CompleteAsync() => Task.CompletedTask;
     }
 
     private sealed class Opened

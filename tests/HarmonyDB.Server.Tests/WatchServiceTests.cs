@@ -4,7 +4,6 @@ using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Services;
 using Xunit;
 using Wire = HarmonyDB.Server.Etcd;
 
@@ -346,7 +345,7 @@ public sealed class WatchServiceTests : ServerFixture
         using (var stream = await OpenAsync())
         {
             await stream.WriteAsync(Create("a"));
-            stream.CompleteWriting();
+            await stream.CompleteWritingAsync();
             Assert.True((await ReadAsync(stream)).Created);
             Tell("a", Events(12, "a"));
             Assert.Equal(12, (await ReadAsync(stream)).Header.Revision);
@@ -460,8 +459,8 @@ public sealed class WatchServiceTests : ServerFixture
     private async Task<EtcdStream<Wire.WatchRequest, Wire.WatchResponse>> OpenAsync()
     {
         Prepare();
-        return await new StreamingCaller(_http, int.MaxValue)
-            .OpenAsync<Wire.WatchRequest, Wire.WatchResponse>(Server.Url, EtcdApi.Watch, Wire.WatchResponse.Parser, Patience, default);
+        return await new GrpcTransport(_http, int.MaxValue)
+            .OpenAsync<Wire.WatchRequest, Wire.WatchResponse>(Server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, Patience, default);
     }
 
     private static async Task<Wire.WatchResponse> ReadAsync(EtcdStream<Wire.WatchRequest, Wire.WatchResponse> stream) =>

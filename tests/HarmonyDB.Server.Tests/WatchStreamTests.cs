@@ -33,7 +33,7 @@ public sealed class WatchStreamTests : ServerFixture
         await stream.WriteAsync(Create("a"));
         Assert.True((await ReadAsync(stream))!.Created);
         await stream.WriteAsync(new Wire.WatchRequest { CancelRequest = new Wire.WatchCancelRequest() });
-        stream.CompleteWriting();
+        await stream.CompleteWritingAsync();
         Assert.True((await ReadAsync(stream))!.Canceled);
         Assert.Null(await ReadAsync(stream));
     }
@@ -173,7 +173,7 @@ public sealed class WatchStreamTests : ServerFixture
     {
         Database.Watch = (request, cancellation) => TellLargeAsync(request, 10 * PartBytes, isFragment: false, cancellation);
         _happens.SetResult();
-        var watch = new StreamingMethod<Wire.WatchRequest, Wire.WatchResponse>(EtcdApi.Watch, Wire.WatchRequest.Parser, async stream =>
+        var watch = new StreamingMethod<Wire.WatchRequest, Wire.WatchResponse>(EtcdMethods.Watch, Wire.WatchRequest.Parser, async stream =>
         {
             await using var caller = new StreamCaller(() => { });
             using var watches = new WatchStream(Database, stream, new WholeRevisions(Patience), new LargeResponses(0, TimeSpan.FromDays(1)), caller);
@@ -250,6 +250,6 @@ public sealed class WatchStreamTests : ServerFixture
     }
 
     private async Task<EtcdStream<Wire.WatchRequest, Wire.WatchResponse>> OpenAsync(HarmonyServer server) =>
-        await new StreamingCaller(_http, int.MaxValue).OpenAsync<Wire.WatchRequest, Wire.WatchResponse>(
-            server.Url, EtcdApi.Watch, Wire.WatchResponse.Parser, Patience, default);
+        await new GrpcTransport(_http, int.MaxValue).OpenAsync<Wire.WatchRequest, Wire.WatchResponse>(
+            server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, Patience, default);
 }

@@ -1,5 +1,6 @@
 using Mono.Cecil;
 using Xunit;
+using static HarmonyDB.Tests.TypeUsage;
 
 namespace HarmonyDB.Tests;
 
@@ -18,15 +19,10 @@ public sealed class ArchitectureTests
     [Fact]
     public void Folders_ReferenceOnlyFoldersBelowThem()
     {
-        IEnumerable<string> upward =
-            from type in Module.GetTypes()
-            where Outermost(type).Namespace.StartsWith("HarmonyDB", StringComparison.Ordinal)
-            from used in UsedTypes(type)
-            where used.Scope == Module && Outermost(used).Namespace.StartsWith("HarmonyDB", StringComparison.Ordinal)
-            where LayerOf(used) < LayerOf(type)
-            select $"{Outermost(type).FullName} -> {Outermost(used).FullName}";
+        // A public type keeps its namespace when its file moves.
+        Dictionary<string, string> moved = new() { [nameof(NodeStopReason)] = "Node" };
 
-        Assert.Equal("", string.Join('\n', upward.Distinct()));
+        Assert.Equal("", UpwardReferences(Module, "HarmonyDB", Layers, moved));
     }
 
     // The analyzer has one list for a whole project, so it can enforce this list only in HarmonyDB.Raft.
@@ -51,43 +47,4 @@ public sealed class ArchitectureTests
 
         Assert.Equal("", string.Join('\n', violations.Distinct()));
     }
-
-    private static int LayerOf(TypeReference type)
-    {
-        TypeReference outermost = Outermost(type);
-
-        // A public type keeps its namespace when its file moves.
-        string folder = outermost.Name == nameof(NodeStopReason)
-            ? "Node"
-            : outermost.Namespace.Split('.').ElementAtOrDefault(1) ?? "";
-        Assert.Contains(folder, Layers);
-        return Array.IndexOf(Layers, folder);
-    }
-
-    private static TypeReference Outermost(TypeReference type) =>
-        type.DeclaringType is { } outer ? Outermost(outer) : type;
-
-    private static IEnumerable<MemberReference> UsedMembers(TypeDefinition type) => type.Methods
-        .Where(method => method.HasBody)
-        .SelectMany(method => method.Body.Instructions)
-        .Select(instruction => instruction.Operand)
-        .OfType<MemberReference>();
-
-    private static IEnumerable<TypeReference> UsedTypes(TypeDefinition type) => UsedMembers(type)
-        .SelectMany(member => member is GenericInstanceMethod generic
-            ? generic.GenericArguments.Append(member.DeclaringType)
-            : [member as TypeReference ?? member.DeclaringType])
-        .Concat(type.Fields.Select(field => field.FieldType))
-        .Concat(type.Methods.SelectMany(m => m.Parameters.Select(p => p.ParameterType).Append(m.ReturnType)))
-        .Concat(type.Interfaces.Select(implemented => implemented.InterfaceType))
-        .Append(type.BaseType)
-        .SelectMany(Components);
-
-    private static IEnumerable<TypeReference> Components(TypeReference? type) => type switch
-    {
-        null or GenericParameter => [],
-        GenericInstanceType generic => generic.GenericArguments.SelectMany(Components).Append(generic.ElementType),
-        TypeSpecification specification => Components(specification.ElementType),
-        _ => [type],
-    };
 }

@@ -1,4 +1,3 @@
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Server.Client;
 
@@ -6,7 +5,7 @@ namespace HarmonyDB.Cli.CommandLine;
 
 /// <summary>What commands have of the world around them, so that tests can give them another one.</summary>
 /// <param name="Terminal">Where they write.</param>
-/// <param name="Connect">Makes a client for a list of endpoints; the duration bounds each request, and null for TLS says nothing of it.</param>
+/// <param name="CreateClient">Creates a client.</param>
 /// <param name="EnvironmentVariable">Reads an environment variable.</param>
 /// <param name="OpenInput">Opens the standard input.</param>
 /// <param name="OpenOutput">Opens the standard output for bytes; writing them fails once nobody reads it any more.</param>
@@ -14,7 +13,7 @@ namespace HarmonyDB.Cli.CommandLine;
 /// <param name="OutputReaderGone">Gives a token that is cancelled once nobody reads the standard output any more.</param>
 internal sealed record CommandHost(
     Terminal Terminal,
-    Func<IReadOnlyList<Uri>, TimeSpan, TlsClientOptions?, IStoreClient> Connect,
+    Func<EtcdClientOptions, EtcdClient> CreateClient,
     Func<string, string?> EnvironmentVariable,
     Func<Stream> OpenInput,
     Func<Stream> OpenOutput,
@@ -24,10 +23,20 @@ internal sealed record CommandHost(
     /// <summary>The real world.</summary>
     public static CommandHost System() => new(
         Terminal.System(),
-        (endpoints, timeout, tls) => new EtcdStoreClient(endpoints, timeout, tls),
+        options => new EtcdClient(options),
         Environment.GetEnvironmentVariable,
         Console.OpenStandardInput,
         StandardOutputStream.Open,
         TimeProvider.System,
         OutputReader.Gone);
+
+    /// <summary>Creates a client for some nodes; <paramref name="timeout"/> bounds each request.</summary>
+    /// <exception cref="ArgumentException">A TLS file cannot be used.</exception>
+    public EtcdClient Connect(IReadOnlyList<Uri> endpoints, TimeSpan timeout, TlsClientOptions? tls = null) =>
+        CreateClient(new EtcdClientOptions
+        {
+            Endpoints = [.. endpoints.Select(endpoint => endpoint.GetLeftPart(UriPartial.Authority))],
+            RequestTimeout = timeout,
+            Tls = tls,
+        });
 }

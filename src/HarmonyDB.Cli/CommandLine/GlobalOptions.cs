@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.CommandLine;
 
@@ -98,15 +98,15 @@ internal sealed class GlobalOptions
     public OutputFormat Format(ParseResult result) => result.GetValue(_writeOut) == "json" ? OutputFormat.Json : OutputFormat.Table;
 
     /// <summary>A client for all endpoints.</summary>
-    public IStoreClient Connect(ParseResult result) => Connect(result, Endpoints(result));
+    public HarmonyDbClient Connect(ParseResult result) => new(ConnectEtcd(result));
 
-    /// <summary>A client for some endpoints.</summary>
+    /// <summary>A client in etcd's messages, for all endpoints or for the given ones.</summary>
     /// <exception cref="CommandException">A file for TLS cannot be used.</exception>
-    public IStoreClient Connect(ParseResult result, IReadOnlyList<Uri> endpoints)
+    public EtcdClient ConnectEtcd(ParseResult result, IReadOnlyList<Uri>? endpoints = null)
     {
         try
         {
-            return _host.Connect(endpoints, Timeout(result), _tls.Read(result));
+            return _host.Connect(endpoints ?? Endpoints(result), Timeout(result), _tls.Read(result));
         }
         catch (ArgumentException exception)
         {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.Members;
 using HarmonyDB.Cli.Errors;
@@ -40,7 +39,7 @@ internal sealed class StatusCommand : ICommand
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         var reports = await Task.WhenAll(_globals.Endpoints(arguments).Select(
-            endpoint => EndpointReport.AskAsync(endpoint, endpoints => _globals.Connect(arguments, endpoints), cancellationToken)));
+            endpoint => EndpointReport.AskAsync(endpoint, endpoints => _globals.ConnectEtcd(arguments, endpoints), cancellationToken)));
         if (_globals.Format(arguments) == OutputFormat.Json)
         {
             _host.Terminal.WriteLine(JsonReport.Status(reports));
@@ -58,9 +57,9 @@ internal sealed class StatusCommand : ICommand
         _host.Terminal.WriteTable(Columns, reports.Select(report => (IReadOnlyList<string>)(report.Status is { } status
             ?
             [
-                report.Endpoint, report.Name, MemberId.Text(status.MemberId), report.Role, MemberId.Text(status.Leader),
-                $"{status.Term}", $"{status.RaftIndex}", $"{status.AppliedIndex}", $"{status.Revision}", ByteText.Size(status.StoreBytes),
-                string.Join("; ", status.Errors),
+                report.Endpoint, report.Name, MemberId.Text(status.Header.MemberId), report.Role, MemberId.Text(status.Leader),
+                $"{status.RaftTerm}", $"{status.RaftIndex}", $"{status.RaftAppliedIndex}", $"{status.Header.Revision}", ByteText.Size(status.DbSize),
+                string.Join("; ", report.Errors),
             ]
             : [report.Endpoint, "", "", report.Role, "", "", "", "", "", "", ""])));
         foreach (var error in reports.Select(report => report.Error).OfType<string>())

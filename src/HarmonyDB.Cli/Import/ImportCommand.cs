@@ -81,7 +81,7 @@ internal sealed class ImportCommand : ICommand
             arguments.GetValue(_keyField),
             arguments.GetValue(_prefix) ?? "");
 
-        await using var client = _globals.Connect(arguments);
+        using var client = _globals.Connect(arguments);
         var importer = new Importer(client, arguments.GetValue(_concurrency), RetryPolicy.Default, Task.Delay);
         var total = input.CanSeek ? input.Length : 0;
         var summary = await ProgressDisplay.RunAsync(

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Threading.Channels;
-using HarmonyDB.Cli.Client;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
 
@@ -17,7 +17,7 @@ internal sealed class Importer
     /// <summary>Records waiting in each lane: enough to keep it busy, few enough to bound memory.</summary>
     private const int LaneDepth = 4;
 
-    private readonly IStoreClient _client;
+    private readonly IHarmonyDb _client;
     private readonly int _concurrency;
     private readonly RetryPolicy _retry;
     private readonly Func<TimeSpan, CancellationToken, Task> _pause;
@@ -31,7 +31,7 @@ internal sealed class Importer
     /// <param name="concurrency">Puts under way at a time, at least 1.</param>
     /// <param name="retry">How to try again.</param>
     /// <param name="pause">Waits; <see cref="Task.Delay(TimeSpan, CancellationToken)"/> outside tests.</param>
-    public Importer(IStoreClient client, int concurrency, RetryPolicy retry, Func<TimeSpan, CancellationToken, Task> pause)
+    public Importer(IHarmonyDb client, int concurrency, RetryPolicy retry, Func<TimeSpan, CancellationToken, Task> pause)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(concurrency, 1);
         _client = client;
@@ -41,7 +41,7 @@ internal sealed class Importer
     }
 
     /// <summary>Writes all records of a reader. Used once.</summary>
-    /// <exception cref="RequestFailedException">A record could not be written after all attempts; the message names its line.</exception>
+    /// <exception cref="CommandException">A record could not be written after all attempts; the message names its line.</exception>
     public async Task<ImportSummary> RunAsync(DelimitedReader reader, Action<TransferProgress> report, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
@@ -109,7 +109,7 @@ internal sealed class Importer
                 await WriteAsync(record, stopping.Token);
             }
         }
-        catch (RequestFailedException)
+        catch (CommandException)
         {
             await stopping.CancelAsync();
             throw;
@@ -126,21 +126,23 @@ internal sealed class Importer
                 Interlocked.Increment(ref _written);
                 return;
             }
-            catch (RequestFailedException exception) when (exception.Failure == RequestFailure.TooLarge)
+            catch (Exception exception) when (RequestFailure.Of(exception) is { } failure)
             {
-                AddTooLarge(record);
-                return;
-            }
-            catch (RequestFailedException exception) when (exception.IsTransient && attempt < _retry.MaxAttempts)
-            {
+                if (failure.Kind == FailureKind.TooLarge)
+                {
+                    AddTooLarge(record);
+                    return;
+                }
+
+                if (!failure.IsTransient || attempt >= _retry.MaxAttempts)
+                {
+                    var attempts = attempt == 1 ? "" : $" after {attempt} attempts";
+                    var message = $"line {record.LineNumber} could not be written{attempts}: {failure.Message}";
+                    throw new CommandException(failure.ExitCode, message, failure.Remedy, exception);
+                }
+
                 Interlocked.Increment(ref _retries);
                 await _pause(_retry.PauseAfter(attempt), cancellationToken);
-            }
-            catch (RequestFailedException exception)
-            {
-                var attempts = attempt == 1 ? "" : $" after {attempt} attempts";
-                throw new RequestFailedException(
-                    exception.Failure, $"line {record.LineNumber} could not be written{attempts}: {exception.Message}", exception);
             }
         }
     }

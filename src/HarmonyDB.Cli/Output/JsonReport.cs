@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
 
@@ -154,18 +153,18 @@ internal static class JsonReport
                 json.WriteString("name", report.Name);
                 json.WriteString("role", report.Role);
                 json.WriteString("version", status.Version);
-                Number(json, "cluster_id", status.ClusterId);
-                Number(json, "member_id", status.MemberId);
+                Number(json, "cluster_id", status.Header.ClusterId);
+                Number(json, "member_id", status.Header.MemberId);
                 Number(json, "leader", status.Leader);
-                Number(json, "raftTerm", status.Term);
+                Number(json, "raftTerm", status.RaftTerm);
                 Number(json, "raftIndex", status.RaftIndex);
-                Number(json, "raftAppliedIndex", status.AppliedIndex);
-                Number(json, "revision", status.Revision);
-                Number(json, "dbSize", status.StoreBytes);
-                Number(json, "dbSizeInUse", status.StoreBytesInUse);
+                Number(json, "raftAppliedIndex", status.RaftAppliedIndex);
+                Number(json, "revision", status.Header.Revision);
+                Number(json, "dbSize", status.DbSize);
+                Number(json, "dbSizeInUse", status.DbSizeInUse);
                 json.WriteBoolean("isLearner", status.IsLearner);
                 json.WriteStartArray("errors");
-                foreach (var error in status.Errors)
+                foreach (var error in report.Errors)
                 {
                     json.WriteStringValue(error);
                 }
@@ -226,20 +225,20 @@ internal static class JsonReport
             {
                 case PutResult put:
                     json.WriteStartObject("response_put");
-                    Header(json, put.Header);
+                    Header(json, Nested(put.Header));
                     break;
                 case DeleteRangeResult delete:
                     json.WriteStartObject("response_delete_range");
-                    Header(json, delete.Header);
+                    Header(json, Nested(delete.Header));
                     Number(json, "deleted", delete.Deleted);
                     break;
                 case TxnResult inner:
                     json.WriteStartObject("response_txn");
-                    Fields(json, inner);
+                    Fields(json, inner with { Header = default });
                     break;
                 case RangeResult range:
                     json.WriteStartObject("response_range");
-                    Fields(json, range);
+                    Fields(json, range with { Header = Nested(range.Header) });
                     break;
             }
 
@@ -249,6 +248,9 @@ internal static class JsonReport
 
         json.WriteEndArray();
     }
+
+    // As on the wire, the header of an operation in a transaction has only the revision.
+    private static ResponseHeader Nested(ResponseHeader header) => new(0, 0, header.Revision, 0);
 
     private static void Fields(Utf8JsonWriter json, KeyValue pair)
     {

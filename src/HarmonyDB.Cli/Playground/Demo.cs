@@ -3,6 +3,7 @@ using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Import;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Playground;
 
@@ -34,7 +35,8 @@ internal sealed class Demo
         var expected = await ContentReader.ExpectAsync(ReaderOf(source), cancellationToken);
 
         source.Position = 0;
-        await using var client = _host.Connect([.. _nodes.Select(node => node.ClientEndpoint)], RequestTimeout, null);
+        using var client = new HarmonyDbClient(
+            _host.Connect([.. _nodes.Select(node => node.ClientEndpoint)], RequestTimeout));
         var importer = new Importer(client, Concurrency, RetryPolicy.Default, Task.Delay);
         var import = await ProgressDisplay.RunAsync(
             _host.Terminal, "loading", source.Length, report => importer.RunAsync(ReaderOf(source), report, cancellationToken));
@@ -64,7 +66,7 @@ internal sealed class Demo
     {
         var found = await Task.WhenAll(_nodes.Select(async node =>
         {
-            await using var client = _host.Connect([node.ClientEndpoint], RequestTimeout, null);
+            using var client = new HarmonyDbClient(_host.Connect([node.ClientEndpoint], RequestTimeout));
             return await ContentReader.ReadAsync(client, Encoding.UTF8.GetBytes(Prefix), cancellationToken);
         }));
 

@@ -1,6 +1,6 @@
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
 
 namespace HarmonyDB.Cli.Playground;
 
@@ -58,7 +58,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
                 }
 
                 reports = await Task.WhenAll(_nodes.Select(node => EndpointReport.AskAsync(
-                    node.Layout.ClientEndpoint, endpoints => _host.Connect(endpoints, TimeSpan.FromSeconds(2), null), patience.Token)));
+                    node.Layout.ClientEndpoint, endpoints => _host.Connect(endpoints, TimeSpan.FromSeconds(2)), patience.Token)));
                 if (reports.All(report => report.IsHealthy) && reports.Select(report => report.Status?.Leader).Distinct().Count() == 1)
                 {
                     return reports;

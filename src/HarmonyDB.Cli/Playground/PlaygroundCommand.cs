@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Net;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
 using Spectre.Console;
 
 namespace HarmonyDB.Cli.Playground;

@@ -14,7 +14,7 @@ internal sealed class GrpcCall : RpcCall
     public GrpcCall(HttpContext http, long messageBytesMax, PartialMessageBudget arriving)
         : base(http, arriving)
     {
-        _requests = new GrpcMessageReader(http.Request.BodyReader, messageBytesMax, GrpcStatusCode.InvalidArgument, arriving);
+        _requests = new GrpcMessageReader(http.Request.BodyReader, messageBytesMax, arriving);
     }
 
     public override string? Header(string name) => Http.Request.Headers.TryGetValue(name, out var values) ? values.ToString() : null;

@@ -5,24 +5,21 @@ using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Grpc;
 
-/// <summary>Takes messages out of a body, one after the other. The same for requests and answers.</summary>
+/// <summary>Reads the messages of a request body, one after the other.</summary>
 internal sealed class GrpcMessageReader
 {
     private readonly PipeReader _body;
     private readonly long _messageBytesMax;
-    private readonly GrpcStatusCode _tooDeep;
     private readonly PartialMessageBudget? _arriving;
 
     /// <param name="body">Where the messages are.</param>
     /// <param name="messageBytesMax">Longest message, in bytes.</param>
-    /// <param name="tooDeep">What it means that a message has more levels than protobuf reads.</param>
     /// <param name="arriving">Counts what has come of messages; null for nobody.</param>
-    public GrpcMessageReader(PipeReader body, long messageBytesMax, GrpcStatusCode tooDeep = GrpcStatusCode.Internal, PartialMessageBudget? arriving = null)
+    public GrpcMessageReader(PipeReader body, long messageBytesMax, PartialMessageBudget? arriving = null)
     {
         _arriving = arriving;
         _body = body;
         _messageBytesMax = messageBytesMax;
-        _tooDeep = tooDeep;
     }
 
     /// <summary>The next message, or null at the end of the body.</summary>
@@ -85,7 +82,8 @@ internal sealed class GrpcMessageReader
         catch (Exception exception) when (exception is InvalidProtocolBufferException or IndexOutOfRangeException or ArgumentException)
         {
             // The last two for lengths close to 2 GiB, which overflow in the decoder (protobuf issue 26856).
-            throw new GrpcStatusException(IsTooDeep(exception) ? _tooDeep : GrpcStatusCode.Internal, $"grpc: the message does not parse: {exception.Message}");
+            var code = IsTooDeep(exception) ? GrpcStatusCode.InvalidArgument : GrpcStatusCode.Internal;
+            throw new GrpcStatusException(code, $"grpc: the message does not parse: {exception.Message}");
         }
     }
 

@@ -17,4 +17,8 @@ internal sealed class GrpcStatusException : Exception
     }
 
     public GrpcStatus Status { get; }
+
+    /// <summary>Rejects a field that this version does not support, so that it is never silently ignored.</summary>
+    public static GrpcStatusException NotSupported(string message, string field)
+        => new(GrpcStatusCode.Unimplemented, $"{message}.{field} is not supported by this version of HarmonyDB");
 }

@@ -8,7 +8,6 @@ internal static class GrpcTimeout
     public const string Header = "grpc-timeout";
 
     private const int DigitsMax = 8;
-    private const long LargestNumber = 99_999_999;
     private const long NanosecondsPerTick = 100;
 
     // A timer takes at most about 49 days; a deadline beyond this one is as good as none.
@@ -51,20 +50,5 @@ internal static class GrpcTimeout
 
         timeout = TimeSpan.FromTicks(Math.Min(ticks, Longest.Ticks));
         return true;
-    }
-
-    /// <summary>The finest unit that holds it.</summary>
-    public static string Format(TimeSpan timeout)
-    {
-        var microseconds = Math.Max(1, timeout.Ticks / TimeSpan.TicksPerMicrosecond);
-        if (microseconds <= LargestNumber)
-        {
-            return string.Create(CultureInfo.InvariantCulture, $"{microseconds}u");
-        }
-
-        var milliseconds = timeout.Ticks / TimeSpan.TicksPerMillisecond;
-        return milliseconds <= LargestNumber
-            ? string.Create(CultureInfo.InvariantCulture, $"{milliseconds}m")
-            : string.Create(CultureInfo.InvariantCulture, $"{Math.Min(timeout.Ticks / TimeSpan.TicksPerSecond, LargestNumber)}S");
     }
 }

@@ -1,46 +1,14 @@
 using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Rpc;
+using static HarmonyDB.Server.Client.EtcdMethods;
 
 namespace HarmonyDB.Server.Services;
 
 /// <summary>Which methods of the etcd API a node serves, and by what. To serve one more is to add its line here.</summary>
 internal static class EtcdApi
 {
-    public const string Range = "/etcdserverpb.KV/Range";
-    public const string RangeStream = "/etcdserverpb.KV/RangeStream";
-    public const string Put = "/etcdserverpb.KV/Put";
-    public const string DeleteRange = "/etcdserverpb.KV/DeleteRange";
-    public const string Txn = "/etcdserverpb.KV/Txn";
-    public const string Compact = "/etcdserverpb.KV/Compact";
-    public const string LeaseGrant = "/etcdserverpb.Lease/LeaseGrant";
-    public const string LeaseRevoke = "/etcdserverpb.Lease/LeaseRevoke";
-    public const string LeaseKeepAlive = "/etcdserverpb.Lease/LeaseKeepAlive";
-    public const string LeaseTimeToLive = "/etcdserverpb.Lease/LeaseTimeToLive";
-    public const string LeaseLeases = "/etcdserverpb.Lease/LeaseLeases";
-    public const string Watch = "/etcdserverpb.Watch/Watch";
-    public const string MemberList = "/etcdserverpb.Cluster/MemberList";
-    public const string MemberAdd = "/etcdserverpb.Cluster/MemberAdd";
-    public const string MemberRemove = "/etcdserverpb.Cluster/MemberRemove";
-    public const string MemberUpdate = "/etcdserverpb.Cluster/MemberUpdate";
-    public const string MemberPromote = "/etcdserverpb.Cluster/MemberPromote";
-    public const string MoveLeader = "/etcdserverpb.Maintenance/MoveLeader";
-    public const string Alarm = "/etcdserverpb.Maintenance/Alarm";
-    public const string Status = "/etcdserverpb.Maintenance/Status";
-    public const string Defragment = "/etcdserverpb.Maintenance/Defragment";
-    public const string Hash = "/etcdserverpb.Maintenance/Hash";
-    public const string HashKV = "/etcdserverpb.Maintenance/HashKV";
-    public const string Snapshot = "/etcdserverpb.Maintenance/Snapshot";
-    public const string Authenticate = "/etcdserverpb.Auth/Authenticate";
-    public const string AuthStatus = "/etcdserverpb.Auth/AuthStatus";
-    public const string Lock = "/v3lockpb.Lock/Lock";
-    public const string Unlock = "/v3lockpb.Lock/Unlock";
-    public const string Campaign = "/v3electionpb.Election/Campaign";
-    public const string Proclaim = "/v3electionpb.Election/Proclaim";
-    public const string Leader = "/v3electionpb.Election/Leader";
-    public const string Observe = "/v3electionpb.Election/Observe";
-    public const string Resign = "/v3electionpb.Election/Resign";
-
     /// <param name="database">What is served.</param>
     /// <param name="answers">What the memory of answers to reads counts in.</param>
     /// <param name="sendTimeout">How long a caller may take nothing of such an answer, of a snapshot or of a large revision before it is cut off.</param>
@@ -61,7 +29,7 @@ internal static class EtcdApi
         return new RpcMethodTable(
             [.. RpcReflection.Descriptor.Services, .. LockReflection.Descriptor.Services, .. ElectionReflection.Descriptor.Services],
             [
-                new ReadMethod<Etcd.RangeRequest, RangeResponse>(Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvConversions.Split),
+                new ReadMethod<Etcd.RangeRequest, RangeResponse>(EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvConversions.Split),
                 new ServerStreamingMethod<Etcd.RangeRequest, RangeStreamResponse>(RangeStream, Etcd.RangeRequest.Parser, kv.RangeStreamAsync),
                 new UnaryMethod<Etcd.PutRequest, PutResult, PutResponse>(Put, Etcd.PutRequest.Parser, kv.PutAsync, KvConversions.ToWire),
                 new UnaryMethod<Etcd.DeleteRangeRequest, DeleteRangeResponse>(DeleteRange, Etcd.DeleteRangeRequest.Parser, kv.DeleteRangeAsync),
@@ -79,7 +47,7 @@ internal static class EtcdApi
                 new UnaryMethod<MemberUpdateRequest, MemberUpdateResponse>(MemberUpdate, MemberUpdateRequest.Parser, cluster.MemberUpdateAsync),
                 new UnaryMethod<MemberPromoteRequest, MemberPromoteResponse>(MemberPromote, MemberPromoteRequest.Parser, cluster.MemberPromoteAsync),
                 new UnaryMethod<MoveLeaderRequest, MoveLeaderResponse>(MoveLeader, MoveLeaderRequest.Parser, maintenance.MoveLeaderAsync),
-                new UnaryMethod<AlarmRequest, AlarmResponse>(Alarm, AlarmRequest.Parser, maintenance.AlarmAsync),
+                new UnaryMethod<AlarmRequest, AlarmResponse>(EtcdMethods.Alarm, AlarmRequest.Parser, maintenance.AlarmAsync),
                 new UnaryMethod<StatusRequest, StatusResponse>(Status, StatusRequest.Parser, maintenance.StatusAsync),
                 new UnaryMethod<DefragmentRequest, DefragmentResponse>(Defragment, DefragmentRequest.Parser, maintenance.DefragmentAsync),
                 new UnaryMethod<HashRequest, HashResponse>(Hash, HashRequest.Parser, maintenance.HashAsync),
@@ -87,7 +55,7 @@ internal static class EtcdApi
                 new ServerStreamingMethod<SnapshotRequest, SnapshotResponse>(Snapshot, SnapshotRequest.Parser, maintenance.SnapshotAsync),
                 new UnaryMethod<AuthenticateRequest, AuthenticateResponse>(Authenticate, AuthenticateRequest.Parser, auth.AuthenticateAsync),
                 new UnaryMethod<AuthStatusRequest, AuthStatusResponse>(AuthStatus, AuthStatusRequest.Parser, auth.StatusAsync),
-                new WaitingMethod<LockRequest, LockResponse>(Lock, LockRequest.Parser, locks.LockAsync),
+                new WaitingMethod<LockRequest, LockResponse>(EtcdMethods.Lock, LockRequest.Parser, locks.LockAsync),
                 new UnaryMethod<UnlockRequest, UnlockResponse>(Unlock, UnlockRequest.Parser, locks.UnlockAsync),
                 new WaitingMethod<CampaignRequest, CampaignResponse>(Campaign, CampaignRequest.Parser, elections.CampaignAsync),
                 new UnaryMethod<ProclaimRequest, ProclaimResponse>(Proclaim, ProclaimRequest.Parser, elections.ProclaimAsync),

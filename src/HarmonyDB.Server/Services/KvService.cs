@@ -37,12 +37,12 @@ internal sealed class KvService
         var read = request.ToRequest();
         if (read.SortOrder == Db.RangeSortOrder.Descend || read.SortTarget != Db.RangeSortTarget.Key)
         {
-            throw EtcdErrors.NotSupported("RangeStream", "sort_order");
+            throw GrpcStatusException.NotSupported("RangeStream", "sort_order");
         }
 
         if ((read.MinModRevision | read.MaxModRevision | read.MinCreateRevision | read.MaxCreateRevision) != 0)
         {
-            throw EtcdErrors.NotSupported("RangeStream", "min_mod_revision, max_mod_revision, min_create_revision or max_create_revision");
+            throw GrpcStatusException.NotSupported("RangeStream", "min_mod_revision, max_mod_revision, min_create_revision or max_create_revision");
         }
 
         using var share = _answers.Begin();

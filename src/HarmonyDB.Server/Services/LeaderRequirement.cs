@@ -1,3 +1,4 @@
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
 using Db = HarmonyDB.Client;
@@ -11,7 +12,7 @@ namespace HarmonyDB.Server.Services;
 /// <remarks>While a call lasts that asks for it the node's status is looked at ten times a second, once for all. Safe for use from any thread.</remarks>
 internal sealed class LeaderRequirement : CallRequirement
 {
-    public const string Header = "hasleader";
+    public const string Header = EtcdMethods.RequireLeaderHeader;
     public const string IsWanted = "true";
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Rpc;
 using Db = HarmonyDB.Client;
@@ -59,7 +60,7 @@ internal sealed class MaintenanceService
             AlarmRequest.Types.AlarmAction.Get => await _database.AlarmsAsync(cancellationToken),
             AlarmRequest.Types.AlarmAction.Activate or AlarmRequest.Types.AlarmAction.Deactivate =>
                 new Db.AlarmsResult((await _database.StatusAsync(cancellationToken)).Header, []),
-            _ => throw EtcdErrors.NotSupported(nameof(AlarmRequest), $"action {request.Action}"),
+            _ => throw GrpcStatusException.NotSupported(nameof(AlarmRequest), $"action {request.Action}"),
         };
         var response = new AlarmResponse { Header = result.Header.ToWire() };
         response.Alarms.AddRange(result.Alarms

@@ -39,7 +39,7 @@ internal sealed class CompactCommand : ICommand
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        await using var client = _globals.Connect(arguments);
+        using var client = _globals.Connect(arguments);
         var revision = arguments.GetValue(_revision);
         var result = await client.CompactAsync(new CompactRequest(revision) { Physical = arguments.GetValue(_physical) }, cancellationToken);
         _host.Terminal.WriteLine(_globals.Format(arguments) == OutputFormat.Json ? JsonReport.Done(result.Header) : $"compacted revision {revision}");

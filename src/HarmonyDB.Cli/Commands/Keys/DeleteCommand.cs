@@ -39,7 +39,7 @@ internal sealed class DeleteCommand : ICommand
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         var key = _keys.Bytes(arguments, _key);
-        await using var client = _globals.Connect(arguments);
+        using var client = _globals.Connect(arguments);
         var request = new DeleteRangeRequest(key, arguments.GetValue(_prefix) ? RangeEnd.OfPrefix(key) : default);
         var result = await client.DeleteRangeAsync(request, cancellationToken);
         var deleted = result.Deleted == 1 ? "1 key" : $"{ByteText.Number(result.Deleted)} keys";

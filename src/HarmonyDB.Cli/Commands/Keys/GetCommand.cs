@@ -55,7 +55,7 @@ internal sealed class GetCommand : ICommand
         var request = _options.Request(
             arguments, key.Length == 0 ? RangeEnd.FirstKey : key, isPrefix ? RangeEnd.OfPrefix(key) : default);
 
-        await using var client = _globals.Connect(arguments);
+        using var client = _globals.Connect(arguments);
         var result = await client.RangeAsync(request, cancellationToken);
         if (_globals.Format(arguments) == OutputFormat.Json)
         {

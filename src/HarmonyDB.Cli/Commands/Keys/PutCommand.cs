@@ -39,7 +39,7 @@ internal sealed class PutCommand : ICommand
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        await using var client = _globals.Connect(arguments);
+        using var client = _globals.Connect(arguments);
         var request = new PutRequest(_keys.Bytes(arguments, _key), _keys.Bytes(arguments, _value)) { Lease = arguments.GetValue(_lease) };
         var result = await client.PutAsync(request, cancellationToken);
         _host.Terminal.WriteLine(_globals.Format(arguments) == OutputFormat.Json ? JsonReport.Put(result) : $"OK, revision {result.Header.Revision}");

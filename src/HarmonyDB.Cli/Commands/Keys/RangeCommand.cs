@@ -40,7 +40,7 @@ internal sealed class RangeCommand : ICommand
     {
         var to = _keys.Bytes(arguments, _to);
         var request = _options.Request(arguments, _keys.Bytes(arguments, _from), to.Length == 0 ? RangeEnd.ToLastKey : to);
-        await using var client = _globals.Connect(arguments);
+        using var client = _globals.Connect(arguments);
         var result = await client.RangeAsync(request, cancellationToken);
         if (_globals.Format(arguments) == OutputFormat.Json)
         {

@@ -3,6 +3,7 @@ using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Keys;
 
@@ -64,9 +65,18 @@ internal sealed class WatchCommand : ICommand
         {
             StartRevision = arguments.GetValue(_revision),
         };
-        await using var client = _globals.Connect(arguments);
-        await foreach (var response in client.WatchAsync(request, cancellationToken))
+        using var client = _globals.ConnectEtcd(arguments);
+        await foreach (var wire in client.WatchAsync(request.ToWire(), cancellationToken))
         {
+            if (wire.Canceled)
+            {
+                throw new CommandException(ExitCode.Failed, wire.CompactRevision > 0
+                    ? "the changes that would come next are compacted; "
+                        + $"the oldest revision to watch from is {wire.CompactRevision}"
+                    : wire.CancelReason);
+            }
+
+            var response = wire.ToResponse();
             if (isJson && response.Events.Count > 0)
             {
                 _host.Terminal.WriteLine(JsonReport.Watch(response));

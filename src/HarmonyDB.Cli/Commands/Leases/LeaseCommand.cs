@@ -2,6 +2,7 @@ using System.CommandLine;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Leases;
 
@@ -36,14 +37,27 @@ internal abstract class LeaseCommand : ICommand
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        await using var client = _globals.Connect(arguments);
+        using var client = _globals.Connect(arguments);
         await RunAsync(client, arguments, cancellationToken);
         return ExitCode.Success;
     }
 
-    private protected abstract Task RunAsync(Client.IStoreClient client, ParseResult arguments, CancellationToken cancellationToken);
+    private protected abstract Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken);
 
     /// <summary>Prints a line for people, or a document for programs.</summary>
     private protected void Print(ParseResult arguments, string line, Func<string> json) =>
         Host.Terminal.WriteLine(_globals.Format(arguments) == OutputFormat.Json ? json() : line);
+
+    /// <summary>Awaits a request to which etcd responds without an error when the lease does not exist.</summary>
+    private protected static async Task<T> ExistingAsync<T>(long id, Task<T> request)
+    {
+        try
+        {
+            return await request;
+        }
+        catch (LeaseException exception) when (exception.InnerException is null)
+        {
+            throw new CommandException(ExitCode.NotFound, $"there is no lease {id:x16}: it ended, or never was");
+        }
+    }
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
@@ -23,7 +22,7 @@ internal sealed class LeaseGrantCommand(CommandHost host, GlobalOptions globals)
         return new Command("grant", "Creates a lease and prints its id.") { _seconds };
     }
 
-    private protected override async Task RunAsync(IStoreClient client, ParseResult arguments, CancellationToken cancellationToken)
+    private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var granted = await client.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.FromSeconds(arguments.GetValue(_seconds))), cancellationToken);
         Print(arguments, $"lease {LeaseId.Text(granted.Id)} granted with TTL({(long)granted.TimeToLive.TotalSeconds}s)", () => JsonReport.Lease(granted));

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
@@ -30,7 +29,7 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
     /// <inheritdoc/>
     public override Command Describe() => new("keep-alive", "Gives a lease its whole time again, again and again until it is interrupted.") { _id, _once };
 
-    private protected override async Task RunAsync(IStoreClient client, ParseResult arguments, CancellationToken cancellationToken)
+    private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var id = arguments.GetValue(_id);
         var (renewedAt, life, isFailing, isUnheard) = (0L, TimeSpan.Zero, false, false);
@@ -40,7 +39,7 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
             TimeSpan interval;
             try
             {
-                var renewed = await client.KeepAliveAsync(id, cancellationToken);
+                var renewed = await ExistingAsync(id, client.KeepAliveAsync(id, cancellationToken));
                 if (arguments.GetValue(_once))
                 {
                     Print(arguments, renewed);
@@ -51,11 +50,12 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
                 (renewedAt, life, isFailing) = (sentAt, renewed.TimeToLive, false);
                 interval = Shorter(life / RenewalsPerLife, IntervalMaximum);
             }
-            catch (RequestFailedException exception) when (exception.IsTransient && Host.Time.GetElapsedTime(renewedAt) < life)
+            catch (HarmonyException exception) when (RequestFailure.Of(exception) is { IsTransient: true } failure
+                && Host.Time.GetElapsedTime(renewedAt) < life)
             {
                 if (!isFailing)
                 {
-                    Host.Terminal.WriteRemark($"not renewed, trying again while the lease lives: {exception.Message}");
+                    Host.Terminal.WriteRemark($"not renewed, trying again while the lease lives: {failure.Message}");
                 }
 
                 isFailing = true;

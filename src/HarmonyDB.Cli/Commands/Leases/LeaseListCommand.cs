@@ -1,7 +1,7 @@
 using System.CommandLine;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Leases;
 
@@ -14,7 +14,7 @@ internal sealed class LeaseListCommand(CommandHost host, GlobalOptions globals) 
     /// <inheritdoc/>
     public override Command Describe() => new("list", "Prints the ids of all leases.");
 
-    private protected override async Task RunAsync(IStoreClient client, ParseResult arguments, CancellationToken cancellationToken)
+    private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var all = await client.LeasesAsync(cancellationToken);
         Print(arguments, string.Join('\n', all.Ids.Select(LeaseId.Text).Prepend($"found {all.Ids.Count} leases")), () => JsonReport.Leases(all));

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Leases;
 
@@ -16,10 +16,10 @@ internal sealed class LeaseRevokeCommand(CommandHost host, GlobalOptions globals
     /// <inheritdoc/>
     public override Command Describe() => new("revoke", "Ends a lease now, and deletes the keys that were put with it.") { _id };
 
-    private protected override async Task RunAsync(IStoreClient client, ParseResult arguments, CancellationToken cancellationToken)
+    private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var id = arguments.GetValue(_id);
-        var header = await client.RevokeLeaseAsync(id, cancellationToken);
-        Print(arguments, $"lease {LeaseId.Text(id)} revoked", () => JsonReport.Done(header));
+        var revoked = await client.RevokeLeaseAsync(id, cancellationToken);
+        Print(arguments, $"lease {LeaseId.Text(id)} revoked", () => JsonReport.Done(revoked.Header));
     }
 }

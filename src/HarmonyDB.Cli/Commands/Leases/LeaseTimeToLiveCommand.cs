@@ -1,5 +1,4 @@
 using System.CommandLine;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
@@ -18,10 +17,11 @@ internal sealed class LeaseTimeToLiveCommand(CommandHost host, GlobalOptions glo
     /// <inheritdoc/>
     public override Command Describe() => new("timetolive", "Prints what is left of a lease.") { _id, _keys };
 
-    private protected override async Task RunAsync(IStoreClient client, ParseResult arguments, CancellationToken cancellationToken)
+    private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var hasKeys = arguments.GetValue(_keys);
-        var found = await client.TimeToLiveAsync(new TimeToLiveRequest(arguments.GetValue(_id)) { Keys = hasKeys }, cancellationToken);
+        var request = new TimeToLiveRequest(arguments.GetValue(_id)) { Keys = hasKeys };
+        var found = await ExistingAsync(request.Id, client.TimeToLiveAsync(request, cancellationToken));
         var keys = hasKeys ? $", attached keys([{string.Join(' ', found.Keys.Select(key => ByteText.ForLine(key.Span)))}])" : "";
         Print(
             arguments,

@@ -30,8 +30,9 @@ internal sealed class MemberAddCommand : MemberChangeCommand
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         string address = arguments.GetRequiredValue(_address);
-        await using var client = Globals.Connect(arguments);
-        (ulong id, var members) = await client.MemberAddAsync(address, arguments.GetValue(_learner), cancellationToken);
+        using var client = Globals.ConnectEtcd(arguments);
+        var added = await client.MemberAddAsync(MemberLists.Adding(address, arguments.GetValue(_learner)), cancellationToken);
+        var (id, members) = (added.Member.ID, added.Members.ToMembers());
         Print(arguments, $"member {MemberId.Text(id)} added; now start its node with harmony.cluster.join = on and raft-address {address}", members);
         return ExitCode.Success;
     }

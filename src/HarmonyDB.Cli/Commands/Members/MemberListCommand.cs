@@ -34,8 +34,8 @@ internal sealed class MemberListCommand : ICommand
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        await using var client = _globals.Connect(arguments);
-        var members = await client.MemberListAsync(cancellationToken);
+        using var client = _globals.ConnectEtcd(arguments);
+        var members = await client.MembersAsync(cancellationToken);
         if (_globals.Format(arguments) == OutputFormat.Json)
         {
             _host.Terminal.WriteLine(JsonReport.Members(members));

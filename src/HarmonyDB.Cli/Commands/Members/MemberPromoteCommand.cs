@@ -24,8 +24,9 @@ internal sealed class MemberPromoteCommand : MemberChangeCommand
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         ulong id = arguments.GetRequiredValue(_id);
-        await using var client = Globals.Connect(arguments);
-        Print(arguments, $"member {MemberId.Text(id)} votes", await client.MemberPromoteAsync(id, cancellationToken));
+        using var client = Globals.ConnectEtcd(arguments);
+        var response = await client.MemberPromoteAsync(new() { ID = id }, cancellationToken);
+        Print(arguments, $"member {MemberId.Text(id)} votes", response.Members.ToMembers());
         return ExitCode.Success;
     }
 }

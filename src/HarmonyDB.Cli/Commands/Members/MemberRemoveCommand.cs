@@ -27,8 +27,9 @@ internal sealed class MemberRemoveCommand : MemberChangeCommand
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         ulong id = arguments.GetRequiredValue(_id);
-        await using var client = Globals.Connect(arguments);
-        Print(arguments, $"member {MemberId.Text(id)} removed", await client.MemberRemoveAsync(id, cancellationToken));
+        using var client = Globals.ConnectEtcd(arguments);
+        var response = await client.MemberRemoveAsync(new() { ID = id }, cancellationToken);
+        Print(arguments, $"member {MemberId.Text(id)} removed", response.Members.ToMembers());
         return ExitCode.Success;
     }
 }

@@ -1,9 +1,9 @@
 using System.CommandLine;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Members;
 
@@ -46,8 +46,8 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
             throw new CommandException(ExitCode.Usage, $"--wait '{arguments.GetValue(_wait)}' is not a duration", "--wait 10m");
         }
 
-        await using var client = Globals.Connect(arguments);
-        IReadOnlyList<Member> members = await client.MemberListAsync(cancellationToken);
+        using var client = Globals.ConnectEtcd(arguments);
+        IReadOnlyList<Member> members = await client.MembersAsync(cancellationToken);
         if (members.All(m => m.Id != old))
         {
             throw new CommandException(ExitCode.NotFound, $"there is no member {MemberId.Text(old)}", "harmony member list");
@@ -61,7 +61,8 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
                 $"the address of a new node; or harmony member remove {MemberId.Text(old)}, if the cluster is to have one voter less");
         }
 
-        ulong id = replacement?.Id ?? (await client.MemberAddAsync(address, isLearner: true, cancellationToken)).Id;
+        ulong id = replacement?.Id
+            ?? (await client.MemberAddAsync(MemberLists.Adding(address, isLearner: true), cancellationToken)).Member.ID;
         if (Globals.Format(arguments) == OutputFormat.Table)
         {
             Host.Terminal.WriteLine($"member {MemberId.Text(id)} added; waiting for its node (harmony.cluster.join = on, raft-address {address})");
@@ -72,23 +73,25 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
         return ExitCode.Success;
     }
 
-    private static async Task<IReadOnlyList<Member>> ReplaceAsync(IStoreClient client, ulong old, ulong id, TimeSpan patience, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<Member>> ReplaceAsync(EtcdClient client, ulong old, ulong id, TimeSpan patience, CancellationToken cancellationToken)
     {
         long began = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(PollInterval);
         while (true)
         {
-            if ((await client.MemberListAsync(cancellationToken)).FirstOrDefault(m => m.Id == id) is { IsLearner: false })
+            if ((await client.MembersAsync(cancellationToken)).FirstOrDefault(m => m.Id == id) is { IsLearner: false })
             {
                 // It was there before, was added to vote, and got its vote since this began.
-                return await client.MemberRemoveAsync(old, cancellationToken);
+                return (await client.MemberRemoveAsync(new() { ID = old }, cancellationToken)).Members.ToMembers();
             }
 
             try
             {
-                return await client.MemberReplaceAsync(old, id, cancellationToken);
+                var replaced = await client.MemberPromoteAsync(new() { ID = id, Replaces = old }, cancellationToken);
+                return replaced.Members.ToMembers();
             }
-            catch (RequestFailedException exception) when (exception.Failure is RequestFailure.NotCaughtUp or RequestFailure.Busy)
+            catch (EtcdException exception)
+                when (RequestFailure.Of(exception)!.Kind is FailureKind.NotCaughtUp or FailureKind.Busy)
             {
                 if (TimeProvider.System.GetElapsedTime(began) >= patience)
                 {

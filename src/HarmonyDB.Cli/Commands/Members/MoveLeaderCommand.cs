@@ -1,5 +1,4 @@
 using System.CommandLine;
-using HarmonyDB.Cli.Client;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
@@ -35,8 +34,8 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
     {
         ulong target = arguments.GetValue(_id);
         (Uri endpoint, ulong leader) = await FindLeaderAsync(arguments, cancellationToken);
-        await using var client = Globals.Connect(arguments, [endpoint]);
-        await client.MoveLeaderAsync(target, cancellationToken);
+        using var client = Globals.ConnectEtcd(arguments, [endpoint]);
+        await client.MoveLeaderAsync(endpoint, new() { TargetID = target }, cancellationToken);
         if (Globals.Format(arguments) == OutputFormat.Json)
         {
             Host.Terminal.WriteLine(JsonReport.MoveLeader(leader, target));
@@ -54,10 +53,10 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
     {
         IReadOnlyList<Uri> endpoints = Globals.Endpoints(arguments);
         EndpointReport[] reports = await Task.WhenAll(
-            endpoints.Select(endpoint => EndpointReport.AskAsync(endpoint, one => Globals.Connect(arguments, one), cancellationToken)));
+            endpoints.Select(endpoint => EndpointReport.AskAsync(endpoint, one => Globals.ConnectEtcd(arguments, one), cancellationToken)));
 
         // A leader that was deposed may not know it yet; whoever is of the newest term does.
-        EndpointReport? newest = reports.Where(report => report.IsHealthy).MaxBy(report => report.Status!.Term);
+        EndpointReport? newest = reports.Where(report => report.IsHealthy).MaxBy(report => report.Status!.RaftTerm);
         if (newest is null)
         {
             throw new CommandException(
@@ -65,14 +64,14 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
         }
 
         ulong id = newest.Status!.Leader;
-        int index = Array.FindIndex(reports, report => report.Status?.MemberId == id);
+        int index = Array.FindIndex(reports, report => report.Status?.Header.MemberId == id);
         if (index >= 0)
         {
             return (endpoints[index], id);
         }
 
-        await using var any = Globals.Connect(arguments, [new Uri(newest.Endpoint)]);
-        Member? leader = (await any.MemberListAsync(cancellationToken)).FirstOrDefault(member => member.Id == id);
+        using var any = Globals.ConnectEtcd(arguments, [new Uri(newest.Endpoint)]);
+        Member? leader = (await any.MembersAsync(cancellationToken)).FirstOrDefault(member => member.Id == id);
         bool mayBeClear = newest.Endpoint.StartsWith("http://", StringComparison.Ordinal);
         foreach (string text in leader?.ClientUrls ?? [])
         {

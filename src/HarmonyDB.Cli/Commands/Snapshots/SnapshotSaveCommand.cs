@@ -63,7 +63,7 @@ internal sealed class SnapshotSaveCommand : ICommand
         var disk = new SystemDisk();
         return await StoreReplacement.WriteAsync(disk, path, async temporary =>
         {
-            await using var client = _globals.Connect(arguments);
+            using var client = _globals.Connect(arguments);
             await using (var file = new DiskFileStream(disk, temporary))
             {
                 await foreach (var part in client.SnapshotAsync(cancellationToken))

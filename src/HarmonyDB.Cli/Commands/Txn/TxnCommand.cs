@@ -44,7 +44,7 @@ internal sealed class TxnCommand : ICommand
         // Nothing ends a read of the standard input that waits: it is left to itself.
         var isInteractive = arguments.GetValue(_interactive);
         var request = await Task.Run(() => Read(isInteractive), CancellationToken.None).WaitAsync(cancellationToken);
-        await using var client = _globals.Connect(arguments);
+        using var client = _globals.Connect(arguments);
         var result = await client.TxnAsync(request, cancellationToken);
         if (_globals.Format(arguments) == OutputFormat.Json)
         {

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Rpc;
 using Db = HarmonyDB.Client;

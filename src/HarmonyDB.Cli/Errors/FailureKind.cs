@@ -1,7 +1,7 @@
-namespace HarmonyDB.Cli.Client;
+namespace HarmonyDB.Cli.Errors;
 
-/// <summary>In which way a request failed.</summary>
-internal enum RequestFailure
+/// <summary>The kinds of <see cref="RequestFailure"/>.</summary>
+internal enum FailureKind
 {
     /// <summary>Nobody answered, or there is no leader. Nothing was written.</summary>
     Unavailable,
@@ -17,9 +17,6 @@ internal enum RequestFailure
 
     /// <summary>The request, a key in it, or its answer is larger than allowed. Nothing was written.</summary>
     TooLarge,
-
-    /// <summary>The request is at fault; sending it again is of no use.</summary>
-    Refused,
 
     /// <summary>What it is about does not exist.</summary>
     NotFound,

@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Services;
 
 namespace HarmonyDB.Server.Client;
 
@@ -12,11 +11,11 @@ internal sealed class WatchCaller
 {
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
 
-    private readonly StreamingCaller _caller;
+    private readonly GrpcTransport _caller;
     private readonly IReadOnlyList<Uri> _endpoints;
     private readonly TimeSpan _timeout;
 
-    public WatchCaller(StreamingCaller caller, IReadOnlyList<Uri> endpoints, TimeSpan timeout)
+    public WatchCaller(GrpcTransport caller, IReadOnlyList<Uri> endpoints, TimeSpan timeout)
     {
         _caller = caller;
         _endpoints = endpoints;
@@ -145,7 +144,7 @@ internal sealed class WatchCaller
     {
         var request = new Etcd.WatchRequest { CreateRequest = wanted };
         var stream = await _caller.OpenAsync<Etcd.WatchRequest, Etcd.WatchResponse>(
-            endpoint, EtcdApi.Watch, Etcd.WatchResponse.Parser, _timeout, cancellationToken, request, needsLeader: true, goesOn: true);
+            endpoint, EtcdMethods.Watch, Etcd.WatchResponse.Parser, _timeout, cancellationToken, request, needsLeader: true, goesOn: true);
         asked.GoOnWith(stream);
         return stream;
     }

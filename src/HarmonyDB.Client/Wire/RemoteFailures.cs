@@ -1,6 +1,5 @@
 using HarmonyDB.Client;
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Services;
 
 namespace HarmonyDB.Server.Client;
 
@@ -9,7 +8,7 @@ internal static class RemoteFailures
 {
     private static readonly Dictionary<string, Func<string, Exception, HarmonyException>> ByText = Texts();
 
-    /// <summary>The database's exception for a failed call. What it says of the outcome is what the call said.</summary>
+    /// <summary>The database's exception for a failed call. The call's exception is its inner one.</summary>
     public static HarmonyException Of(EtcdException failure)
     {
         if (failure.MayHaveHappened)
@@ -25,8 +24,8 @@ internal static class RemoteFailures
         return failure.StatusCode switch
         {
             GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Cancelled => new RequestTimeoutException(failure.Message, failure),
-            GrpcStatusCode.ResourceExhausted => new TooManyRequestsException(failure.Message),
-            GrpcStatusCode.InvalidArgument => new InvalidRequestException(InvalidRequestReason.Malformed, failure.Message),
+            GrpcStatusCode.ResourceExhausted => new TooManyRequestsException(failure.Message, failure),
+            GrpcStatusCode.InvalidArgument => new InvalidRequestException(InvalidRequestReason.Malformed, failure.Message, failure),
             _ => new ServerFailedException(failure.Message, mayHaveHappened: false, failure),
         };
     }
@@ -47,28 +46,28 @@ internal static class RemoteFailures
         {
             [EtcdErrors.NoLeader.Message] = (message, cause) => new RequestTimeoutException(message, cause),
             [EtcdErrors.Stopped.Message] = (message, cause) => new NodeStoppedException(message, cause),
-            [EtcdErrors.TooManyRequests.Message] = (message, _) => new TooManyRequestsException(message),
-            [EtcdErrors.NoSpace.Message] = (message, _) => new DiskSpaceException(message),
-            [EtcdErrors.Corrupt.Message] = (message, _) => new CorruptClusterException(message),
-            [EtcdErrors.Compacted.Message] = (message, _) => new CompactedRevisionException(message),
-            [EtcdErrors.FutureRevision.Message] = (message, _) => new FutureRevisionException(message),
+            [EtcdErrors.TooManyRequests.Message] = (message, cause) => new TooManyRequestsException(message, cause),
+            [EtcdErrors.NoSpace.Message] = (message, cause) => new DiskSpaceException(message, cause),
+            [EtcdErrors.Corrupt.Message] = (message, cause) => new CorruptClusterException(message, cause),
+            [EtcdErrors.Compacted.Message] = (message, cause) => new CompactedRevisionException(message, cause),
+            [EtcdErrors.FutureRevision.Message] = (message, cause) => new FutureRevisionException(message, cause),
         };
 
         // KeyTooLarge and RequestTooLarge have one text, and Busy has that of too many requests.
         foreach (var reason in Enum.GetValues<InvalidRequestReason>().Where(r => r is not InvalidRequestReason.Malformed and not InvalidRequestReason.KeyTooLarge))
         {
             var status = EtcdErrors.ToStatus(new InvalidRequestException(reason, ""))!.Value;
-            texts.TryAdd(status.Message, (message, _) => new InvalidRequestException(reason, message));
+            texts.TryAdd(status.Message, (message, cause) => new InvalidRequestException(reason, message, cause));
         }
 
         foreach (var reason in Enum.GetValues<LeaseRefusal>())
         {
-            texts.TryAdd(EtcdErrors.ToStatus(reason).Message, (message, _) => new LeaseException(reason, message));
+            texts.TryAdd(EtcdErrors.ToStatus(reason).Message, (message, cause) => new LeaseException(reason, message, cause));
         }
 
         foreach (var reason in Enum.GetValues<MembershipRefusal>())
         {
-            texts.TryAdd(EtcdErrors.ToStatus(reason).Message, (message, _) => new MembershipException(reason, message));
+            texts.TryAdd(EtcdErrors.ToStatus(reason).Message, (message, cause) => new MembershipException(reason, message, cause));
         }
 
         return texts;

@@ -78,7 +78,7 @@ internal sealed class ProgressRequests : IDisposable
             {
                 await stream.WriteAsync(new Etcd.WatchRequest { ProgressRequest = new Etcd.WatchProgressRequest() });
             }
-            catch (Exception exception) when (exception is EtcdException or InvalidOperationException)
+            catch (EtcdException)
             {
                 // The call is over: whoever reads it learns how it ended, and goes on elsewhere.
             }

@@ -5,7 +5,6 @@ using System.Text.Json;
 using Google.Protobuf;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Services;
 
 namespace HarmonyDB.Server.Client;
 
@@ -22,8 +21,7 @@ public sealed class EtcdClient : IDisposable
     private static readonly TimeSpan MaintenanceTimeout = TimeSpan.FromDays(1);
 
     private readonly HttpClient _http;
-    private readonly UnaryCaller _caller;
-    private readonly StreamingCaller _streams;
+    private readonly GrpcTransport _transport;
     private readonly WatchCaller _watches;
     private readonly TimeSpan _timeout;
     private readonly bool _ownsConnections = true;
@@ -35,39 +33,29 @@ public sealed class EtcdClient : IDisposable
     /// <summary>Creates a client. Connections are made when the first call needs them.</summary>
     /// <exception cref="ArgumentException">An endpoint does not parse, an option is out of its range, or a file of <see cref="EtcdClientOptions.Tls"/> cannot be used.</exception>
     public EtcdClient(EtcdClientOptions options)
+        : this(options, handler: null)
+    {
+    }
+
+    /// <summary>Creates a client that sends its requests to <paramref name="handler"/>; null for sockets.</summary>
+    internal EtcdClient(EtcdClientOptions options, HttpMessageHandler? handler)
     {
         ArgumentNullException.ThrowIfNull(options);
         Endpoints = options.Validate();
         _disposed = new CancellationTokenSource();
         _current = new StrongBox<int>();
         _timeout = options.RequestTimeout;
-        _http = new HttpClient(new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false,
-            ConnectCallback = new TlsConnector(options.Tls ?? new TlsClientOptions()).ConnectAsync,
-            ConnectTimeout = options.ConnectTimeout,
-
-            // Watches may take all the streams that a node allows a connection.
-            EnableMultipleHttp2Connections = true,
-            KeepAlivePingDelay = options.KeepAliveTimeout,
-            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
-            KeepAlivePingTimeout = options.KeepAliveTimeout,
-            UseCookies = false,
-            UseProxy = false,
-        })
-        {
-            Timeout = Timeout.InfiniteTimeSpan,
-        };
-        _caller = new UnaryCaller(_http, options.MaxResponseBytes);
-        _streams = new StreamingCaller(_http, options.MaxResponseBytes, _disposed.Token);
-        _watches = new WatchCaller(_streams, Endpoints, options.RequestTimeout);
+        _http = new HttpClient(handler ?? CreateHandler(options)) { Timeout = Timeout.InfiniteTimeSpan };
+        _transport = new GrpcTransport(_http, options.MaxResponseBytes, _disposed.Token);
+        _watches = new WatchCaller(_transport, Endpoints, options.RequestTimeout);
     }
 
     private EtcdClient(EtcdClient other, TimeSpan timeout)
     {
-        (Endpoints, _http, _caller, _streams, _current, _disposed) = (other.Endpoints, other._http, other._caller, other._streams, other._current, other._disposed);
+        (Endpoints, _http, _transport) = (other.Endpoints, other._http, other._transport);
+        (_current, _disposed) = (other._current, other._disposed);
         (_timeout, _ownsConnections) = (timeout, false);
-        _watches = new WatchCaller(_streams, Endpoints, timeout);
+        _watches = new WatchCaller(_transport, Endpoints, timeout);
     }
 
     /// <summary>The nodes, in the order given.</summary>
@@ -88,27 +76,27 @@ public sealed class EtcdClient : IDisposable
     /// <summary>Reads a key or a range.</summary>
     /// <exception cref="EtcdException">The call failed on every node that could be asked.</exception>
     public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
-        => CallAsync(EtcdApi.Range, request, RangeResponse.Parser, isWrite: false, needsLeader: request is { Serializable: false }, cancellationToken);
+        => CallAsync(EtcdMethods.Range, request, RangeResponse.Parser, isWrite: false, needsLeader: request is { Serializable: false }, cancellationToken);
 
     /// <summary>Stores a value under a key. Cancelling leaves the outcome open.</summary>
     /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether the write may have taken effect.</exception>
     public Task<PutResponse> PutAsync(PutRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdApi.Put, request, PutResponse.Parser, cancellationToken);
+        => WriteAsync(EtcdMethods.Put, request, PutResponse.Parser, cancellationToken);
 
     /// <summary>Deletes a key or a range. Cancelling leaves the outcome open.</summary>
     /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether the delete may have taken effect.</exception>
     public Task<DeleteRangeResponse> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdApi.DeleteRange, request, DeleteRangeResponse.Parser, cancellationToken);
+        => WriteAsync(EtcdMethods.DeleteRange, request, DeleteRangeResponse.Parser, cancellationToken);
 
     /// <summary>Creates a lease. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="PutAsync" path="/exception"/>
     public Task<LeaseGrantResponse> LeaseGrantAsync(LeaseGrantRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdApi.LeaseGrant, request, LeaseGrantResponse.Parser, cancellationToken);
+        => WriteAsync(EtcdMethods.LeaseGrant, request, LeaseGrantResponse.Parser, cancellationToken);
 
     /// <summary>Ends a lease, and deletes its keys. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="PutAsync" path="/exception"/>
     public Task<LeaseRevokeResponse> LeaseRevokeAsync(LeaseRevokeRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdApi.LeaseRevoke, request, LeaseRevokeResponse.Parser, cancellationToken);
+        => WriteAsync(EtcdMethods.LeaseRevoke, request, LeaseRevokeResponse.Parser, cancellationToken);
 
     /// <summary>Renews a lease once; a time of 0 for one that is not there. Renewing again does no harm, so any node may be asked after one that failed.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
@@ -119,8 +107,8 @@ public sealed class EtcdClient : IDisposable
         {
             try
             {
-                using var stream = await _streams.OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
-                    endpoint, EtcdApi.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, deadline.Remaining, deadline.Token, request, needsLeader: true);
+                using var stream = await _transport.OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
+                    endpoint, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, deadline.Remaining, deadline.Token, request, needsLeader: true);
                 return await stream.ReadAsync(deadline.Token)
                     ?? throw new EtcdException(GrpcStatusCode.Internal, "the node answered without a message", endpoint, mayHaveHappened: false);
             }
@@ -134,12 +122,12 @@ public sealed class EtcdClient : IDisposable
     /// <summary>What is left of a lease, and its keys; a time of -1 for one that is not there.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<LeaseTimeToLiveResponse> LeaseTimeToLiveAsync(LeaseTimeToLiveRequest request, CancellationToken cancellationToken = default)
-        => CallAsync(EtcdApi.LeaseTimeToLive, request, LeaseTimeToLiveResponse.Parser, isWrite: false, needsLeader: true, cancellationToken);
+        => CallAsync(EtcdMethods.LeaseTimeToLive, request, LeaseTimeToLiveResponse.Parser, isWrite: false, needsLeader: true, cancellationToken);
 
     /// <summary>All leases.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<LeaseLeasesResponse> LeaseLeasesAsync(LeaseLeasesRequest request, CancellationToken cancellationToken = default)
-        => CallAsync(EtcdApi.LeaseLeases, request, LeaseLeasesResponse.Parser, isWrite: false, needsLeader: true, cancellationToken);
+        => CallAsync(EtcdMethods.LeaseLeases, request, LeaseLeasesResponse.Parser, isWrite: false, needsLeader: true, cancellationToken);
 
     /// <summary>Carries out a transaction. Cancelling leaves the outcome open. One that only reads goes to the next node as any read does.</summary>
     /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether it may have taken effect.</exception>
@@ -149,13 +137,13 @@ public sealed class EtcdClient : IDisposable
 
         // As in etcd, reads that all do without a quorum do so together, too.
         var isLocal = request.Success.Count + request.Failure.Count > 0 && request.Success.Concat(request.Failure).All(o => o.RequestRange is { Serializable: true });
-        return CallAsync(EtcdApi.Txn, request, TxnResponse.Parser, isWrite: Writes(request), needsLeader: !isLocal, cancellationToken);
+        return CallAsync(EtcdMethods.Txn, request, TxnResponse.Parser, isWrite: Writes(request), needsLeader: !isLocal, cancellationToken);
     }
 
     /// <summary>Lets the history before a revision go. Cancelling leaves the outcome open.</summary>
     /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether it may have taken effect.</exception>
     public Task<CompactionResponse> CompactAsync(CompactionRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdApi.Compact, request, CompactionResponse.Parser, cancellationToken);
+        => WriteAsync(EtcdMethods.Compact, request, CompactionResponse.Parser, cancellationToken);
 
     /// <summary>
     /// Watches a key or a range. When its node is lost it goes on with another one after the last revision it has given: each event comes once, in order, none is missing.
@@ -180,34 +168,34 @@ public sealed class EtcdClient : IDisposable
     /// <summary>The members of the cluster.</summary>
     /// <exception cref="EtcdException">The call failed on every node that could be asked.</exception>
     public Task<MemberListResponse> MemberListAsync(MemberListRequest request, CancellationToken cancellationToken = default)
-        => CallAsync(EtcdApi.MemberList, request, MemberListResponse.Parser, isWrite: false, needsLeader: request is { Linearizable: true }, cancellationToken);
+        => CallAsync(EtcdMethods.MemberList, request, MemberListResponse.Parser, isWrite: false, needsLeader: request is { Linearizable: true }, cancellationToken);
 
     /// <summary>Adds a member. Cancelling leaves the outcome open.</summary>
     /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether the change may have been made.</exception>
     public Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdApi.MemberAdd, request, MemberAddResponse.Parser, cancellationToken);
+        => WriteAsync(EtcdMethods.MemberAdd, request, MemberAddResponse.Parser, cancellationToken);
 
     /// <summary>Removes a member. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
     public Task<MemberRemoveResponse> MemberRemoveAsync(MemberRemoveRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdApi.MemberRemove, request, MemberRemoveResponse.Parser, cancellationToken);
+        => WriteAsync(EtcdMethods.MemberRemove, request, MemberRemoveResponse.Parser, cancellationToken);
 
     /// <summary>Changes a member's peer URL. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
     public Task<MemberUpdateResponse> MemberUpdateAsync(MemberUpdateRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdApi.MemberUpdate, request, MemberUpdateResponse.Parser, cancellationToken);
+        => WriteAsync(EtcdMethods.MemberUpdate, request, MemberUpdateResponse.Parser, cancellationToken);
 
     /// <summary>Gives a learner a vote. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
     public Task<MemberPromoteResponse> MemberPromoteAsync(MemberPromoteRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdApi.MemberPromote, request, MemberPromoteResponse.Parser, cancellationToken);
+        => WriteAsync(EtcdMethods.MemberPromote, request, MemberPromoteResponse.Parser, cancellationToken);
 
     /// <summary>Asks the leader to hand leadership over. Asks no other node in its place: only the leader can.</summary>
     /// <exception cref="EtcdException">The call failed.</exception>
     public async Task<MoveLeaderResponse> MoveLeaderAsync(Uri leader, MoveLeaderRequest request, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
-        return await _caller.CallAsync(leader, EtcdApi.MoveLeader, request, MoveLeaderResponse.Parser, isWrite: true, deadline);
+        return await _transport.CallAsync(leader, EtcdMethods.MoveLeader, request, MoveLeaderResponse.Parser, isWrite: true, deadline);
     }
 
     /// <summary>What one node says of itself. Asks no other in its place.</summary>
@@ -215,13 +203,13 @@ public sealed class EtcdClient : IDisposable
     public async Task<StatusResponse> StatusAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
-        return await _caller.CallAsync(endpoint, EtcdApi.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, deadline);
+        return await _transport.CallAsync(endpoint, EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, deadline);
     }
 
     /// <summary>What the node says of itself that answered last, or the next one that answers.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<StatusResponse> StatusAsync(CancellationToken cancellationToken = default)
-        => CallAsync(EtcdApi.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, needsLeader: false, cancellationToken);
+        => CallAsync(EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, needsLeader: false, cancellationToken);
 
     /// <summary>The alarms of all members, as one node knows them, or a change of one. Asks no other in its place.</summary>
     /// <exception cref="EtcdException">The call failed.</exception>
@@ -229,7 +217,7 @@ public sealed class EtcdClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         using var deadline = new CallDeadline(_timeout, cancellationToken);
-        return await _caller.CallAsync(endpoint, EtcdApi.Alarm, request, AlarmResponse.Parser, isWrite: request.Action != AlarmRequest.Types.AlarmAction.Get, deadline);
+        return await _transport.CallAsync(endpoint, EtcdMethods.Alarm, request, AlarmResponse.Parser, isWrite: request.Action != AlarmRequest.Types.AlarmAction.Get, deadline);
     }
 
     /// <summary>The alarms of all members, or a change of one, by whichever node answers.</summary>
@@ -238,7 +226,7 @@ public sealed class EtcdClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         var isWrite = request.Action != AlarmRequest.Types.AlarmAction.Get;
-        return CallAsync(EtcdApi.Alarm, request, AlarmResponse.Parser, isWrite, needsLeader: isWrite, cancellationToken);
+        return CallAsync(EtcdMethods.Alarm, request, AlarmResponse.Parser, isWrite, needsLeader: isWrite, cancellationToken);
     }
 
     /// <summary>Makes the store file of one node shorter. Asks no other in its place. Takes as long as it takes, up to a day.</summary>
@@ -246,7 +234,7 @@ public sealed class EtcdClient : IDisposable
     public async Task<DefragmentResponse> DefragmentAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(MaintenanceTimeout, cancellationToken);
-        return await _caller.CallAsync(endpoint, EtcdApi.Defragment, new DefragmentRequest(), DefragmentResponse.Parser, isWrite: false, deadline);
+        return await _transport.CallAsync(endpoint, EtcdMethods.Defragment, new DefragmentRequest(), DefragmentResponse.Parser, isWrite: false, deadline);
     }
 
     /// <summary>The hash of all that is replicated, on one node. Asks no other in its place.</summary>
@@ -254,7 +242,7 @@ public sealed class EtcdClient : IDisposable
     public async Task<HashResponse> HashAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
-        return await _caller.CallAsync(endpoint, EtcdApi.Hash, new HashRequest(), HashResponse.Parser, isWrite: false, deadline);
+        return await _transport.CallAsync(endpoint, EtcdMethods.Hash, new HashRequest(), HashResponse.Parser, isWrite: false, deadline);
     }
 
     /// <summary>The hash of what one node can read at a revision, 0 for its newest. Asks no other in its place. It reads everything: takes as long as it takes, up to a day.</summary>
@@ -263,7 +251,7 @@ public sealed class EtcdClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         using var deadline = new CallDeadline(MaintenanceTimeout, cancellationToken);
-        return await _caller.CallAsync(endpoint, EtcdApi.HashKV, request, HashKVResponse.Parser, isWrite: false, deadline);
+        return await _transport.CallAsync(endpoint, EtcdMethods.HashKV, request, HashKVResponse.Parser, isWrite: false, deadline);
     }
 
     /// <summary>A snapshot of one node, part by part; the last part is the SHA-256 of all others, and has no bytes remaining. Asks no other in its place.</summary>
@@ -272,8 +260,8 @@ public sealed class EtcdClient : IDisposable
     /// <exception cref="EtcdException">The call failed, or broke off.</exception>
     public async IAsyncEnumerable<SnapshotResponse> SnapshotAsync(Uri endpoint, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        using var stream = await _streams.OpenAsync<SnapshotRequest, SnapshotResponse>(
-            endpoint, EtcdApi.Snapshot, SnapshotResponse.Parser, _timeout, cancellationToken, new SnapshotRequest());
+        using var stream = await _transport.OpenAsync<SnapshotRequest, SnapshotResponse>(
+            endpoint, EtcdMethods.Snapshot, SnapshotResponse.Parser, _timeout, cancellationToken, new SnapshotRequest());
         while (await stream.ReadAsync(cancellationToken) is { } part)
         {
             yield return part;
@@ -296,7 +284,7 @@ public sealed class EtcdClient : IDisposable
         }
         catch (Exception exception) when (exception is HttpRequestException or IOException or SocketException)
         {
-            return new NodeHealth(endpoint, Healthy: false, GrpcHttp.ReasonOf(exception));
+            return new NodeHealth(endpoint, Healthy: false, CallFailure.ReasonOf(exception));
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
@@ -319,6 +307,21 @@ public sealed class EtcdClient : IDisposable
         }
     }
 
+    private static SocketsHttpHandler CreateHandler(EtcdClientOptions options) => new()
+    {
+        AllowAutoRedirect = false,
+        ConnectCallback = new TlsConnector(options.Tls ?? new TlsClientOptions()).ConnectAsync,
+        ConnectTimeout = options.ConnectTimeout,
+
+        // Watches may take all the streams that a node allows a connection.
+        EnableMultipleHttp2Connections = true,
+        KeepAlivePingDelay = options.KeepAliveTimeout,
+        KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
+        KeepAlivePingTimeout = options.KeepAliveTimeout,
+        UseCookies = false,
+        UseProxy = false,
+    };
+
     private static bool Writes(TxnRequest request) => request.Success.Concat(request.Failure).Any(
         o => o.RequestPut is not null || o.RequestDeleteRange is not null || (o.RequestTxn is { } inner && Writes(inner)));
 
@@ -330,7 +333,7 @@ public sealed class EtcdClient : IDisposable
         where TResponse : class, IMessage<TResponse>
     {
         ArgumentNullException.ThrowIfNull(request);
-        return OnAnyNodeAsync((endpoint, deadline) => _caller.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader), cancellationToken);
+        return OnAnyNodeAsync((endpoint, deadline) => _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader), cancellationToken);
     }
 
     private async Task<TResponse> OnAnyNodeAsync<TResponse>(Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
@@ -369,7 +372,7 @@ public sealed class EtcdClient : IDisposable
             catch (ObjectDisposedException exception) when (attempt > 0)
             {
                 // Between two attempts: this call was under way, too.
-                throw StreamingCaller.ClientDisposed(Endpoints[index], exception);
+                throw CallFailure.Disposed(exception).ToException(Endpoints[index]);
             }
         }
     }

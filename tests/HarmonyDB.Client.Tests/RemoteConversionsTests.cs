@@ -1,9 +1,8 @@
 using HarmonyDB.Client;
-using HarmonyDB.Server.Client;
 using Xunit;
 using Wire = HarmonyDB.Server.Etcd;
 
-namespace HarmonyDB.Server.Tests;
+namespace HarmonyDB.Server.Client.Tests;
 
 /// <summary>Answers of a real etcd that differ from a node's.</summary>
 public sealed class RemoteConversionsTests

@@ -1,8 +1,7 @@
 using HarmonyDB.Client;
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Rpc;
 
-namespace HarmonyDB.Server.Services;
+namespace HarmonyDB.Server.Client;
 
 /// <summary>
 /// The status and the text for each failure. Etcd's clients compare whole texts (its rpctypes package), so those that have a
@@ -102,8 +101,4 @@ internal static class EtcdErrors
         HarmonyException other => new GrpcStatus(GrpcStatusCode.Unavailable, $"etcdserver: {other.Message}"),
         _ => null,
     };
-
-    /// <summary>Refuses a field that this version does not support; nothing is ever quietly ignored.</summary>
-    public static GrpcStatusException NotSupported(string message, string field)
-        => new(GrpcStatusCode.Unimplemented, $"{message}.{field} is not supported by this version of HarmonyDB");
 }

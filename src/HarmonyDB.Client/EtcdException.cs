@@ -1,5 +1,4 @@
 using HarmonyDB.Server.Grpc;
-using HarmonyDB.Server.Services;
 
 namespace HarmonyDB.Server.Client;
 

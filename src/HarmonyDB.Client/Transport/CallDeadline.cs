@@ -27,5 +27,7 @@ internal sealed class CallDeadline : IDisposable
 
     public bool IsOver => _source.IsCancellationRequested;
 
+    public void ThrowIfCancelledByCaller() => _caller.ThrowIfCancellationRequested();
+
     public void Dispose() => _source.Dispose();
 }

@@ -6,7 +6,7 @@ using Wire = HarmonyDB.Server.Etcd;
 namespace HarmonyDB.Server.Client;
 
 /// <summary>
-/// The database over the network: what <see cref="HarmonyDb"/> is inside a node, through the etcd API of nodes elsewhere. Works against any etcd.
+/// The database over the network: what <c>HarmonyDb</c> is inside a node, through the etcd API of nodes elsewhere. Works against any etcd.
 /// </summary>
 /// <remarks>
 /// Safe for use from any thread; keep one for the life of the program. Requests go to the node that answered last, and to the next one when it is unavailable and
@@ -23,7 +23,8 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     {
     }
 
-    private HarmonyDbClient(EtcdClient etcd)
+    /// <summary>Creates a client that owns <paramref name="etcd"/>.</summary>
+    internal HarmonyDbClient(EtcdClient etcd)
     {
         _etcd = etcd;
     }

@@ -1,0 +1,65 @@
+using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
+using HarmonyDB.Server.Grpc;
+
+namespace HarmonyDB.Cli.Errors;
+
+/// <summary>A failed request as the command line reports it.</summary>
+/// <param name="Kind">Decides the exit code and the remedy.</param>
+/// <param name="Message">The endpoint and its error text.</param>
+internal sealed record RequestFailure(FailureKind Kind, string Message)
+{
+    /// <summary>Whether a retry may succeed. A write with an unknown outcome must be safe to repeat.</summary>
+    public bool IsTransient => Kind is FailureKind.Unavailable or FailureKind.OutcomeUnknown or FailureKind.Busy;
+
+    /// <summary>The exit code of a command that ends with this failure.</summary>
+    public int ExitCode => Kind switch
+    {
+        FailureKind.Unavailable => Errors.ExitCode.Unavailable,
+        FailureKind.OutcomeUnknown => Errors.ExitCode.OutcomeUnknown,
+        FailureKind.NotFound => Errors.ExitCode.NotFound,
+        _ => Errors.ExitCode.Failed,
+    };
+
+    /// <summary>What the user can do. For an unknown outcome the command supplies that.</summary>
+    public string Remedy => Kind switch
+    {
+        FailureKind.Unavailable => "harmony status shows which nodes answer; --endpoints or HARMONY_ENDPOINTS names others",
+        FailureKind.Busy => "again in a moment, with fewer requests at a time; large reads with a limit",
+        FailureKind.NoSpace => "free space on the leader's disk; harmony status shows which node has NOSPACE",
+        FailureKind.TooLarge => "smaller keys and values, fewer at a time; large reads with a limit",
+        _ => "",
+    };
+
+    /// <summary>Describes an exception of either client; returns null for any other exception.</summary>
+    public static RequestFailure? Of(Exception exception) => exception switch
+    {
+        EtcdException call => new(
+            KindOf(call),
+            call.Detail.Contains(call.Endpoint.Authority, StringComparison.Ordinal)
+                ? call.Detail
+                : $"{call.Endpoint.Authority}: {call.Detail}"),
+        HarmonyException { InnerException: EtcdException call } => Of(call),
+        HarmonyException other =>
+            new(other.MayHaveHappened ? FailureKind.OutcomeUnknown : FailureKind.Failed, other.Message),
+        _ => null,
+    };
+
+    private static FailureKind KindOf(EtcdException call)
+    {
+        return call.StatusCode switch
+        {
+            _ when call.MayHaveHappened => FailureKind.OutcomeUnknown,
+            GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded => FailureKind.Unavailable,
+            GrpcStatusCode.ResourceExhausted when Says("database space exceeded") => FailureKind.NoSpace,
+            GrpcStatusCode.ResourceExhausted when Says("message larger than max") => FailureKind.TooLarge,
+            GrpcStatusCode.ResourceExhausted => FailureKind.Busy,
+            GrpcStatusCode.NotFound => FailureKind.NotFound,
+            GrpcStatusCode.FailedPrecondition when Says("in sync with leader") => FailureKind.NotCaughtUp,
+            GrpcStatusCode.InvalidArgument when Says("request is too large") => FailureKind.TooLarge,
+            _ => FailureKind.Failed,
+        };
+
+        bool Says(string text) => call.Detail.Contains(text, StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,48 @@
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Server.Client;
+using HarmonyDB.Server.Etcd;
+
+namespace HarmonyDB.Cli.Output;
+
+/// <summary>The status of one endpoint, or why it gave none.</summary>
+/// <param name="Endpoint">The endpoint.</param>
+/// <param name="Name">The member's name; empty when unknown.</param>
+/// <param name="Status">Its response; null when there was none.</param>
+/// <param name="Error">Why there was no response; null when there was one.</param>
+internal sealed record EndpointReport(string Endpoint, string Name, StatusResponse? Status, string? Error)
+{
+    /// <summary>The role as printed; <c>blank</c> is a node that is not in a cluster yet.</summary>
+    public string Role => Status switch
+    {
+        null => "unreachable",
+        { Header.MemberId: 0 } => "blank",
+        { Leader: 0 } => "no leader",
+        { IsLearner: true } => "learner",
+        _ => Status.Leader == Status.Header.MemberId ? "leader" : "follower",
+    };
+
+    /// <summary>Whether it responded and knows a leader.</summary>
+    public bool IsHealthy => Status is { Header.MemberId: not 0, Leader: not 0 };
+
+    /// <summary>The node's errors, such as <c>memberID:161 alarm:NOSPACE</c>.</summary>
+    public IEnumerable<string> Errors => Status?.Errors.Select(error => error.TrimEnd()) ?? [];
+
+    /// <summary>Asks one endpoint for its status and name. A failed request is reported, not thrown.</summary>
+    public static async Task<EndpointReport> AskAsync(
+        Uri endpoint, Func<IReadOnlyList<Uri>, EtcdClient> connect, CancellationToken cancellationToken)
+    {
+        var address = endpoint.GetLeftPart(UriPartial.Authority);
+        using var client = connect([endpoint]);
+        try
+        {
+            var status = await client.StatusAsync(endpoint, cancellationToken);
+            var list = await client.MemberListAsync(new MemberListRequest(), cancellationToken);
+            var name = list.Members.FirstOrDefault(member => member.ID == status.Header.MemberId)?.Name ?? "";
+            return new EndpointReport(address, name, status, null);
+        }
+        catch (EtcdException exception)
+        {
+            return new EndpointReport(address, "", null, RequestFailure.Of(exception)!.Message);
+        }
+    }
+}

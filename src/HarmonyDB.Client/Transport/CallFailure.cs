@@ -1,0 +1,84 @@
+using System.Net.Sockets;
+using Google.Protobuf;
+using Grpc.Core;
+using HarmonyDB.Server.Grpc;
+
+namespace HarmonyDB.Server.Client;
+
+/// <summary>Why a call failed, and what that means for a write that was sent.</summary>
+/// <param name="Status">The node's status, or the one concluded by the client.</param>
+/// <param name="IsRejection">Whether it is certain that the node did not execute the request.</param>
+/// <param name="Cause">The underlying exception, if any.</param>
+internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection, Exception? Cause)
+{
+    // RFC 9113, section 7.
+    private const long InadequateSecurity = 12;
+
+    /// <summary>The failure of a call whose client was disposed.</summary>
+    public static CallFailure Disposed(Exception cause) =>
+        Local(GrpcStatusCode.Cancelled, "the client was disposed of", cause);
+
+    /// <summary>Separates the statuses that a node sent from those that Grpc.Net.Client made itself.</summary>
+    public static CallFailure Of(RpcException exception, bool isPastDeadline, bool isDisposed)
+    {
+        var (code, detail) = (exception.StatusCode, exception.Status.Detail);
+        var cause = exception.Status.DebugException;
+        return (code, cause) switch
+        {
+            _ when isDisposed && (cause is not null || code == StatusCode.Cancelled) => Disposed(exception),
+            _ when (code == StatusCode.DeadlineExceeded && (cause is not null || detail.Length == 0))
+                || (code == StatusCode.Cancelled && isPastDeadline)
+                => Local(GrpcStatusCode.DeadlineExceeded, "no answer before the deadline", exception),
+            (_, OperationCanceledException) when cause.GetBaseException() is TimeoutException =>
+                Local(GrpcStatusCode.Unavailable, "no connection in time", cause),
+            (_, HttpRequestException or IOException or SocketException) and not (_, InvalidProtocolBufferException) =>
+                new(new(GrpcStatusCode.Unavailable, ReasonOf(cause)), IsClearTextRejected(cause), cause),
+            (_, not null) => Local(GrpcStatusCode.Internal, $"grpc: the response is invalid: {cause.Message}", cause),
+
+            // Only their texts tell these two from a node's status. Both come after the request was executed.
+            (StatusCode.ResourceExhausted, _) when Starts("Received message exceeds") => Local(
+                GrpcStatusCode.ResourceExhausted, "grpc: received message larger than max (MaxResponseBytes)", null),
+            (StatusCode.Cancelled, _) when Starts("No grpc-status") || Starts("Bad gRPC response") =>
+                Local(GrpcStatusCode.Unknown, detail, null),
+            _ => FromNode(new GrpcStatus((GrpcStatusCode)code, detail)),
+        };
+
+        bool Starts(string text) => detail.StartsWith(text, StringComparison.Ordinal);
+    }
+
+    /// <summary>Describes a failed connection.</summary>
+    public static string ReasonOf(Exception failure) => failure.InnerException switch
+    {
+        _ when IsClearTextRejected(failure) => "the node speaks TLS there: use https://",
+
+        // The peer's bytes were not TLS. .NET has no other sign of it.
+        { } cause when cause.Message.Contains("frame size", StringComparison.Ordinal) =>
+            "the node speaks clear text there: use http://",
+        IOException cause => cause.Message,
+        _ => failure.Message,
+    };
+
+    /// <param name="endpoint">The node that was called.</param>
+    /// <param name="isSentWrite">Whether the request is a write that may have reached the node.</param>
+    public EtcdException ToException(Uri endpoint, bool isSentWrite = false) =>
+        new(Status.Code, Status.Message, endpoint, isSentWrite && !IsRejection, Cause);
+
+    private static CallFailure Local(GrpcStatusCode code, string detail, Exception? cause) =>
+        new(new GrpcStatus(code, detail), IsRejection: false, cause);
+
+    private static CallFailure FromNode(GrpcStatus status) => new(status, Cause: null, IsRejection: status.Code switch
+    {
+        GrpcStatusCode.InvalidArgument or GrpcStatusCode.NotFound or GrpcStatusCode.AlreadyExists
+            or GrpcStatusCode.PermissionDenied or GrpcStatusCode.ResourceExhausted or GrpcStatusCode.FailedPrecondition
+            or GrpcStatusCode.OutOfRange or GrpcStatusCode.Unimplemented or GrpcStatusCode.Unauthenticated => true,
+        GrpcStatusCode.DataLoss => status == EtcdErrors.Corrupt,
+
+        // "server stopped" is not among these: etcd also reports it for writes in flight.
+        GrpcStatusCode.Unavailable => status == EtcdErrors.NoLeader || status == EtcdErrors.TransferTimedOut,
+        _ => false,
+    });
+
+    // A TLS port closes a clear-text connection this way, without reading the request.
+    private static bool IsClearTextRejected(Exception failure) =>
+        failure.InnerException is HttpProtocolException { ErrorCode: InadequateSecurity };
+}

@@ -1,0 +1,151 @@
+using System.Collections.Concurrent;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
+using HarmonyDB.Server.Grpc;
+
+namespace HarmonyDB.Server.Client;
+
+/// <summary>Makes single calls to single nodes with Grpc.Net.Client. It never retries.</summary>
+/// <param name="http">Owns the connections; the channels own nothing.</param>
+/// <param name="maxResponseBytes">The size limit of a response message.</param>
+/// <param name="disposed">Canceled when the client is disposed.</param>
+internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, CancellationToken disposed = default)
+{
+    private const int MaxChannels = 256;
+
+    private static readonly Metadata RequireLeader = new() { { EtcdMethods.RequireLeaderHeader, "true" } };
+    private static readonly ConcurrentDictionary<string, IMethod> Methods = new();
+
+    private readonly ConcurrentDictionary<Uri, CallInvoker> _channels = new();
+
+    /// <summary>Makes a unary call.</summary>
+    /// <param name="endpoint">The node.</param>
+    /// <param name="path"><c>/package.Service/Method</c>.</param>
+    /// <param name="request">The request.</param>
+    /// <param name="parser">Parses the response.</param>
+    /// <param name="isWrite">Whether the call changes the database, so a failure may leave its outcome unknown.</param>
+    /// <param name="deadline">Ends the call, and is sent to the node.</param>
+    /// <param name="needsLeader">Whether a node without a leader rejects the call instead of waiting.</param>
+    /// <exception cref="EtcdException">The call failed.</exception>
+    /// <exception cref="OperationCanceledException">The caller canceled.</exception>
+    public async Task<TResponse> CallAsync<TResponse>(
+        Uri endpoint,
+        string path,
+        IMessage request,
+        MessageParser<TResponse> parser,
+        bool isWrite,
+        CallDeadline deadline,
+        bool needsLeader = false)
+        where TResponse : class, IMessage<TResponse>
+    {
+        ObjectDisposedException.ThrowIf(disposed.IsCancellationRequested, typeof(EtcdClient));
+        var outgoing = new OutgoingMessage(request);
+
+        // The library needs a wall-clock time for the grpc-timeout header. The token is monotonic.
+        var options = new CallOptions(Headers(needsLeader), DateTime.UtcNow + deadline.Remaining, deadline.Token);
+        try
+        {
+            using var call = Channel(endpoint)
+                .AsyncUnaryCall(Method(MethodType.Unary, path, parser), null, options, outgoing);
+            return await call.ResponseAsync.ConfigureAwait(false);
+        }
+        catch (RpcException exception)
+        {
+            var isSent = !outgoing.TryWithdraw();
+            deadline.ThrowIfCancelledByCaller();
+            throw CallFailure.Of(exception, deadline.IsOver, disposed.IsCancellationRequested)
+                .ToException(endpoint, isSentWrite: isWrite && isSent);
+        }
+    }
+
+    /// <summary>Opens a streaming call.</summary>
+    /// <param name="endpoint">The node.</param>
+    /// <param name="path"><c>/package.Service/Method</c>.</param>
+    /// <param name="parser">Parses the responses.</param>
+    /// <param name="timeout">How long the node may take to accept the call, which itself has no deadline.</param>
+    /// <param name="cancellationToken">Cancels the opening.</param>
+    /// <param name="request">The first message. etcd sends no response headers before it has one.</param>
+    /// <param name="needsLeader">Whether a node without a leader rejects the call, or ends it later.</param>
+    /// <param name="goesOn">Whether more messages follow <paramref name="request"/>.</param>
+    /// <returns>The call, once the response headers have arrived. The caller disposes it.</returns>
+    /// <exception cref="EtcdException">The call could not be opened.</exception>
+    public async Task<EtcdStream<TRequest, TResponse>> OpenAsync<TRequest, TResponse>(
+        Uri endpoint,
+        string path,
+        MessageParser<TResponse> parser,
+        TimeSpan timeout,
+        CancellationToken cancellationToken,
+        TRequest? request = null,
+        bool needsLeader = false,
+        bool goesOn = false)
+        where TRequest : class, IMessage<TRequest>
+        where TResponse : class, IMessage<TResponse>
+    {
+        var method = Method(MethodType.DuplexStreaming, path, parser);
+        var call = Channel(endpoint)
+            .AsyncDuplexStreamingCall(method, null, new CallOptions(Headers(needsLeader), null, disposed));
+        var stream = new EtcdStream<TRequest, TResponse>(endpoint, call, disposed);
+        try
+        {
+            await stream.StartAsync(request, goesOn).WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+            return stream;
+        }
+        catch (TimeoutException exception)
+        {
+            stream.Dispose();
+            throw new EtcdException(
+                GrpcStatusCode.Unavailable, "the node did not accept the call in time", endpoint, false, exception);
+        }
+        catch
+        {
+            stream.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Waits before a retry. Disposing the client ends the wait, and the retry then reports that.</summary>
+    public async Task PauseAsync(TimeSpan pause, CancellationToken cancellationToken)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, disposed);
+        await Task.Delay(pause, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    private static Metadata? Headers(bool needsLeader) => needsLeader ? RequireLeader : null;
+
+    // Channels cache data for each method object, so there must be only one for a path.
+    private static Method<OutgoingMessage, TResponse> Method<TResponse>(
+        MethodType type, string path, MessageParser<TResponse> parser)
+        where TResponse : class, IMessage<TResponse>
+    {
+        return (Method<OutgoingMessage, TResponse>)Methods.GetOrAdd(path, Create, (type, parser));
+
+        static IMethod Create(string path, (MethodType Type, MessageParser<TResponse> Parser) method)
+        {
+            var names = path.Split('/');
+            var responses = new Marshaller<TResponse>(
+                (_, _) => throw new NotSupportedException(),
+                context => method.Parser.ParseFrom(context.PayloadAsReadOnlySequence()));
+            return new Method<OutgoingMessage, TResponse>(
+                method.Type, names[1], names[2], OutgoingMessage.Marshaller, responses);
+        }
+    }
+
+    private CallInvoker Channel(Uri endpoint)
+    {
+        if (_channels.TryGetValue(endpoint, out var channel))
+        {
+            return channel;
+        }
+
+        // Callers may name any endpoint, not only the configured ones.
+        if (_channels.Count >= MaxChannels)
+        {
+            _channels.Clear();
+        }
+
+        var options = new GrpcChannelOptions { HttpClient = http, MaxReceiveMessageSize = maxResponseBytes };
+        return _channels[endpoint] = GrpcChannel.ForAddress(endpoint, options).CreateCallInvoker();
+    }
+}
