@@ -290,4 +290,17 @@ public interface IHarmonyDb
     /// <exception cref="RequestTimeoutException">The node found its state wrong and makes it anew.</exception>
     /// <exception cref="NodeStoppedException">The node has stopped.</exception>
     Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Raises the cluster version to the newest that all members support, even if <c>harmony.cluster.auto-upgrade</c>
+    /// is off. Afterwards no member can go back to an older release. Calling it again does no harm.
+    /// </summary>
+    /// <param name="cancellationToken">Gives up waiting; the version may rise all the same.</param>
+    /// <returns>The cluster version, once the change is committed.</returns>
+    /// <exception cref="ClusterVersionException">A member is too old, or is down. Nothing happened.</exception>
+    /// <exception cref="RequestTimeoutException">No leader took it before the deadline; nothing happened.</exception>
+    /// <exception cref="OutcomeUnknownException">The leader failed meanwhile: the version may have risen.</exception>
+    /// <exception cref="NotSupportedException">This implementation does not offer it.</exception>
+    Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} cannot finalize an upgrade.");
 }

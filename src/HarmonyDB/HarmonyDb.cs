@@ -355,6 +355,10 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
         return await _maintenance.DefragmentAsync(cancellationToken).ConfigureAwait(false);
     }
 
+    /// <inheritdoc/>
+    public Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken = default) =>
+        _members.FinalizeUpgradeAsync(cancellationToken);
+
     // As in etcd: reads that all do without a quorum do so together, too.
     private static ReadConsistency ConsistencyOf(TxnRequest request)
     {
@@ -431,6 +435,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
             RaftIndex = view.LastIndex.Value,
             CommitIndex = view.Commit.Value,
             AppliedIndex = incarnation.Files.Keyspace.AppliedIndex,
+            ClusterVersion = incarnation.Files.Keyspace.ClusterVersion,
+            SupportedClusterVersion = ClusterVersion.Newest,
             IsDiskFull = view.IsDiskFull,
             Alarms = AlarmAdministration.KnownTo(incarnation, view),
             StoreBytes = statistics.FileBytes,

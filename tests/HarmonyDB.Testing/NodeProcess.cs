@@ -12,13 +12,12 @@ public sealed class NodeProcess : IDisposable
 
     private const int ReportedLogBytes = 4096;
 
-    private readonly string _program;
     private Process? _process;
     private bool _wasKilled;
 
     internal NodeProcess(string name, string folder, string dataFolder, string host, int clientPort, string configurationFile, string programFolder, IReadOnlyList<string> wrapper)
     {
-        _program = Path.Combine(programFolder, ProgramName);
+        ProgramFolder = programFolder;
         Name = name;
         Folder = folder;
         DataFolder = dataFolder;
@@ -53,6 +52,9 @@ public sealed class NodeProcess : IDisposable
     /// <summary>A command and its arguments that it is run under the next time it is started; empty for none.</summary>
     public IReadOnlyList<string> Wrapper { get; set; }
 
+    /// <summary>The directory with the build of <c>harmony</c> that its next start runs.</summary>
+    public string ProgramFolder { get; set; }
+
     /// <summary>What the process prints, of all its lives.</summary>
     public string LogFile { get; }
 
@@ -81,7 +83,7 @@ public sealed class NodeProcess : IDisposable
             start.ArgumentList.Add(argument);
         }
 
-        foreach (var argument in (string[])[.. Wrapper, "dotnet", _program, "start", "--config", ConfigurationFile, "--stop-on-stdin-close"])
+        foreach (var argument in (string[])[.. Wrapper, "dotnet", Path.Combine(ProgramFolder, ProgramName), "start", "--config", ConfigurationFile, "--stop-on-stdin-close"])
         {
             start.ArgumentList.Add(argument);
         }

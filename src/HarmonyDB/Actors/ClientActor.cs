@@ -25,6 +25,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private readonly Func<TimeSpan> _clock;
     private readonly Func<string, ICanTell> _peerLocator;
     private readonly Func<bool> _wasFoundCorrupt;
+    private readonly Func<int> _clusterVersion;
     private readonly PendingWrites _writes;
     private readonly PendingReads _reads;
     private readonly SlowOperations _slow;
@@ -41,8 +42,16 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     /// <param name="clock">The monotonic clock.</param>
     /// <param name="peerLocator">Finds the ClientActor at a peer's remoting address.</param>
     /// <param name="wasFoundCorrupt">Whether this node's state was found wrong: then other nodes get no answers that come of it.</param>
-    public ClientActor(HarmonySettings settings, Func<ulong> clusterId, Func<TimeSpan> clock, Func<string, ICanTell> peerLocator, Func<bool> wasFoundCorrupt)
+    /// <param name="clusterVersion">The cluster version at the end of this node's log.</param>
+    public ClientActor(
+        HarmonySettings settings,
+        Func<ulong> clusterId,
+        Func<TimeSpan> clock,
+        Func<string, ICanTell> peerLocator,
+        Func<bool> wasFoundCorrupt,
+        Func<int> clusterVersion)
     {
+        _clusterVersion = clusterVersion;
         _limits = settings.Limits;
         _clusterId = clusterId;
         _clock = clock;
@@ -93,8 +102,19 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
     public static Props Props(
-        HarmonySettings settings, Func<ulong> clusterId, Func<TimeSpan> clock, Func<string, ICanTell> peerLocator, Func<bool>? wasFoundCorrupt = null) =>
-        Akka.Actor.Props.Create(() => new ClientActor(settings, clusterId, clock, peerLocator, wasFoundCorrupt ?? (() => false))).WithDispatcher(NodeDispatchers.Client);
+        HarmonySettings settings,
+        Func<ulong> clusterId,
+        Func<TimeSpan> clock,
+        Func<string, ICanTell> peerLocator,
+        Func<bool>? wasFoundCorrupt = null,
+        Func<int>? clusterVersion = null)
+    {
+        wasFoundCorrupt ??= () => false;
+        clusterVersion ??= () => ClusterVersion.Newest;
+        return Akka.Actor.Props
+            .Create(() => new ClientActor(settings, clusterId, clock, peerLocator, wasFoundCorrupt, clusterVersion))
+            .WithDispatcher(NodeDispatchers.Client);
+    }
 
     /// <inheritdoc/>
     protected override void PostStop()
@@ -243,7 +263,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     // What a peer sends goes into the log of every member, so it is read here as strictly as what a client sends.
     private bool IsSound(ReadOnlyMemory<byte> payload)
     {
-        string? problem = CommandLimits.BatchProblem(payload.Span, _limits);
+        string? problem = CommandLimits.BatchProblem(payload.Span, _limits, _clusterVersion());
         if (problem is not null)
         {
             _log.BatchRefused(Sender.Path, problem);

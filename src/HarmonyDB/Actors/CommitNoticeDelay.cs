@@ -27,7 +27,7 @@ internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSp
     public void Before(ReplicaView view)
     {
         _urgentThrough = view.LastIndex == _lastIndex ? _urgentThrough : view.LastIndex;
-        peers.HoldsNotices = delay is not null && view.IsLeader && _commit >= _urgentThrough && PinnedThread.Current is not null;
+        peers.HoldsNotices = delay is not null && _commit >= _urgentThrough && PinnedThread.Current is not null;
         (_lastIndex, _commit) = (view.LastIndex, view.Commit);
     }
 
@@ -42,6 +42,14 @@ internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSp
         {
             PinnedThread.Current?.CancelAlarm();
         }
+    }
+
+    /// <summary>The leadership is over: sends what is held, and holds nothing more.</summary>
+    public void Stop()
+    {
+        peers.HoldsNotices = false;
+        peers.SendHeld(raft);
+        After();
     }
 
     /// <inheritdoc/>

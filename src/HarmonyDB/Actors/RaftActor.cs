@@ -9,133 +9,189 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Owns the <see cref="Replica"/> and carries out its effects. Its behaviours are Raft's roles, and <see cref="Blank"/> before the cluster is born.
-/// Runs on a thread of its own and never waits for a disk. Any exception stops the node: it must not come back with a forgotten vote (A17).
+/// Owns the <see cref="Replica"/> and executes its effects. Each behaviour lists what one Raft role accepts and what
+/// it does with the rest. The replica decides the role; the actor follows it after every event.
 /// </summary>
+/// <remarks>
+/// Runs on its own thread and never waits for a disk. Any exception stops the node, because a restarted actor would
+/// have forgotten its vote (A17).
+/// </remarks>
 internal sealed class RaftActor : ReceiveActor, IWithTimers
 {
     private readonly RaftActorSettings _settings;
+    private readonly PartRefs _parts;
     private readonly NodeLog _log = NodeLog.Of(Context);
     private readonly PeerRoutes _peers;
     private readonly Replica _replica;
     private readonly TickMeter _meter;
-    private readonly CommitNoticeDelay _notices;
-    private LeaderKnown? _announced;
-    private Role? _role;
-    private TimeSpan _tickAt = TimeSpan.MaxValue;
-    private TimeSpan _ringsAt = TimeSpan.MaxValue;
 
-    /// <summary>Creates the actor with all it needs.</summary>
+    private Behaviour? _behaviour;
+    private Action<ReplicaView>? _onExit;
+    private CommitNoticeDelay? _notices;
+    private LeaderKnown? _announced;
+    private TimeSpan _tickAt = TimeSpan.MaxValue;
+    private TimeSpan _firesAt = TimeSpan.MaxValue;
+
+    /// <summary>Creates the actor in the role that its data directory implies.</summary>
     public RaftActor(RaftActorSettings settings)
     {
         _settings = settings;
+        _parts = settings.Parts;
         _peers = new PeerRoutes(settings.PeerLocator);
         _replica = settings.CreateReplica(settings.Clock());
         _meter = new TickMeter(_log, settings.LateTickThreshold);
-        _notices = new CommitNoticeDelay(_peers, Self, settings.CommitNoticeDelay);
-        Become(Blank);
-        CarryOut();
+        ExecuteEffects();
+    }
+
+    private enum Behaviour
+    {
+        Blank,
+        Follower,
+        Candidate,
+        Leader,
     }
 
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
-    public static Props Props(RaftActorSettings settings) => Akka.Actor.Props.Create(() => new RaftActor(settings)).WithDispatcher(NodeDispatchers.Raft);
+    public static Props Props(RaftActorSettings settings) =>
+        Akka.Actor.Props.Create(() => new RaftActor(settings)).WithDispatcher(NodeDispatchers.Raft);
 
-    // What is committed already is applied at once, and a blank node greets.
-    /// <inheritdoc/>
+    /// <summary>The first tick starts the bootstrap handshake, or applies what is committed already.</summary>
     protected override void PreStart() => Self.Tell(ClockTick.Instance);
 
-    // No cluster yet: greet the others, and refuse what clients ask.
+    /// <summary>Not a member yet: runs the bootstrap handshake until the data directory belongs to a cluster.</summary>
     private void Blank()
     {
-        RefuseProposals();
-        Common();
+        TimeSpan enteredAt = _settings.Clock();
+        _onExit = _ => NodeMetrics.Bootstrapped(_settings.Clock() - enteredAt);
+
+        On<ListMembers>(list => _replica.ListMembers(list.Members, list.Joins));
+        AcceptHandshakeTimeAndLog();
+
+        RejectReads();
+        RejectLeaderWork();
+        Ignore<IPeerMessage>();
     }
 
+    /// <summary>Replicates a leader's log or snapshot, and forwards ReadIndex requests to it.</summary>
     private void Follower()
     {
-        RefuseProposals();
-        Common();
+        On<SnapshotChunk>(FromPeer);
+        On<AskReadIndex>(ReadIndex);
+        AcceptMemberEvents();
+
+        Ignore<ListMembers>();
+        RejectLeaderWork();
     }
 
+    /// <summary>Campaigns, in the pre-vote and the vote. Without a leader it can serve no request.</summary>
     private void Candidate()
     {
-        RefuseProposals();
-        Common();
+        TimeSpan enteredAt = _settings.Clock();
+        _onExit = view => NodeMetrics.CampaignEnded(_settings.Clock() - enteredAt, won: view.IsLeader);
+        NodeMetrics.CampaignStarted();
+
+        AcceptMemberEvents();
+
+        // A leader sends the chunk again after its heartbeat has ended the campaign.
+        Ignore<SnapshotChunk>();
+        Ignore<ListMembers>();
+        RejectReads();
+        RejectLeaderWork();
     }
 
+    /// <summary>Takes proposals, membership changes and leadership transfers, and sends snapshots.</summary>
     private void Leader()
     {
-        On<ProposeBatch>(Propose);
-        Common();
-    }
-
-    private void Propose(ProposeBatch propose)
-    {
-        _replica.Propose(propose.BatchId, propose.Payload, propose.OnlyIn, propose.Place);
-        if (propose.Place is { IsOwn: true })
+        CommitNoticeDelay notices = _notices = new CommitNoticeDelay(_peers, Self, _settings.CommitNoticeDelay);
+        _onExit = _ =>
         {
-            _notices.ProposedOwn(_replica.View.LastIndex);
-        }
-    }
+            notices.Stop();
+            _notices = null;
+        };
 
-    private void RefuseProposals() =>
-        Receive<ProposeBatch>(propose => _settings.Parts.Client.Tell(new AnswerBatchEffect(propose.BatchId, BatchOutcome.NotTaken, [])));
-
-    // Votes and entries, time, and reports of the other actors are events in every role; what they lead to, the replica knows.
-    private void Common()
-    {
-        On<IPeerMessage>(Heard);
-        On<ClockTick>(_ => Tick(_settings.Clock()));
+        On<ProposeBatch>(propose =>
+        {
+            _replica.Propose(propose.BatchId, propose.Payload, propose.OnlyIn, propose.Place);
+            if (propose.Place is { IsOwn: true })
+            {
+                notices.ProposedOwn(_replica.View.LastIndex);
+            }
+        });
+        On<AskReadIndex>(ReadIndex);
+        AcceptMemberEvents();
         Receive<CommitNoticeDelay>(_ => _peers.SendHeld(Self));
-        On<LogAppended>(appended => _replica.Appended(appended.Number));
-        On<EntriesApplied>(Applied);
-        On<StoreCheckpointed>(checkpointed => _replica.StoreCheckpointed(checkpointed.OlderDurable));
         On<ProposeChange>(propose => _replica.ProposeChange(propose.ChangeId, propose.Change));
-        Receive<PrepareTransfer>(prepare => _settings.Parts.Leases.Tell(prepare));
+        Receive<PrepareTransfer>(prepare => _parts.Leases.Tell(prepare));
         On<ProposeTransfer>(propose => _replica.TransferLeadership(propose.ChangeId, propose.Target));
         On<SnapshotOpened>(opened => _replica.SnapshotOpened(opened.TransferId, opened.Index));
         On<SnapshotRead>(read => _replica.SnapshotRead(read.TransferId, read.Data, read.IsEnd));
+        On<SnapshotAnswer>(FromPeer);
+
+        Ignore<SnapshotChunk>();
+        Ignore<ListMembers>();
+    }
+
+    // Raft's own messages, and the reports of work that an earlier role may have started.
+    private void AcceptMemberEvents()
+    {
+        On<PeerFrame>(FromPeer);
+        On<EntriesApplied>(Applied);
+        AcceptHandshakeTimeAndLog();
+        On<LogRangeRead>(read => _replica.LogRangeRead(read.Request, read.Entries));
+        On<LogTruncated>(truncated => _replica.LogTruncated(truncated.FirstIndex));
+        On<StoreCheckpointed>(checkpointed => _replica.StoreCheckpointed(checkpointed.OlderDurable));
         On<SnapshotWritten>(written => _replica.SnapshotWritten(written.Bytes));
         On<SnapshotChecked>(snapshot => _replica.SnapshotChecked(snapshot.Problem));
         On<StoreSwapped>(_ => _replica.StoreSwapped());
-        On<LogTruncated>(truncated => _replica.LogTruncated(truncated.FirstIndex));
-        On<DiskSpaceChanged>(space => _replica.SpaceChanged(space.Part, space.IsFull));
-        On<AskReadIndex>(ask => _replica.ReadIndex(ask.RequestId, _settings.Clock()));
-        On<LogRangeRead>(read => _replica.LogRangeRead(read.Request, read.Entries));
-        On<ListMembers>(list => _replica.ListMembers(list.Members, list.Joins));
-        On<IdentitySaved>(saved => _replica.IdentitySaved(saved.Identity));
     }
 
-    // Leases hear first of what was applied: whoever is told afterwards that a command was, finds them told.
-    private void Applied(EntriesApplied applied)
+    private void AcceptHandshakeTimeAndLog()
     {
-        if (applied.Entries.Any(e => e.LeaseChanges.Count > 0))
-        {
-            _settings.Parts.Leases.Tell(new LeasesChanged(applied.Entries));
-        }
-
-        if (applied.Entries.Any(e => e.HashReports.Count > 0))
-        {
-            _settings.Parts.Housekeeping.Tell(new HashesReported([.. applied.Entries.SelectMany(e => e.HashReports)]));
-        }
-
-        _replica.Applied(applied.Entries);
+        On<LogAppended>(appended => _replica.Appended(appended.Number));
+        On<ClockTick>(_ => Tick());
+        On<Hello>(FromPeer);
+        On<HelloResponse>(FromPeer);
+        On<IdentitySaved>(saved => _replica.IdentitySaved(saved.Identity));
+        On<DiskSpaceChanged>(space => _replica.SpaceChanged(space.Part, space.IsFull));
     }
+
+    private void RejectReads() =>
+        Receive<AskReadIndex>(ask => _parts.Client.Tell(new AnswerReadEffect(ask.RequestId, Confirmed: false)));
+
+    // Requests go back to their senders for the next leader. What an ended leadership left behind is dropped.
+    private void RejectLeaderWork()
+    {
+        Receive<ProposeBatch>(batch => _parts.Client.Tell(new AnswerBatchEffect(batch.BatchId, BatchOutcome.NotTaken, [])));
+        Receive<ProposeChange>(change => RejectChange(change.ChangeId, MemberId.None));
+        Receive<PrepareTransfer>(prepare => RejectChange(prepare.Transfer.ChangeId, prepare.Transfer.Target));
+        Receive<ProposeTransfer>(transfer => RejectChange(transfer.ChangeId, transfer.Target));
+        Ignore<CommitNoticeDelay>();
+        Ignore<SnapshotOpened>();
+        Ignore<SnapshotRead>();
+        Ignore<SnapshotAnswer>();
+    }
+
+    private void RejectChange(ulong changeId, MemberId member) =>
+        _parts.Members.Tell(new AnswerChangeEffect(changeId, ChangeOutcome.NotTaken, member, null));
+
+    private void Ignore<TMessage>() => Receive<TMessage>(_ => { });
 
     private void On<TEvent>(Action<TEvent> handle) => Receive<TEvent>(received =>
     {
         _replica.SetTime(_settings.Clock());
         handle(received);
-        CarryOut();
-        KeepTime();
+        ExecuteEffects();
+        SetTimer();
     });
 
-    private void Heard(IPeerMessage message)
+    private void ReadIndex(AskReadIndex ask) => _replica.ReadIndex(ask.RequestId, _settings.Clock());
+
+    private void FromPeer(IPeerMessage message)
     {
-        // Remoting names a sender by the address it listens at, which is where this node's answers go.
+        // Remoting names a sender by its listen address, which is where responses go.
         Address remoting = Sender.Path.Address;
         string? address = remoting.Host is null ? null : $"{remoting.Host}:{remoting.Port}";
         if (address is not null)
@@ -146,84 +202,126 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
         _replica.Receive(message, address);
     }
 
-    private void CarryOut()
+    // LeaseActor is told first, so it knows of a change before any client learns that the change was applied.
+    private void Applied(EntriesApplied applied)
     {
-        // Shown before anything leaves: no peer may hear of a commit that lease reads here do not know of, nor be asked to lead while they trust the lease.
-        IReadOnlyList<ReplicaEffect> effects = _replica.TakeEffects();
-        ReplicaView view = _replica.View;
-        _settings.Publish(view);
-        _notices.Before(view);
-        foreach (ReplicaEffect effect in effects)
+        if (applied.Entries.Any(e => e.LeaseChanges.Count > 0))
         {
-            switch (effect)
-            {
-                case SendEffect send:
-                    _peers.Send(send.Address, send.Message, Self);
-                    break;
-                case AppendEffect or ReadLogEffect or TruncateLogEffect or InstallSnapshotEffect or SaveIdentityEffect:
-                    _settings.Parts.Log.Tell(effect);
-                    break;
-                case ApplyEffect or SwapStoreEffect:
-                    _settings.Parts.Storage.Tell(effect);
-                    break;
-                case OpenSnapshotEffect or ReadSnapshotEffect or CloseSnapshotEffect or WriteSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
-                    _settings.Parts.Snapshots.Tell(effect);
-                    break;
-                case AnswerBatchEffect or AnswerReadEffect:
-                    _settings.Parts.Client.Tell(effect);
-                    break;
-                case AnswerChangeEffect:
-                    _settings.Parts.Members.Tell(effect);
-                    break;
-                case NoticeEffect notice:
-                    _log.Notice(notice);
-                    break;
-                case StopEffect stop:
-                    Context.Parent.Tell(new StopNode(stop.Reason));
-                    break;
-            }
+            _parts.Leases.Tell(new LeasesChanged(applied.Entries));
         }
 
-        _notices.After();
-        Announce(view);
+        if (applied.Entries.Any(e => e.HashReports.Count > 0))
+        {
+            _parts.Housekeeping.Tell(new HashesReported([.. applied.Entries.SelectMany(e => e.HashReports)]));
+        }
+
+        _replica.Applied(applied.Entries);
     }
 
-    private void Tick(TimeSpan now)
+    private void Tick()
     {
-        _meter.Rang(_ringsAt, now);
-        _ringsAt = _tickAt = TimeSpan.MaxValue;
+        TimeSpan now = _settings.Clock();
+        _meter.Rang(_firesAt, now);
+        _firesAt = _tickAt = TimeSpan.MaxValue;
         _replica.Tick(now);
     }
 
-    // One timer, for the next deadline. A deadline that moves away, as with every heartbeat, leaves it where it is: a tick too early does nothing.
-    private void KeepTime()
+    // One timer, for the next deadline. It stays when the deadline moves away: an early tick does nothing.
+    private void SetTimer()
     {
         TimeSpan next = _replica.NextDeadline;
         if (next < _tickAt)
         {
             _tickAt = next;
             TimeSpan now = _settings.Clock();
-            _ringsAt = next - now > _settings.TickIntervalMinimum ? next : now + _settings.TickIntervalMinimum;
-            Timers.StartSingleTimer("tick", ClockTick.Instance, _ringsAt - now);
+            _firesAt = next - now > _settings.TickIntervalMinimum ? next : now + _settings.TickIntervalMinimum;
+            Timers.StartSingleTimer("tick", ClockTick.Instance, _firesAt - now);
         }
     }
 
-    private void Announce(ReplicaView view)
+    private void ExecuteEffects()
     {
-        if (view.Role is { } role && role != _role)
+        // The view is published before anything leaves: no peer may learn of a commit that lease reads here do not
+        // know of, or be asked to lead while they still trust the lease.
+        IReadOnlyList<ReplicaEffect> effects = _replica.TakeEffects();
+        ReplicaView view = _replica.View;
+        _settings.Publish(view);
+        FollowRole(view);
+        _notices?.Before(view);
+        foreach (ReplicaEffect effect in effects)
         {
-            _role = role;
-            Become(role switch { Role.Leader => Leader, Role.Candidate => Candidate, _ => Follower });
+            Execute(effect);
         }
 
+        _notices?.After();
+        AnnounceLeader(view);
+    }
+
+    private void Execute(ReplicaEffect effect)
+    {
+        switch (effect)
+        {
+            case SendEffect send:
+                _peers.Send(send.Address, send.Message, Self);
+                break;
+            case AppendEffect or ReadLogEffect or TruncateLogEffect or InstallSnapshotEffect or SaveIdentityEffect:
+                _parts.Log.Tell(effect);
+                break;
+            case ApplyEffect or SwapStoreEffect:
+                _parts.Storage.Tell(effect);
+                break;
+            case OpenSnapshotEffect or ReadSnapshotEffect or CloseSnapshotEffect:
+            case WriteSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
+                _parts.Snapshots.Tell(effect);
+                break;
+            case AnswerBatchEffect or AnswerReadEffect:
+                _parts.Client.Tell(effect);
+                break;
+            case AnswerChangeEffect:
+                _parts.Members.Tell(effect);
+                break;
+            case NoticeEffect notice:
+                _log.Notice(notice);
+                break;
+            case StopEffect stop:
+                Context.Parent.Tell(new StopNode(stop.Reason));
+                break;
+        }
+    }
+
+    private void FollowRole(ReplicaView view)
+    {
+        Behaviour next = view.Role switch
+        {
+            null => Behaviour.Blank,
+            Role.Follower => Behaviour.Follower,
+            Role.Leader => Behaviour.Leader,
+            _ => Behaviour.Candidate,
+        };
+        if (next != _behaviour)
+        {
+            _onExit?.Invoke(view);
+            (_behaviour, _onExit) = (next, null);
+            Become(next switch
+            {
+                Behaviour.Blank => Blank,
+                Behaviour.Follower => Follower,
+                Behaviour.Leader => Leader,
+                _ => Candidate,
+            });
+        }
+    }
+
+    private void AnnounceLeader(ReplicaView view)
+    {
         var leader = new LeaderKnown(view.IsLeader, view.LeaderAddress, view.Term);
         if (leader != _announced)
         {
             _announced = leader;
-            _settings.Parts.Client.Tell(leader);
-            _settings.Parts.Members.Tell(leader);
-            _settings.Parts.Leases.Tell(leader);
-            _settings.Parts.Housekeeping.Tell(leader);
+            _parts.Client.Tell(leader);
+            _parts.Members.Tell(leader);
+            _parts.Leases.Tell(leader);
+            _parts.Housekeeping.Tell(leader);
         }
     }
 }

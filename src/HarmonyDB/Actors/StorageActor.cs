@@ -136,6 +136,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     {
         List<AppliedEntry> applied;
         long bytes;
+        int versionBefore = _files.Keyspace.ClusterVersion;
         try
         {
             long began = NodeMetrics.TimesApply ? Stopwatch.GetTimestamp() : 0;
@@ -170,7 +171,9 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         _raft.Tell(new EntriesApplied(applied));
         _observer.Tell(RevisionApplied.Instance);
         TellProgress(applied[^1].Index.Value);
-        _bytesSinceCheckpoint += bytes;
+        // Once the new format is durable, an older release refuses the data directory.
+        bool hasMigrated = _files.Keyspace.ClusterVersion > versionBefore && applied[0].Index.Value > 1;
+        _bytesSinceCheckpoint += hasMigrated ? _settings.CheckpointBytes : bytes;
         if (_bytesSinceCheckpoint >= _settings.CheckpointBytes)
         {
             Checkpoint();

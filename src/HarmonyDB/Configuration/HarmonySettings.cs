@@ -46,6 +46,9 @@ public sealed partial record HarmonySettings
     /// <summary>Whether this node, while blank, joins a cluster that exists.</summary>
     public required bool Joins { get; init; }
 
+    /// <summary>Whether this node lets the cluster version rise as soon as all members support a newer one.</summary>
+    public bool AutoUpgrade { get; init; } = true;
+
     /// <summary>How long a snapshot on its way to a member may keep its state of the store.</summary>
     public required TimeSpan SnapshotPinTimeout { get; init; }
 
@@ -126,6 +129,7 @@ public sealed partial record HarmonySettings
             Discovery = discovery,
             BirthProbeInterval = reader.Duration("harmony.cluster.birth-probe-interval", 50 * Millisecond, TimeSpan.FromSeconds(10)),
             Joins = reader.Switch("harmony.cluster.join"),
+            AutoUpgrade = reader.Switch("harmony.cluster.auto-upgrade"),
             SnapshotPinTimeout = reader.Duration("harmony.snapshot.pin-timeout", TimeSpan.FromSeconds(10), TimeSpan.FromHours(24)),
             LeaseCheckpointInterval = reader.Duration("harmony.leases.checkpoint-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
             SessionsExpireAfter = reader.Duration("harmony.sessions.expire-after", TimeSpan.FromSeconds(10), TimeSpan.FromDays(30)),
@@ -183,6 +187,7 @@ public sealed partial record HarmonySettings
     {
         RetainLogBytes = LogRetainBytes,
         RetainLogForFollowersBytes = LogRetainForFollowersBytes,
+        AutoUpgrade = AutoUpgrade,
         Joins = Joins || Discovery.IsOn,
         FindsMembers = Discovery.IsOn,
         SnapshotPinTimeout = SnapshotPinTimeout,

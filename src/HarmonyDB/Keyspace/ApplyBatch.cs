@@ -84,7 +84,7 @@ internal sealed class ApplyBatch : IDisposable
             return true;
         }
 
-        var commands = CommandBatchDecoder.Decode(index, commandBatchPayload).Commands;
+        var commands = Decode(index, commandBatchPayload);
         if (LetsHistoryGo(commands))
         {
             if (_appliedIndex != _stateMachine.AppliedIndex)
@@ -114,7 +114,7 @@ internal sealed class ApplyBatch : IDisposable
         }
 
         _state = BatchState.Failed;
-        return TryApplyPuts(index, commandBatchPayload, out var results) ? results : ApplyCommands(index, CommandBatchDecoder.Decode(index, commandBatchPayload).Commands);
+        return TryApplyPuts(index, commandBatchPayload, out var results) ? results : ApplyCommands(index, Decode(index, commandBatchPayload));
     }
 
     /// <summary>Keeps the configuration of an entry, so that the store says who the members were at its applied index.</summary>
@@ -171,6 +171,9 @@ internal sealed class ApplyBatch : IDisposable
             _transaction.Dispose();
         }
     }
+
+    private IReadOnlyList<Command> Decode(ulong index, ReadOnlySpan<byte> entry) =>
+        CommandBatchDecoder.Decode(index, entry, _writer.ClusterVersion).Commands;
 
     // The same as ApplyCommands does with such an entry.
     private bool TryApplyPuts(ulong index, ReadOnlySpan<byte> entry, out IReadOnlyList<CommandResult> results)

@@ -12,8 +12,9 @@ internal static class CommandBatchDecoder
     /// <summary>The commands of an entry.</summary>
     /// <param name="index">Its index in the log, for the exception.</param>
     /// <param name="payload">Its data. Not kept.</param>
+    /// <param name="clusterVersion">The cluster version that the entry is applied at.</param>
     /// <exception cref="KeyspaceCorruptException">The entry cannot be read in full by this version, or has a command that no node would propose.</exception>
-    public static CommandBatch Decode(ulong index, ReadOnlySpan<byte> payload)
+    public static CommandBatch Decode(ulong index, ReadOnlySpan<byte> payload, int clusterVersion = ClusterVersion.Newest)
     {
         CommandBatch batch;
         try
@@ -28,12 +29,17 @@ internal static class CommandBatchDecoder
         // Fields that this version does not know were dropped above. To apply the rest would be to apply something else than the other nodes did.
         if (batch.CalculateSize() != payload.Length)
         {
-            throw new KeyspaceCorruptException($"Log entry {index} has {payload.Length} bytes, of which this version understands {batch.CalculateSize()}.");
+            throw new KeyspaceCorruptException(
+                $"Log entry {index} has {payload.Length} bytes, of which this version understands {batch.CalculateSize()}. "
+                + "If a newer release of HarmonyDB wrote it, start this node with that release.");
         }
 
         foreach (var command in batch.Commands)
         {
-            if (Problem(command) is { } problem)
+            string? tooNew = clusterVersion < ClusterVersion.Newest && ClusterVersion.RequiredBy(command) > clusterVersion
+                ? $"that cluster version {clusterVersion} does not have"
+                : null;
+            if ((tooNew ?? Problem(command)) is { } problem)
             {
                 throw new KeyspaceCorruptException($"Log entry {index} has a command {problem}.");
             }

@@ -10,6 +10,9 @@ internal readonly record struct KeyspaceState(long Revision, StateHash Hash, lon
     /// <summary>The state of a keyspace to which nothing was ever written.</summary>
     public static KeyspaceState Initial { get; } = new(KeyspaceLayout.FirstRevision, default, 0, new HistoryKey(KeyspaceLayout.FirstRevision + 1, 0));
 
+    /// <summary>The cluster version of the last applied configuration. It decides how entries are applied.</summary>
+    public int ClusterVersion { get; init; } = Messages.ClusterVersion.V1;
+
     /// <summary>The oldest revision that can be read.</summary>
     public long OldestRevision => Math.Max(CompactedRevision, KeyspaceLayout.FirstRevision);
 

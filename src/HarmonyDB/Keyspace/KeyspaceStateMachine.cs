@@ -12,6 +12,7 @@ internal sealed class KeyspaceStateMachine
     private readonly Store _store;
     private ulong _appliedIndex;
     private long _revision;
+    private int _clusterVersion;
     private KeyspaceState _state;
     private AlarmSet _alarms;
 
@@ -25,6 +26,11 @@ internal sealed class KeyspaceStateMachine
         using var read = store.BeginRead();
         _appliedIndex = read.Mark;
         _state = KeyspaceReader.State(read);
+
+        // Release 0.1.0 stores a configuration of a later version without changing the format.
+        _clusterVersion = Math.Max(
+            _state.ClusterVersion, ConfigurationRecord.ClusterVersionOf(KeyspaceReader.Configuration(read).Payload));
+        _state = _state with { ClusterVersion = _clusterVersion };
         _revision = _state.Revision;
         _alarms = AlarmSet.Read(read);
     }
@@ -34,6 +40,9 @@ internal sealed class KeyspaceStateMachine
 
     /// <summary>The revision, as in etcd: 1 for a new keyspace, one more for each command that wrote something.</summary>
     public long Revision => Volatile.Read(ref _revision);
+
+    /// <summary>The cluster version at <see cref="AppliedIndex"/>. May be read from any thread.</summary>
+    public int ClusterVersion => Volatile.Read(ref _clusterVersion);
 
     /// <summary>The alarms at <see cref="AppliedIndex"/>. May be read from any thread.</summary>
     public AlarmSet Alarms => Volatile.Read(ref _alarms);
@@ -64,6 +73,7 @@ internal sealed class KeyspaceStateMachine
     {
         _state = state;
         Volatile.Write(ref _alarms, alarms);
+        Volatile.Write(ref _clusterVersion, state.ClusterVersion);
         Volatile.Write(ref _revision, state.Revision);
         Volatile.Write(ref _appliedIndex, appliedIndex);
     }

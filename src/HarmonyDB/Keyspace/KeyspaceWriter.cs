@@ -26,6 +26,7 @@ internal sealed class KeyspaceWriter
         _history = new HistoryWriter(transaction, _latest, state);
         _stateHash = state.Hash;
         Revision = state.Revision;
+        ClusterVersion = state.ClusterVersion;
     }
 
     /// <summary>The alarms; null where there are none to change.</summary>
@@ -39,7 +40,13 @@ internal sealed class KeyspaceWriter
         Revision,
         new StateHash(unchecked(_stateHash.Value + _leases.HashDifference + _sessions.HashDifference + (Alarms?.HashDifference ?? 0))),
         _history.CompactedRevision,
-        _history.Swept);
+        _history.Swept)
+    {
+        ClusterVersion = ClusterVersion,
+    };
+
+    /// <inheritdoc cref="KeyspaceState.ClusterVersion"/>
+    public int ClusterVersion { get; private set; }
 
     /// <summary>The sessions and the answers that they may ask for again.</summary>
     public SessionWriter Sessions => _sessions;
@@ -213,9 +220,13 @@ internal sealed class KeyspaceWriter
         _system.Put(KeyspaceLayout.StateKey, record);
     }
 
-    /// <summary>Keeps the payload of the configuration entry at this index.</summary>
-    public void WriteConfiguration(ulong index, ReadOnlySpan<byte> payload) =>
+    /// <summary>Stores the configuration entry at this index, and adopts its cluster version.</summary>
+    /// <exception cref="KeyspaceCorruptException">This build does not support that version.</exception>
+    public void WriteConfiguration(ulong index, ReadOnlySpan<byte> payload)
+    {
+        ClusterVersion = Math.Max(ClusterVersion, ConfigurationRecord.ClusterVersionOf(payload));
         _system.Put(KeyspaceLayout.ConfigurationKey, ConfigurationRecord.Write(index, payload));
+    }
 
     private void Keep(ReadOnlySpan<byte> key, KeyRecord before, RepeatedField<StoredKeyValue>? previous)
     {

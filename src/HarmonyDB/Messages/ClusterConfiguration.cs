@@ -20,10 +20,14 @@ internal sealed class ClusterConfiguration
         }).ToArray();
     }
 
-    /// <summary>Creates the configuration a cluster is born with: all voters, numbered from 1 in the listed order.</summary>
+    /// <summary>
+    /// Creates the first configuration of a cluster: all founders vote, are numbered from 1 in the listed order, and
+    /// start at the newest cluster version that all of them support.
+    /// </summary>
     public static ClusterConfiguration Initial(ulong clusterId, IReadOnlyList<NodeIdentity> members)
     {
         var message = new ClusterConfigurationMessage { ClusterId = clusterId, NextMemberId = (ulong)members.Count + 1 };
+        message.ClusterVersion = ClusterVersion.ToWire(members.Min(m => m.SupportedVersion));
         for (int i = 0; i < members.Count; i++)
         {
             NodeIdentity member = members[i];
@@ -59,6 +63,22 @@ internal sealed class ClusterConfiguration
             ? new ClusterConfiguration(message)
             : throw new MalformedMessageException("A cluster configuration names no cluster, no voter, or a member twice.");
     }
+
+    /// <summary>The cluster version in a configuration entry's payload; 1 if it names none.</summary>
+    public static int VersionOf(ReadOnlySpan<byte> payload)
+    {
+        try
+        {
+            return ClusterVersion.FromWire(WireParser.Parse(ClusterConfigurationMessage.Parser, payload).ClusterVersion);
+        }
+        catch (MalformedMessageException)
+        {
+            return ClusterVersion.V1;
+        }
+    }
+
+    /// <summary>The cluster version.</summary>
+    public int Version => ClusterVersion.FromWire(_message.ClusterVersion);
 
     /// <summary>The cluster.</summary>
     public ulong ClusterId => _message.ClusterId;
@@ -126,6 +146,10 @@ internal sealed class ClusterConfiguration
 
     /// <summary>The same with a member at another address. Learner or voter, it stays what it is (R10).</summary>
     public ClusterConfiguration WithAddress(MemberId id, string raftAddress) => With(id, member => member.RaftAddress = raftAddress);
+
+    /// <summary>The same at another cluster version.</summary>
+    public ClusterConfiguration WithVersion(int version) =>
+        With(message => message.ClusterVersion = ClusterVersion.ToWire(version));
 
     /// <summary>The same without a member.</summary>
     public ClusterConfiguration Without(MemberId id) => With(message => message.Members.Remove(message.Members.Single(m => m.MemberId == id.Value)));

@@ -24,6 +24,9 @@ internal sealed record RemoveMember(MemberId Member) : MemberChange;
 /// <summary>A member moves to another address.</summary>
 internal sealed record UpdateMember(MemberId Member, string RaftAddress) : MemberChange;
 
+/// <summary>The cluster version rises to the newest that all members support, whatever holds it.</summary>
+internal sealed record FinalizeUpgrade : MemberChange;
+
 /// <summary>What became of a change of members or of leadership. The numbers travel: they never change.</summary>
 internal enum ChangeOutcome
 {
@@ -62,4 +65,7 @@ internal enum ChangeOutcome
 
     /// <summary>Leadership could not be handed over in time; this node leads on.</summary>
     TransferTimedOut = 11,
+
+    /// <summary>A member does not support a newer cluster version, or has not said so lately.</summary>
+    MembersTooOld = 12,
 }

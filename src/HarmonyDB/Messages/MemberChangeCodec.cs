@@ -34,6 +34,9 @@ internal static class MemberChangeCodec
                 wire.MemberId = update.Member.Value;
                 wire.RaftAddress = update.RaftAddress;
                 break;
+            case FinalizeUpgrade:
+                wire.Kind = ForwardedChangeMessage.Types.Kind.FinalizeUpgrade;
+                break;
             default:
                 throw new ArgumentException($"{forwarded.Change.GetType().Name} has no wire form.", nameof(forwarded));
         }
@@ -53,6 +56,7 @@ internal static class MemberChangeCodec
             ForwardedChangeMessage.Types.Kind.Replace => new ReplaceMember(member, new MemberId(wire.SuccessorId)),
             ForwardedChangeMessage.Types.Kind.Remove => new RemoveMember(member),
             ForwardedChangeMessage.Types.Kind.Update => new UpdateMember(member, wire.RaftAddress),
+            ForwardedChangeMessage.Types.Kind.FinalizeUpgrade => new FinalizeUpgrade(),
             _ => throw new MalformedMessageException($"A change of the members is of kind {(int)wire.Kind}, which this version does not know."),
         };
         return new ForwardedChange(wire.ClusterId, wire.ChangeId, change);

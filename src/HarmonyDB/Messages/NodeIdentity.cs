@@ -15,6 +15,12 @@ internal sealed record NodeIdentity(
     /// </summary>
     public (ulong ClusterId, ulong MemberId) Replaces { get; init; }
 
+    /// <summary>The newest cluster version that the node supports.</summary>
+    public int SupportedVersion { get; init; } = ClusterVersion.Newest;
+
+    /// <summary>Whether the node keeps the cluster version from rising by itself (<c>auto-upgrade = off</c>).</summary>
+    public bool HoldsVersion { get; init; }
+
     /// <summary>Whether the folder belongs to no cluster yet.</summary>
     public bool IsBlank => ClusterId == 0;
 }

@@ -7,7 +7,11 @@ namespace HarmonyDB.Messages;
 internal interface IPeerMessage;
 
 /// <summary>A Raft message and the cluster it belongs to.</summary>
-internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMessage;
+internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMessage
+{
+    /// <summary>The newest cluster version that the sender supports.</summary>
+    public int SupportedVersion { get; init; } = ClusterVersion.Newest;
+}
 
 /// <summary>Who a node is, told to a listed peer.</summary>
 internal sealed record Hello(NodeIdentity Sender, IReadOnlyList<string> Listed) : IPeerMessage;
@@ -29,6 +33,9 @@ internal sealed record HelloResponse(NodeIdentity Sender, ClusterConfiguration? 
 
     /// <summary>Where the leader's remoting listens, for a greeter that only the leader can take in, by one that does not lead; empty otherwise.</summary>
     public string LeaderAddress { get; init; } = "";
+
+    /// <summary>The cluster version, if the refusal is that the other node does not support it; otherwise 0.</summary>
+    public int RequiredVersion { get; init; }
 }
 
 /// <summary>Commands on their way to the leader; <see cref="Payload"/> is a serialized <see cref="CommandBatch"/>.</summary>

@@ -116,12 +116,16 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         Listed = { greeting.Listed },
         ReplacesClusterId = greeting.Sender.Replaces.ClusterId,
         ReplacesMemberId = greeting.Sender.Replaces.MemberId,
+        SupportedVersion = ClusterVersion.ToWire(greeting.Sender.SupportedVersion),
+        HoldsVersion = greeting.Sender.HoldsVersion,
     };
 
     private static Hello FromWire(HelloMessage wire) => new(
         new NodeIdentity(wire.Name, wire.RaftAddress, [.. wire.ClientUrls], BirthId(wire.BirthId), wire.ClusterId, wire.MemberId)
         {
             Replaces = (wire.ReplacesClusterId, wire.ReplacesMemberId),
+            SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
+            HoldsVersion = wire.HoldsVersion,
         },
         [.. wire.Listed]);
 
@@ -141,6 +145,9 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         LeaderAddress = answer.LeaderAddress,
         ReplacesClusterId = answer.Sender.Replaces.ClusterId,
         ReplacesMemberId = answer.Sender.Replaces.MemberId,
+        SupportedVersion = ClusterVersion.ToWire(answer.Sender.SupportedVersion),
+        HoldsVersion = answer.Sender.HoldsVersion,
+        RequiredVersion = (uint)answer.RequiredVersion,
         Settings = answer.Settings is null ? null : ToWire(answer.Settings),
     };
 
@@ -156,6 +163,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         new NodeIdentity(wire.Name, wire.RaftAddress, [.. wire.ClientUrls], BirthId(wire.BirthId), wire.ClusterId, wire.MemberId)
         {
             Replaces = (wire.ReplacesClusterId, wire.ReplacesMemberId),
+            SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
+            HoldsVersion = wire.HoldsVersion,
         },
         wire.Configuration is null ? null : ClusterConfiguration.From(wire.Configuration),
         wire.Refusal)
@@ -165,6 +174,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         GreetedBirthId = wire.GreetedBirthId.IsEmpty ? default : BirthId(wire.GreetedBirthId),
         GreetedMemberId = wire.GreetedMemberId,
         LeaderAddress = wire.LeaderAddress,
+        RequiredVersion = wire.RequiredVersion == 0 ? 0 : ClusterVersion.FromWire(wire.RequiredVersion),
     };
 
     private static ElectionSettings FromWire(ElectionSettingsMessage wire) => new(

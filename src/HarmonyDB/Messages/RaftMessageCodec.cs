@@ -12,6 +12,7 @@ internal static class RaftMessageCodec
     {
         RaftMessage message = frame.Message;
         var wire = new PeerFrameMessage { ClusterId = frame.ClusterId, From = message.From.Value, To = message.To.Value, Term = message.Term.Value };
+        wire.SupportedVersion = ClusterVersion.ToWire(frame.SupportedVersion);
         switch (message)
         {
             case AppendEntries append:
@@ -115,7 +116,10 @@ internal static class RaftMessageCodec
             PeerFrameMessage.BodyOneofCase.MemberRemoved => new MemberRemoved(from, to, term, new LogIndex(wire.MemberRemoved.ConfigurationIndex)),
             _ => throw new MalformedMessageException("A Raft frame has no body this version knows; the peer may be of a newer version."),
         };
-        return new PeerFrame(wire.ClusterId, message);
+        return new PeerFrame(wire.ClusterId, message)
+        {
+            SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
+        };
     }
 
     private static AppendEntriesMessage ToWire(AppendEntries append)

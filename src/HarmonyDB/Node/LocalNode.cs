@@ -9,6 +9,7 @@ using HarmonyDB.Dispatch;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Leases;
+using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
@@ -47,7 +48,8 @@ internal sealed class LocalNode
         _log = log;
         Settings = settings;
         Loggers = loggers;
-        Gateway = new RequestGateway(settings.Limits, TimeProvider.System);
+        Versions = new LocalVersionGate(this);
+        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions);
         _incarnation = new NodeIncarnation(Settings.Limits.PendingRequestsMaximum);
         _incarnation.Opened(files, LacksData(Settings, files, restore));
         _view = ViewOf(restore);
@@ -62,6 +64,9 @@ internal sealed class LocalNode
 
     /// <summary>Takes writes and ReadIndex requests, across all incarnations.</summary>
     public RequestGateway Gateway { get; }
+
+    /// <summary>Says whether the cluster version allows a request.</summary>
+    public IVersionGate Versions { get; }
 
     /// <summary>Ends when all parts have stopped and the data folder is free.</summary>
     public Task<NodeStopReason> Completion => _completion.Task;
@@ -348,7 +353,9 @@ internal sealed class LocalNode
             Storage: () => StorageActor.Props(files, Settings.Store, Settings.LogStallThreshold),
             Snapshots: () => SnapshotActor.Props(files, incarnation.Stopping),
             Members: () => MembershipActor.Props(() => View.Identity.ClusterId, Clock, Locator("members")),
-            Client: () => ClientActor.Props(Settings, () => View.Identity.ClusterId, Clock, Locator("client"), () => incarnation.FoundCorrupt.IsCancellationRequested),
+            Client: () => ClientActor.Props(Settings, () => View.Identity.ClusterId, Clock, Locator("client"),
+                () => incarnation.FoundCorrupt.IsCancellationRequested,
+                () => View.Configuration?.Version ?? ClusterVersion.V1),
             Leases: client => LeaseActor.Props(
                 new LeaseActorSettings(
                     new LessorOptions(Settings.LeaseCheckpointInterval, raft.ElectionTimeoutMaximum),

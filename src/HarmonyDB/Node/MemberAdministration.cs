@@ -55,6 +55,29 @@ internal sealed class MemberAdministration
             : throw Failure(answer, change);
     }
 
+    /// <inheritdoc cref="IHarmonyDb.FinalizeUpgradeAsync"/>
+    public async Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken)
+    {
+        await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _timeout, cancellationToken).ConfigureAwait(false);
+        int version = _node.Versions.KnownVersion;
+        if (version == ClusterVersion.Newest)
+        {
+            return version;
+        }
+
+        // Checked here first, because a leader that is too old would not understand the request.
+        if (LocalVersionGate.MembersBelow(version + 1, _node.View) is { Length: > 0 } members)
+        {
+            throw new ClusterVersionException(
+                $"The cluster stays at version {version}. Upgrade these members first: {string.Join(", ", members)}.");
+        }
+
+        ChangeAnswer answer = await AskAsync(
+            _node.Incarnation, timeout => new SubmitChange(new FinalizeUpgrade(), timeout), cancellationToken)
+            .ConfigureAwait(false);
+        return answer is { Outcome: ChangeOutcome.Done, Configuration: { } done } ? done.Version : throw Failure(answer, null);
+    }
+
     /// <summary>Hands leadership over.</summary>
     public async Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken)
     {
@@ -86,6 +109,9 @@ internal sealed class MemberAdministration
             MembershipRefusal.NotCaughtUp, $"Member {answer.Member} has not caught up with the leader yet, or its node was never started. Try again when it has."),
         ChangeOutcome.TooFewVoters => new MembershipException(
             MembershipRefusal.TooFewVoters, "Too few of the voters that would remain are there to decide anything. Bring one back, or add and promote one, first."),
+        ChangeOutcome.MembersTooOld => new ClusterVersionException(
+            "The cluster version stays: the leader has not heard lately from every member that it supports a newer "
+            + "one. Start or remove the members that are down (harmony member list)."),
         ChangeOutcome.TooManyMembers => new MembershipException(MembershipRefusal.TooManyMembers, "The cluster has as many members as it can have. Remove one first."),
         ChangeOutcome.BadTransferTarget => new MembershipException(MembershipRefusal.BadTransferTarget, $"Member {answer.Member} cannot lead: it is no voter of this cluster."),
         ChangeOutcome.TransferTimedOut => new MembershipException(MembershipRefusal.TransferTimedOut, "The member did not take over in time; this node leads on."),

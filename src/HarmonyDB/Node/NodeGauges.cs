@@ -28,6 +28,8 @@ internal sealed class NodeGauges : IDisposable
         _meter.CreateObservableGauge("harmonydb.raft.proposals.applied", () => (long)view().Applied.Value, null, "Index of the last log entry applied.");
         _meter.CreateObservableGauge(
             "harmonydb.raft.proposals.pending", () => Pending(view()), "{entry}", "Log entries of this node that are not known to be committed.");
+        _meter.CreateObservableGauge(
+            "harmonydb.cluster.version", () => files()?.Keyspace.ClusterVersion ?? 0, null, "The cluster version.");
         _meter.CreateObservableGauge("harmonydb.revision", () => files()?.Keyspace.Revision ?? 0, null, "The revision that this node has applied.");
         _meter.CreateObservableGauge("harmonydb.store.size", () => Store(files(), s => s.FileBytes), "By", "Length of the store's file.");
         _meter.CreateObservableGauge(

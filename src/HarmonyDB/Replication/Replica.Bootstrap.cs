@@ -49,7 +49,10 @@ internal sealed partial class Replica
             return;
         }
 
-        if (_node is not null && greeting.Sender.IsBlank && Configuration!.Find(greeting.Sender.BirthId) is null)
+        if (_node is not null
+            && greeting.Sender.IsBlank
+            && Configuration!.Find(greeting.Sender.BirthId) is null
+            && greeting.Sender.SupportedVersion >= Configuration.Version)
         {
             MemberChanges.Bind(greeting.Sender, _node, Configuration);
             _changes.Replace(greeting.Sender, _node, Configuration, _now);
@@ -65,7 +68,7 @@ internal sealed partial class Replica
         {
             // As one that asks for votes is told (R5): one member's word is enough, and is remembered there.
             var removed = new MemberRemoved(_node.Id, sender, _node.Term, _node.ConfigurationIndex);
-            _effects.Add(new SendEffect(greeting.Sender.RaftAddress, new PeerFrame(_identity.ClusterId, removed)));
+            _effects.Add(new SendEffect(greeting.Sender.RaftAddress, Frame(removed)));
         }
 
         _effects.Add(_bootstrap.Answer(

@@ -27,6 +27,7 @@ internal sealed partial class Replica
     private readonly SnapshotSending _sending;
     private readonly SnapshotReceiving _receiving;
     private readonly MemberChanges _changes;
+    private readonly MemberVersions _versions;
     private readonly DiskSpace _space;
     private readonly Removal _removal;
     private readonly OwnAddress _address = new();
@@ -52,7 +53,7 @@ internal sealed partial class Replica
         _options = options;
         _random = random;
         _now = now;
-        _identity = restore.Identity;
+        _identity = restore.Identity with { HoldsVersion = !options.AutoUpgrade };
         _olderDurable = restore.OlderDurable;
         _truncatedTo = restore.OlderDurable == LogIndex.Zero ? LogIndex.Zero : restore.OlderDurable.Next;
         RaftOptions raft = options.RaftOptions(new MemberId(1));
@@ -63,6 +64,7 @@ internal sealed partial class Replica
         _sending = new SnapshotSending(Emit, Send, () => _identity.ClusterId, options.SnapshotPinTimeout, random);
         _receiving = new SnapshotReceiving(Emit, Send);
         _space = new DiskSpace(Emit);
+        _versions = new MemberVersions(Emit);
         _removal = new Removal(Emit);
         _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum, options.ReplacesEmptiedAfter);
         if (!restore.Identity.IsBlank)
@@ -83,6 +85,7 @@ internal sealed partial class Replica
         IsDiskFull = _space.IsFull,
         LeaseUntil = _node?.LeaseUntil,
         Peers = _node is { Role: Role.Leader } ? _peersShown : [],
+        SupportedVersions = _versions.Supported,
     };
 
     /// <summary>When the next <see cref="Tick"/> has something to do; one that comes later is safe.</summary>
@@ -181,6 +184,7 @@ internal sealed partial class Replica
         {
             MemberChanges.Locate(_node, configuration, _identity.RaftAddress);
             MemberChanges.Promote(_node, configuration);
+            _versions.Tick(_node, configuration, _identity, now);
         }
 
         if (_address.Remind(_node, Configuration, _identity, now) is { } problem)
@@ -198,7 +202,8 @@ internal sealed partial class Replica
     {
         switch (message)
         {
-            case PeerFrame frame when _node is not null && Admits(frame.ClusterId, frame.Message.From, frame.Message.To, from):
+            case PeerFrame frame when _node is not null && Admits(frame.ClusterId, frame.Message.From, frame.Message.To, from)
+                && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration):
                 _node.Step(frame.Message);
                 _leaderHeardAt = frame.Message.From == _node.Leader ? _now : _leaderHeardAt;
                 break;
@@ -209,9 +214,11 @@ internal sealed partial class Replica
                 _sending.Answered(answer, _node, _now);
                 break;
             case Hello greeting:
+                _versions.Heard(greeting.Sender, Configuration, _now);
                 Answer(greeting);
                 break;
             case HelloResponse answer:
+                _versions.Heard(answer.Sender, Configuration, _now);
                 TakeAnswer(answer);
                 break;
         }
@@ -249,7 +256,8 @@ internal sealed partial class Replica
     /// <summary>Event: someone wants the members changed. Answered with <see cref="AnswerChangeEffect"/>.</summary>
     public void ProposeChange(ulong changeId, MemberChange change)
     {
-        _changes.Propose(changeId, change, _node, Configuration, _now);
+        int commonVersion = Configuration is { } current ? _versions.CommonVersion(_identity, current) : 0;
+        _changes.Propose(changeId, change, _node, Configuration, commonVersion, _now);
         Pump();
     }
 
@@ -396,6 +404,7 @@ internal sealed partial class Replica
         _clients.Observe(_node, _now);
         _clients.AnswerReads(_node.Applied);
         _changes.Settle(_node, Configuration);
+        _versions.Settle(_node, Configuration);
         _receiving.Settle(_node, _writes.IsInstalling);
         NoticeRole();
         _removal.Settle(_node, Configuration, _identity);
@@ -419,9 +428,12 @@ internal sealed partial class Replica
     {
         for (int i = 0; i < messages.Count; i++)
         {
-            Send(messages[i].To, new PeerFrame(_identity.ClusterId, messages[i]));
+            Send(messages[i].To, Frame(messages[i]));
         }
     }
+
+    private PeerFrame Frame(RaftMessage message) =>
+        new(_identity.ClusterId, message) { SupportedVersion = _identity.SupportedVersion };
 
     private void Send(MemberId to, IPeerMessage message)
     {
@@ -431,7 +443,7 @@ internal sealed partial class Replica
         bool isToLeader = _node?.Leader == to || message is PeerFrame { Message: AppendEntriesResponse or HeartbeatResponse };
         bool isCertain = _node is null or { Role: Role.Leader } || (_node.ConfigurationIndex <= _node.Commit && (isVote || !isToLeader));
         string? address = Configuration?.Find(to)?.RaftAddress is not { } named ? _peers.FindOutsider(to, Configuration) : isCertain ? named : _peers.Find(to) ?? named;
-        if (address is not null)
+        if (address is not null && !_versions.IsTooOld(to))
         {
             _effects.Add(new SendEffect(address, message));
         }

@@ -18,6 +18,9 @@ internal sealed record ReplicaOptions(IReadOnlyList<NodeIdentity> Members, TimeS
     /// <summary>Whether a leader with a lease answers by it when it is asked from when on reads are linearizable; else it asks a quorum, and only who looks at the lease reads by it.</summary>
     public bool AnswersByLease { get; init; } = true;
 
+    /// <summary>Whether this node lets the cluster version rise as soon as all members support a newer one.</summary>
+    public bool AutoUpgrade { get; init; } = true;
+
     /// <summary>Whether this node, while blank, joins a cluster that exists and never creates one.</summary>
     public bool Joins { get; init; }
 

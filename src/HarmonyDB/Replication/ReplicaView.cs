@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 
@@ -26,6 +27,9 @@ internal sealed record ReplicaView(
 
     /// <summary>Of a leader: how its peers stood a short while ago; else none.</summary>
     public IReadOnlyList<PeerStatus> Peers { get; init; } = [];
+
+    /// <summary>The newest cluster version that each of the other members supported when it was last heard.</summary>
+    public IReadOnlyDictionary<MemberId, int> SupportedVersions { get; init; } = ImmutableDictionary<MemberId, int>.Empty;
 
     /// <summary>Where the leader's remoting listens; null when none is known.</summary>
     public string? LeaderAddress => Configuration?.Find(Leader)?.RaftAddress;

@@ -17,7 +17,8 @@ internal static class CommandLimits
     /// What is wrong with a batch that a peer sent; null when nothing is. What is taken here goes into the log of every member, and none of them can get
     /// past an entry that it cannot apply.
     /// </summary>
-    public static string? BatchProblem(ReadOnlySpan<byte> payload, LimitSettings limits)
+    public static string? BatchProblem(
+        ReadOnlySpan<byte> payload, LimitSettings limits, int clusterVersion = ClusterVersion.Newest)
     {
         CommandBatch batch;
         try
@@ -32,6 +33,8 @@ internal static class CommandLimits
         // What this version would drop is refused: every member would stop at an entry that it does not understand in full, at each start anew.
         return batch.CalculateSize() != payload.Length ? $"Of its {payload.Length} bytes this version understands {batch.CalculateSize()}."
             : batch.Commands.Count is 0 or > BatchCommandsMaximum ? $"It has {batch.Commands.Count} commands."
+            : clusterVersion < ClusterVersion.Newest && batch.Commands.Any(c => ClusterVersion.RequiredBy(c) > clusterVersion)
+                ? $"It needs a newer cluster version than {clusterVersion}."
             : batch.Commands.Select(c => Problem(c, limits)?.Message).FirstOrDefault(p => p is not null);
     }
 

@@ -21,6 +21,7 @@ internal sealed class RequestGateway
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly LimitSettings _limits;
+    private readonly IVersionGate? _versions;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly AdmissionLimit _writes;
@@ -39,8 +40,9 @@ internal sealed class RequestGateway
     private int _isTimerSet;
 
     /// <summary>Creates a gateway that is not connected yet.</summary>
-    public RequestGateway(LimitSettings limits, TimeProvider time)
+    public RequestGateway(LimitSettings limits, TimeProvider time, IVersionGate? versions = null)
     {
+        _versions = versions;
         _limits = limits;
         _time = time;
         _writes = new AdmissionLimit(limits.PendingRequestsMaximum, limits.PendingBytesMaximum);
@@ -141,6 +143,13 @@ internal sealed class RequestGateway
         if (CommandLimits.Problem(command, _limits) is { } problem)
         {
             throw problem;
+        }
+
+        if (_versions is { KnownVersion: < ClusterVersion.Newest and var known }
+            && ClusterVersion.RequiredBy(command) is var required
+            && required > known)
+        {
+            await _versions.RequireAsync(required, options.Timeout, cancellationToken).ConfigureAwait(false);
         }
 
         var request = new SubmitCommand(command, options.Timeout)

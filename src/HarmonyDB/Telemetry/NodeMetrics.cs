@@ -20,6 +20,15 @@ internal static class NodeMetrics
     private static readonly Counter<long> Slow = Meter.CreateCounter<long>(
         "harmonydb.operations.slow", "{operation}", "Batches of writes, linearizable reads, and writes that failed, that took longer than harmony.slow-operation-threshold.");
 
+    private static readonly Counter<long> Campaigns = Meter.CreateCounter<long>(
+        "harmonydb.raft.campaigns", "{campaign}", "Campaigns that this node has started.");
+
+    private static readonly Histogram<double> CampaignDuration = Meter.CreateHistogram<double>(
+        "harmonydb.raft.campaign.duration", "s", "Time from the start of a campaign to its end, by outcome.");
+
+    private static readonly Histogram<double> BootstrapDuration = Meter.CreateHistogram<double>(
+        "harmonydb.bootstrap.duration", "s", "Time that an uninitialized node took to become a member.");
+
     // Counted while a data folder is opened, when nobody listens yet.
     private static readonly long[] QuarantinedFiles = new long[Enum.GetValues<DiskPart>().Length];
     private static long _cutBytes;
@@ -41,6 +50,16 @@ internal static class NodeMetrics
 
     /// <summary>Entries were applied.</summary>
     public static void Applied(TimeSpan took) => ApplyDuration.Record(took.TotalSeconds);
+
+    /// <summary>The node has started a campaign.</summary>
+    public static void CampaignStarted() => Campaigns.Add(1);
+
+    /// <summary>The campaign has ended.</summary>
+    public static void CampaignEnded(TimeSpan took, bool won) =>
+        CampaignDuration.Record(took.TotalSeconds, new KeyValuePair<string, object?>("outcome", won ? "won" : "lost"));
+
+    /// <summary>An uninitialized node has become a member.</summary>
+    public static void Bootstrapped(TimeSpan took) => BootstrapDuration.Record(took.TotalSeconds);
 
     /// <summary>An operation took long.</summary>
     public static void SlowOperation() => Slow.Add(1);

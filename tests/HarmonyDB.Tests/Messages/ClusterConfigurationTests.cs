@@ -85,8 +85,9 @@ public sealed class ClusterConfigurationTests
     [Fact]
     public void Decode_PayloadCutAnywhere_IsAFormatException()
     {
-        // Raft drops the message that carried the entry on a FormatException, and on that alone.
-        byte[] payload = ClusterConfiguration.Initial(0xC1, Three).ToPayload();
+        // Raft drops the message that carried the entry on a FormatException, and on that alone. Version 1 has no
+        // optional last field.
+        byte[] payload = ClusterConfiguration.Initial(0xC1, Three).WithVersion(ClusterVersion.V1).ToPayload();
         var codec = new ClusterConfigurationCodec();
         for (int length = 0; length < payload.Length; length++)
         {

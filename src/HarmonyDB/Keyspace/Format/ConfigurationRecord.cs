@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using HarmonyDB.Messages;
 
 namespace HarmonyDB.Keyspace;
 
@@ -29,5 +30,15 @@ internal static class ConfigurationRecord
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, index);
         payload.CopyTo(bytes.AsSpan(IndexBytes));
         return bytes;
+    }
+
+    /// <summary>The cluster version that a configuration's payload names.</summary>
+    /// <exception cref="KeyspaceCorruptException">This build does not support it.</exception>
+    public static int ClusterVersionOf(ReadOnlySpan<byte> payload)
+    {
+        int version = ClusterConfiguration.VersionOf(payload);
+        return version <= ClusterVersion.Newest ? version : throw new KeyspaceCorruptException(
+            $"The cluster is at version {version}, and this node supports only version {ClusterVersion.Newest}. "
+            + "Start it with a newer release of HarmonyDB.");
     }
 }

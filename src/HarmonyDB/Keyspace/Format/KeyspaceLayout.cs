@@ -6,8 +6,11 @@ namespace HarmonyDB.Keyspace;
 /// <summary>Where the keyspace keeps things in the store: tree names, keys and field widths. Part of the file format.</summary>
 internal static class KeyspaceLayout
 {
-    /// <summary>Version of this layout, kept in the state record; a store with another one is refused.</summary>
-    public const uint Format = 4;
+    /// <summary>The format in the state record at cluster version 1. Each later version has the next format.</summary>
+    public const uint FirstFormat = 4;
+
+    /// <summary>The format at the newest cluster version.</summary>
+    public const uint NewestFormat = FirstFormat + Messages.ClusterVersion.Newest - 1;
 
     /// <summary>Tree of the latest version of each key: user key to <see cref="SkipPointers"/> and <see cref="KeyRecord"/>. A read is one descent in it.</summary>
     public static ReadOnlySpan<byte> LatestTree => "latest"u8;

@@ -23,9 +23,11 @@ internal static class StateRecord
     public static KeyspaceState Read(ReadOnlySpan<byte> stored)
     {
         var format = stored.Length < sizeof(uint) ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(stored);
-        if (format != KeyspaceLayout.Format)
+        if (format is < KeyspaceLayout.FirstFormat or > KeyspaceLayout.NewestFormat)
         {
-            throw new KeyspaceCorruptException($"The keyspace has format {format}; this version reads format {KeyspaceLayout.Format}.");
+            throw new KeyspaceCorruptException(
+                $"The keyspace has format {format}; this version reads formats {KeyspaceLayout.FirstFormat} "
+                + $"to {KeyspaceLayout.NewestFormat}.");
         }
 
         if (stored.Length != Bytes)
@@ -38,7 +40,10 @@ internal static class StateRecord
             new StateHash(BinaryPrimitives.ReadUInt64LittleEndian(stored[HashOffset..])),
             BinaryPrimitives.ReadInt64LittleEndian(stored[CompactedOffset..]),
             new HistoryKey(
-                BinaryPrimitives.ReadInt64LittleEndian(stored[SweptOffset..]), BinaryPrimitives.ReadUInt32LittleEndian(stored[SweptSubRevisionOffset..])));
+                BinaryPrimitives.ReadInt64LittleEndian(stored[SweptOffset..]), BinaryPrimitives.ReadUInt32LittleEndian(stored[SweptSubRevisionOffset..])))
+        {
+            ClusterVersion = (int)(format - KeyspaceLayout.FirstFormat) + 1,
+        };
         return state.Revision >= KeyspaceLayout.FirstRevision && state.CompactedRevision >= 0 && state.CompactedRevision <= state.Revision
             && state.Swept.Revision > KeyspaceLayout.FirstRevision && state.Swept.Revision - 1 <= state.Revision
             ? state
@@ -50,7 +55,7 @@ internal static class StateRecord
     /// <param name="state">What to write.</param>
     public static void Write(Span<byte> destination, KeyspaceState state)
     {
-        BinaryPrimitives.WriteUInt32LittleEndian(destination, KeyspaceLayout.Format);
+        BinaryPrimitives.WriteUInt32LittleEndian(destination, KeyspaceLayout.FirstFormat + (uint)state.ClusterVersion - 1);
         BinaryPrimitives.WriteUInt32LittleEndian(destination[SweptSubRevisionOffset..], state.Swept.SubRevision);
         BinaryPrimitives.WriteInt64LittleEndian(destination[RevisionOffset..], state.Revision);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[HashOffset..], state.Hash.Value);

@@ -190,6 +190,7 @@ internal sealed class Bootstrap
         ClusterConfiguration? welcome = null;
         string refusal = "";
         bool needsLeader = false;
+        int requiredVersion = 0;
         if (configuration is null)
         {
             if (sender.IsBlank && _joins)
@@ -200,6 +201,10 @@ internal sealed class Bootstrap
             {
                 refusal = $"its harmony.cluster.members is [{string.Join(", ", greeting.Listed)}], that of {self.Name} is [{string.Join(", ", _listed)}]; make them equal";
             }
+        }
+        else if (MemberVersions.Rejection(sender, configuration) is { } tooOld)
+        {
+            (refusal, requiredVersion) = (tooOld, configuration.Version);
         }
         else if (sender.IsBlank)
         {
@@ -228,6 +233,7 @@ internal sealed class Bootstrap
             GreetedBirthId = sender.BirthId,
             GreetedMemberId = sender.MemberId,
             LeaderAddress = needsLeader ? leaderAddress : "",
+            RequiredVersion = requiredVersion,
         });
     }
 
@@ -243,6 +249,12 @@ internal sealed class Bootstrap
         if (answer.Refusal.Length > 0 && (answer.GreetedBirthId != self.BirthId || answer.GreetedMemberId != self.MemberId))
         {
             // It is late, and about the folder that was here before, or from when this one was blank.
+            return new BootstrapVerdict(false, null, null);
+        }
+
+        if (answer.RequiredVersion > 0 && answer.RequiredVersion <= self.SupportedVersion)
+        {
+            // It rejects the older release that ran here before.
             return new BootstrapVerdict(false, null, null);
         }
 

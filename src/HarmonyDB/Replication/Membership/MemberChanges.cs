@@ -35,8 +35,15 @@ internal sealed class MemberChanges
         _activityTimeout = activityTimeout;
     }
 
-    /// <summary>Someone wants the members changed.</summary>
-    public void Propose(ulong changeId, MemberChange change, RaftNode? node, ClusterConfiguration? current, TimeSpan now)
+    /// <summary>Proposes a change of the configuration, or responds with the reason why it cannot be made.</summary>
+    /// <param name="changeId">Identifies the response.</param>
+    /// <param name="change">The change.</param>
+    /// <param name="node">The Raft core; null before the bootstrap.</param>
+    /// <param name="current">The configuration in force.</param>
+    /// <param name="commonVersion">The newest cluster version that all members support.</param>
+    /// <param name="now">The time.</param>
+    public void Propose(
+        ulong changeId, MemberChange change, RaftNode? node, ClusterConfiguration? current, int commonVersion, TimeSpan now)
     {
         if (node is not { Role: Role.Leader } || current is null)
         {
@@ -51,7 +58,11 @@ internal sealed class MemberChanges
             return;
         }
 
-        (ChangeOutcome? refusal, ClusterConfiguration? target, MemberId member) = Plan(current, change, node, now);
+        (ChangeOutcome? refusal, ClusterConfiguration? target, MemberId member) = change is not FinalizeUpgrade
+            ? Plan(current, change, node, now)
+            : commonVersion > current.Version || current.Version == ClusterVersion.Newest
+                ? (null, current.WithVersion(Math.Max(commonVersion, current.Version)), MemberId.None)
+                : (ChangeOutcome.MembersTooOld, null, MemberId.None);
         if (refusal is { } reason)
         {
             Answer(changeId, reason, member, null);

@@ -1,0 +1,26 @@
+namespace HarmonyDB.Messages;
+
+/// <summary>
+/// The cluster version says which commands the log may hold and how they are applied. It is part of the replicated
+/// configuration and never falls. docs/upgrading.md describes how it rises.
+/// </summary>
+internal static class ClusterVersion
+{
+    /// <summary>Release 0.1.0, which announces no version.</summary>
+    public const int V1 = 1;
+
+    /// <summary>All that was added to the log after release 0.1.0.</summary>
+    public const int V2 = 2;
+
+    /// <summary>The newest version that this build supports.</summary>
+    public const int Newest = V2;
+
+    /// <summary>The oldest version whose members all apply this command alike.</summary>
+    public static int RequiredBy(Command command) => command.OperationCase <= Command.OperationOneofCase.Alarm ? V1 : V2;
+
+    /// <summary>Reads a version field. It is absent, and so 0, in what release 0.1.0 writes.</summary>
+    public static int FromWire(uint field) => (int)Math.Clamp(field, V1, int.MaxValue);
+
+    /// <summary>The version field. Version 1 leaves it out, so that the bytes are those of release 0.1.0.</summary>
+    public static uint ToWire(int version) => version == V1 ? 0 : (uint)version;
+}

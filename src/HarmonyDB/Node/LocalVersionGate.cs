@@ -1,0 +1,43 @@
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+using HarmonyDB.Replication;
+using HarmonyDB.Requests;
+
+namespace HarmonyDB.Node;
+
+/// <summary>Decides by a member's own applied state whether the cluster version allows a request.</summary>
+internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
+{
+    /// <inheritdoc/>
+    public int KnownVersion => node.Incarnation.OpenFiles?.Keyspace.ClusterVersion ?? ClusterVersion.V1;
+
+    /// <summary>Describes the members that do not support a version, or are not known to.</summary>
+    public static string[] MembersBelow(int version, ReplicaView view) =>
+    [
+        .. from member in view.Configuration?.Members ?? []
+           where member.Id.Value != view.Identity.MemberId
+           let supported = view.SupportedVersions.GetValueOrDefault(member.Id)
+           where supported < version
+           select $"{(member.IsBound ? member.Name : member.RaftAddress)} "
+               + (supported == 0 ? "(not heard from)" : $"(supports version {supported})"),
+    ];
+
+    /// <inheritdoc/>
+    public async Task RequireAsync(int version, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (KnownVersion < version)
+        {
+            // This node may lag behind the entry that raised the version.
+            await node.ConfirmReadAsync(ReadConsistency.Linearizable, timeout, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (KnownVersion is var current && current < version)
+        {
+            string remedy = MembersBelow(version, node.View) is { Length: > 0 } members
+                ? $"Upgrade these members: {string.Join(", ", members)}."
+                : "All members support it: make sure that all of them run, then run: harmony upgrade finalize.";
+            throw new ClusterVersionException(
+                $"The request needs cluster version {version}, and the cluster is at version {current}. {remedy}");
+        }
+    }
+}

@@ -1,0 +1,135 @@
+using System.Collections.Immutable;
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+
+namespace HarmonyDB.Replication;
+
+/// <summary>
+/// Tracks the cluster versions that the members support. While the cluster version is older than this node's newest,
+/// the node probes the other members with Hello messages, and as leader raises the version once all of them support
+/// a newer one. Pure.
+/// </summary>
+/// <param name="emit">Takes effects.</param>
+internal sealed class MemberVersions(Action<ReplicaEffect> emit)
+{
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<MemberId, (NodeIdentity Node, TimeSpan At)> _announcements = [];
+    private readonly HashSet<MemberId> _tooOld = [];
+    private TimeSpan? _lastProbe;
+    private TimeSpan _freshSince;
+    private int _committed;
+
+    /// <summary>The newest version that each of the other members supported when it was last heard.</summary>
+    public ImmutableDictionary<MemberId, int> Supported { get; private set; } = [];
+
+    /// <summary>The reason why a node cannot be a member at this configuration's version; null if it can.</summary>
+    public static string? Rejection(NodeIdentity node, ClusterConfiguration configuration) =>
+        node.SupportedVersion >= configuration.Version
+            ? null
+            : $"the cluster is at version {configuration.Version}, and this node supports only version "
+                + $"{node.SupportedVersion}. Start it with a newer release of HarmonyDB";
+
+    /// <summary>A node described itself in a Hello message or in the response to one.</summary>
+    public void Heard(NodeIdentity node, ClusterConfiguration? configuration, TimeSpan now)
+    {
+        if (configuration?.Find(node.BirthId) is { } member)
+        {
+            foreach (MemberId removed in _announcements.Keys.Where(id => configuration.Find(id) is null).ToArray())
+            {
+                _announcements.Remove(removed);
+                _tooOld.Remove(removed);
+                Supported = Supported.Remove(removed);
+            }
+
+            _announcements[member.Id] = (node, now);
+            Supported = Supported.SetItem(member.Id, node.SupportedVersion);
+            Admits(member.Id, node.SupportedVersion, configuration);
+        }
+    }
+
+    /// <summary>
+    /// Whether a member's Raft message may be processed. A member that was rolled back after the version rose is
+    /// isolated: it then probes the others, and stops with their rejection.
+    /// </summary>
+    public bool Admits(MemberId sender, int supportedVersion, ClusterConfiguration? configuration)
+    {
+        if (supportedVersion >= _committed)
+        {
+            _tooOld.Remove(sender);
+            return true;
+        }
+
+        if (configuration?.Find(sender) is not null)
+        {
+            _tooOld.Add(sender);
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether a member must not be sent entries, because it could not apply them.</summary>
+    public bool IsTooOld(MemberId member) => _tooOld.Contains(member);
+
+    /// <summary>The newest version that all members, learners included, are known to support now.</summary>
+    public int CommonVersion(NodeIdentity self, ClusterConfiguration configuration) => configuration.Members
+        .Min(member => Fresh(member, self)?.SupportedVersion ?? configuration.Version);
+
+    /// <summary>Probes the members when that is due, and on the leader raises the version when it can.</summary>
+    public void Tick(RaftNode node, ClusterConfiguration configuration, NodeIdentity self, TimeSpan now)
+    {
+        if (configuration.Version >= self.SupportedVersion)
+        {
+            return;
+        }
+
+        if (_lastProbe is not { } lastProbe || now - lastProbe >= ProbeInterval)
+        {
+            Probe(configuration, self, now);
+        }
+
+        if (node.Role == Role.Leader
+            && !configuration.IsJoint
+            && configuration.Members.All(member => Fresh(member, self) is { HoldsVersion: false })
+            && CommonVersion(self, configuration) is var common
+            && common > configuration.Version)
+        {
+            // Raft rejects it while another change is in progress; the next tick proposes it again.
+            node.ProposeConfiguration(configuration.WithVersion(common).ToPayload());
+        }
+    }
+
+    /// <summary>Notes the committed version, and reports when it has risen.</summary>
+    public void Settle(RaftNode node, ClusterConfiguration? configuration)
+    {
+        if (configuration?.Version > _committed && node.ConfigurationIndex <= node.Commit)
+        {
+            if (_committed > 0)
+            {
+                emit(new NoticeEffect(
+                    NoticeKind.Membership,
+                    false,
+                    $"The cluster version is now {configuration.Version}. Older releases can no longer be members."));
+            }
+
+            _committed = configuration.Version;
+        }
+    }
+
+    // Only recent announcements count: a member that is down may come back with an older release.
+    private NodeIdentity? Fresh(ClusterMember member, NodeIdentity self) =>
+        member.BirthId == self.BirthId ? self
+        : _announcements.TryGetValue(member.Id, out (NodeIdentity Node, TimeSpan At) last) && last.At >= _freshSince
+            ? last.Node
+            : null;
+
+    private void Probe(ClusterConfiguration configuration, NodeIdentity self, TimeSpan now)
+    {
+        (_freshSince, _lastProbe) = (now - (2 * ProbeInterval), now);
+
+        foreach (ClusterMember member in configuration.Members.Where(m => m.IsBound && m.BirthId != self.BirthId))
+        {
+            emit(new SendEffect(member.RaftAddress, new Hello(self, [])));
+        }
+    }
+}

@@ -1,0 +1,129 @@
+using Akka.Actor;
+using Akka.Configuration;
+using HarmonyDB.Client;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Fixtures;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Tools;
+using HarmonyDB.Storage.Tree;
+using Xunit;
+
+namespace HarmonyDB.Tests.EndToEnd;
+
+/// <summary>What release 0.1.0 stored opens whole, and stays readable for it until the cluster version rises.</summary>
+public sealed class ReleasedFilesTests : IDisposable
+{
+    private readonly TemporaryFolder _folder = new();
+
+    public ReleasedFilesTests()
+    {
+        new SystemDisk().CreateDirectory(_folder.File("data"));
+        Directory.CreateDirectory(_folder.File("data/log"));
+        foreach ((string path, byte[] bytes) in ReleasedFiles.Read())
+        {
+            File.WriteAllBytes(_folder.File(path), bytes);
+        }
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task DataDirectory_AfterAKill_IsReplayedAndUpgraded()
+    {
+        await RunAsync("data", "", async database =>
+        {
+            Assert.Equal(ReleasedFiles.Expected(ReleasedFiles.LastRevision), await KeysAsync(database));
+            await Poll.UntilAsync("the version rises", async () => (await database.StatusAsync()).ClusterVersion == 2);
+        });
+
+        Assert.Equal(5u, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
+    }
+
+    [Fact]
+    public async Task DataDirectory_AutoUpgradeIsOff_KeepsItsFormatUntilTheUpgradeIsFinalized()
+    {
+        const string Held = "harmony.cluster.auto-upgrade = off";
+        await RunAsync("data", Held, async database =>
+        {
+            await database.PutAsync("later"u8.ToArray(), default);
+            NodeStatus status = await database.StatusAsync();
+            Assert.Equal((1, 2), (status.ClusterVersion, status.SupportedClusterVersion));
+        });
+        Assert.Equal(4u, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
+
+        await RunAsync("data", Held, async database =>
+        {
+            Assert.Equal(2, await database.FinalizeUpgradeAsync());
+            Assert.Equal(2, await database.FinalizeUpgradeAsync());
+        });
+        Assert.Equal(5u, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
+    }
+
+    [Fact]
+    public async Task Snapshot_IsRestored()
+    {
+        SnapshotFile.Restore(_folder.File("snapshot.db"), _folder.File("restored"), "n1", "127.0.0.1:24053", []);
+
+        await RunAsync("restored", "", async database =>
+            Assert.Equal(ReleasedFiles.Expected(ReleasedFiles.CheckpointRevision), await KeysAsync(database)));
+        AssertWhole("restored/store.hdb", ReleasedFiles.CheckpointRevision);
+    }
+
+    [Fact]
+    public void StoreFile_Opens() => AssertWhole("store.hdb", ReleasedFiles.CheckpointRevision);
+
+    [Fact]
+    public void Backup_IsRestored()
+    {
+        using FileStream backup = File.OpenRead(_folder.File("store.backup"));
+
+        StoreBackup.Restore(backup, _folder.File("restored.hdb"), new SystemDisk());
+
+        AssertWhole("restored.hdb", ReleasedFiles.CheckpointRevision);
+    }
+
+    [Fact]
+    public void Dump_IsLoaded()
+    {
+        using FileStream dump = File.OpenRead(_folder.File("store.dump"));
+        using var store = Store.Open(_folder.File("loaded.hdb"), new StoreOptions());
+
+        StoreDump.Load(store, dump);
+
+        ReleasedFiles.AssertWhole(store, ReleasedFiles.CheckpointRevision);
+    }
+
+    private static async Task<IEnumerable<string>> KeysAsync(IHarmonyDb database) =>
+        (await database.RangeAsync(new RangeRequest(RangeEnd.FirstKey, RangeEnd.ToLastKey)))
+            .KeyValues.Select(ReleasedFiles.Describe);
+
+    // Returns the keyspace's format.
+    private uint AssertWhole(string path, long revision)
+    {
+        using var store = Store.Open(_folder.File(path), new StoreOptions { ReadOnly = true });
+        ReleasedFiles.AssertWhole(store, revision);
+        using ReadTransaction read = store.BeginRead();
+        Assert.True(read.TryOpenTree(KeyspaceLayout.SystemTree, out TreeReader system));
+        Assert.True(system.TryGet(KeyspaceLayout.StateKey, out ReadOnlySpan<byte> state));
+        return BitConverter.ToUInt32(state);
+    }
+
+    private async Task RunAsync(string directory, string settings, Func<IHarmonyDb, Task> use)
+    {
+        var system = ActorSystem.Create("harmony", ConfigurationFactory.ParseString($"""
+            {ReleasedFiles.Settings}
+            harmony.data-dir = "{_folder.File(directory)}"
+            akka.loglevel = WARNING
+            {settings}
+            """));
+        try
+        {
+            await use(HarmonyDb.Get(system).WithTimeout(TimeSpan.FromSeconds(30)));
+        }
+        finally
+        {
+            await system.Terminate();
+        }
+    }
+}
