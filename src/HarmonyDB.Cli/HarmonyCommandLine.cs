@@ -60,6 +60,9 @@ internal sealed class HarmonyCommandLine
         Add(member, new MemberRemoveCommand(host, _globals));
         Add(member, new MemberReplaceCommand(host, _globals));
         Add(_root, new MoveLeaderCommand(host, _globals));
+        var upgrade = new Command("upgrade", "Upgrades of a running cluster.");
+        _root.Add(upgrade);
+        Add(upgrade, new UpgradeFinalizeCommand(host, _globals));
         var snapshot = new Command("snapshot", "The whole content of a cluster in a file, and a new cluster made of it.");
         _root.Add(snapshot);
         Add(snapshot, new SnapshotSaveCommand(host, _globals));

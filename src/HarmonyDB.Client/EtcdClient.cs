@@ -325,7 +325,7 @@ public sealed class EtcdClient : IDisposable
     private static bool Writes(TxnRequest request) => request.Success.Concat(request.Failure).Any(
         o => o.RequestPut is not null || o.RequestDeleteRange is not null || (o.RequestTxn is { } inner && Writes(inner)));
 
-    private Task<TResponse> WriteAsync<TResponse>(string path, IMessage request, MessageParser<TResponse> parser, CancellationToken cancellationToken)
+    internal Task<TResponse> WriteAsync<TResponse>(string path, IMessage request, MessageParser<TResponse> parser, CancellationToken cancellationToken)
         where TResponse : class, IMessage<TResponse> => CallAsync(path, request, parser, isWrite: true, needsLeader: true, cancellationToken);
 
     private Task<TResponse> CallAsync<TResponse>(

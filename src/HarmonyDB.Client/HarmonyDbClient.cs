@@ -284,6 +284,17 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
         return new DefragmentResult(status.Header.ToHeader(), 0, status.DbSize);
     }
 
+    /// <inheritdoc/>
+    public async Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken = default)
+    {
+        Task<Wire.FinalizeUpgradeResponse> call = _etcd.WriteAsync(
+            EtcdMethods.FinalizeUpgrade,
+            new Wire.FinalizeUpgradeRequest(),
+            Wire.FinalizeUpgradeResponse.Parser,
+            cancellationToken);
+        return (int)(await CallAsync(call).ConfigureAwait(false)).ClusterVersion;
+    }
+
     /// <summary>Closes the connections; requests under way fail, and watches end. One made by <see cref="WithTimeout"/> has none of its own, and this does nothing.</summary>
     public void Dispose() => _etcd.Dispose();
 

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
 using Xunit;
@@ -279,11 +280,32 @@ public sealed class CommandTests
         full.Errors.Add("memberID:161 alarm:NOSPACE ");
 
         var table = await CommandRun.OfAsync(new FakeCluster { Status = full }, "status");
-        Assert.Matches(@"64\.0 KiB\s+memberID:161 alarm:NOSPACE", table.Output);
+        Assert.Matches(@"64\.0 KiB\s+1\s+1\s+memberID:161 alarm:NOSPACE", table.Output);
 
         var json = await CommandRun.OfAsync(new FakeCluster { Status = full }, "status", "-w", "json");
         var errors = JsonDocument.Parse(json.Output).RootElement.GetProperty("endpoints")[0].GetProperty("status").GetProperty("errors");
         Assert.Equal("memberID:161 alarm:NOSPACE", errors[0].GetString());
+    }
+
+    [Fact]
+    public async Task Status_DuringAnUpgrade_ShowsBothVersions()
+    {
+        var cluster = new FakeCluster();
+        (cluster.Status!.ClusterVersion, cluster.Status.SupportedClusterVersion) = (1, 2);
+
+        Assert.Matches(@"version\s+supports[^$]+KiB\s+1\s+2", (await CommandRun.OfAsync(cluster, "status")).Output);
+    }
+
+    [Fact]
+    public async Task UpgradeFinalize_MemberTooOld_FailsAndNamesIt()
+    {
+        var refusal = new ClusterVersionException("Upgrade these members first: n3.");
+        var cluster = new FakeCluster { FailAttempt = _ => EtcdErrors.ToStatus(refusal) };
+
+        CommandRun run = await CommandRun.OfAsync(cluster, "upgrade", "finalize");
+
+        Assert.Equal(ExitCode.Failed, run.ExitCode);
+        Assert.Contains(refusal.Message, run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

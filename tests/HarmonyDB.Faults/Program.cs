@@ -16,6 +16,7 @@ using HarmonyDB.Faults.PowerCuts;
 using HarmonyDB.Faults.ScriptErrors;
 using HarmonyDB.Faults.SystemCalls;
 using HarmonyDB.Faults.UnreadableSectors;
+using HarmonyDB.Faults.Upgrade;
 using HarmonyDB.Testing;
 
 const string Usage = """
@@ -45,6 +46,8 @@ const string Usage = """
       unreadable-sectors  a device cannot read a part of a store any more: that is refused, the rest read and salvaged (needs root)
       membership    members join, vote, lead, leave and are replaced while clients write; no acknowledged write may be lost
                     --rounds N (10)  --writers N (8)
+      upgrade       replaces three nodes of release 0.1.0 one by one under clients, with leader kills and a rollback
+                    --seed N (random)
       system-calls  holds the system calls of log and store against what the simulated disk records (needs strace)
       flush-order   proves from a trace of system calls that every acknowledged write was flushed first
                     --writers N (64)  --writes N (2000)
@@ -113,6 +116,8 @@ try
                 TimeSpan.FromMinutes(arguments.Number("--minutes", 10, 1, 600)), arguments.Number("--writers", 64, 1, 1_000), stopping.Token);
         case "membership":
             return await MembershipProgram.RunAsync(arguments.Number("--rounds", 10, 1, 100), arguments.Number("--writers", 8, 1, 1_000), stopping.Token);
+        case "upgrade":
+            return await UpgradeRun.RunAsync(seed, stopping.Token);
         case "unreadable-sectors":
             return UnreadableSectorsProgram.Run(stopping.Token);
         case "system-calls":

@@ -10,7 +10,10 @@ namespace HarmonyDB.Cli.Commands;
 internal sealed class StatusCommand : ICommand
 {
     private static readonly string[] Columns =
-        ["endpoint", "name", "id", "role", "leader", ">term", ">index", ">applied", ">revision", ">db size", "errors"];
+    [
+        "endpoint", "name", "id", "role", "leader", ">term", ">index", ">applied", ">revision", ">db size",
+        ">version", ">supports", "errors",
+    ];
 
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
@@ -29,7 +32,9 @@ internal sealed class StatusCommand : ICommand
     ];
 
     /// <inheritdoc/>
-    public string Notes => "Exit code 0 when every endpoint answers and knows a leader, otherwise 4: good for a health check.";
+    public string Notes =>
+        "Exit code 0 when every endpoint answers and knows a leader, otherwise 4: good for a health check. "
+        + "'version' is the cluster version, 'supports' the newest that the member can run.";
 
     /// <inheritdoc/>
     public Command Describe() => new(
@@ -59,9 +64,11 @@ internal sealed class StatusCommand : ICommand
             [
                 report.Endpoint, report.Name, MemberId.Text(status.Header.MemberId), report.Role, MemberId.Text(status.Leader),
                 $"{status.RaftTerm}", $"{status.RaftIndex}", $"{status.RaftAppliedIndex}", $"{status.Header.Revision}", ByteText.Size(status.DbSize),
+                $"{report.ClusterVersion}",
+                $"{report.SupportedClusterVersion}",
                 string.Join("; ", report.Errors),
             ]
-            : [report.Endpoint, "", "", report.Role, "", "", "", "", "", "", ""])));
+            : [report.Endpoint, "", "", report.Role, .. Enumerable.Repeat("", Columns.Length - 4)])));
         foreach (var error in reports.Select(report => report.Error).OfType<string>())
         {
             _host.Terminal.WriteError(error);

@@ -21,6 +21,12 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
         _ => Status.Leader == Status.Header.MemberId ? "leader" : "follower",
     };
 
+    /// <summary>The cluster version as the member knows it. Release 0.1.0 reports none and is at 1.</summary>
+    public uint ClusterVersion => Math.Max(1, Status?.ClusterVersion ?? 0);
+
+    /// <summary>The newest cluster version that the member supports.</summary>
+    public uint SupportedClusterVersion => Math.Max(1, Status?.SupportedClusterVersion ?? 0);
+
     /// <summary>Whether it responded and knows a leader.</summary>
     public bool IsHealthy => Status is { Header.MemberId: not 0, Leader: not 0 };
 

@@ -27,6 +27,9 @@ internal static class JsonReport
     /// <summary>The answer to something of which there is nothing to say but where and when.</summary>
     public static string Done(ResponseHeader header) => Write(json => Header(json, header));
 
+    /// <summary>The cluster version after an upgrade.</summary>
+    public static string ClusterVersion(int version) => Write(json => json.WriteNumber("cluster_version", version));
+
     /// <summary>A lease that was granted or renewed.</summary>
     public static string Lease(LeaseResult result) => Write(json =>
     {
@@ -153,6 +156,8 @@ internal static class JsonReport
                 json.WriteString("name", report.Name);
                 json.WriteString("role", report.Role);
                 json.WriteString("version", status.Version);
+                json.WriteNumber("cluster_version", report.ClusterVersion);
+                json.WriteNumber("supported_cluster_version", report.SupportedClusterVersion);
                 Number(json, "cluster_id", status.Header.ClusterId);
                 Number(json, "member_id", status.Header.MemberId);
                 Number(json, "leader", status.Leader);

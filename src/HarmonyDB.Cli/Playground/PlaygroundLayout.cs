@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using HarmonyDB.Cli.Errors;
 
@@ -157,5 +158,6 @@ internal sealed class PlaygroundLayout
         }
     }
 
-    private static string Quote(string value) => $"\"{JsonEncodedText.Encode(value)}\"";
+    private static string Quote(string value) =>
+        $"\"{JsonEncodedText.Encode(value, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 }

@@ -9,6 +9,9 @@ namespace HarmonyDB.Server.Client;
 /// </summary>
 internal static class EtcdErrors
 {
+    /// <summary>How the text of a <see cref="ClusterVersionException"/> starts; its message follows.</summary>
+    public const string ClusterVersionPrefix = "harmonydb: cluster version too old: ";
+
     public static readonly GrpcStatus EmptyKey = new(GrpcStatusCode.InvalidArgument, "etcdserver: key is not provided");
     public static readonly GrpcStatus RequestTooLarge = new(GrpcStatusCode.InvalidArgument, "etcdserver: request is too large");
     public static readonly GrpcStatus TooManyRequests = new(GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests");
@@ -95,6 +98,7 @@ internal static class EtcdErrors
         LeaseException refused => ToStatus(refused.Reason),
         MembershipException refused => ToStatus(refused.Reason),
         NodeStoppedException => Stopped,
+        ClusterVersionException old => new(GrpcStatusCode.FailedPrecondition, ClusterVersionPrefix + old.Message),
 
         // A type added later: what it says of the outcome is what must not get lost.
         HarmonyException { MayHaveHappened: true } => OutcomeUnknown,

@@ -39,4 +39,6 @@ internal static class EtcdMethods
     public const string Leader = "/v3electionpb.Election/Leader";
     public const string Observe = "/v3electionpb.Election/Observe";
     public const string Resign = "/v3electionpb.Election/Resign";
+
+    public const string FinalizeUpgrade = "/harmonydb.Upgrade/Finalize";
 }

@@ -112,6 +112,8 @@ internal static class RemoteConversions
         Alarms = [.. status.Errors.SelectMany(ToAlarms)],
         StoreBytes = status.DbSize,
         StoreBytesInUse = status.DbSizeInUse,
+        ClusterVersion = (int)Math.Max(1, status.ClusterVersion),
+        SupportedClusterVersion = (int)Math.Max(1, status.SupportedClusterVersion),
         Members = [.. members.Select(ToMember)],
     };
 

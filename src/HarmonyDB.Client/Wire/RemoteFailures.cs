@@ -24,6 +24,9 @@ internal static class RemoteFailures
         return failure.StatusCode switch
         {
             GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Cancelled => new RequestTimeoutException(failure.Message, failure),
+            GrpcStatusCode.FailedPrecondition
+                when failure.Detail.StartsWith(EtcdErrors.ClusterVersionPrefix, StringComparison.Ordinal) =>
+                new ClusterVersionException(failure.Detail[EtcdErrors.ClusterVersionPrefix.Length..]),
             GrpcStatusCode.ResourceExhausted => new TooManyRequestsException(failure.Message, failure),
             GrpcStatusCode.InvalidArgument => new InvalidRequestException(InvalidRequestReason.Malformed, failure.Message, failure),
             _ => new ServerFailedException(failure.Message, mayHaveHappened: false, failure),

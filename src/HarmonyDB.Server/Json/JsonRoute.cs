@@ -47,6 +47,7 @@ internal static class JsonRoute
         ["/maintenance/hashkv"] = EtcdMethods.HashKV,
         ["/maintenance/snapshot"] = EtcdMethods.Snapshot,
         ["/maintenance/transfer-leadership"] = EtcdMethods.MoveLeader,
+        ["/upgrade/finalize"] = EtcdMethods.FinalizeUpgrade,
         ["/maintenance/downgrade"] = "/etcdserverpb.Maintenance/Downgrade",
     };
 

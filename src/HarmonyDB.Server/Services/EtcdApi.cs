@@ -27,7 +27,10 @@ internal static class EtcdApi
         var maintenance = new MaintenanceService(database, sendTimeout);
         var auth = new AuthService(database);
         return new RpcMethodTable(
-            [.. RpcReflection.Descriptor.Services, .. LockReflection.Descriptor.Services, .. ElectionReflection.Descriptor.Services],
+            [
+                .. RpcReflection.Descriptor.Services, .. LockReflection.Descriptor.Services,
+                .. ElectionReflection.Descriptor.Services, .. HarmonyReflection.Descriptor.Services,
+            ],
             [
                 new ReadMethod<Etcd.RangeRequest, RangeResponse>(EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvConversions.Split),
                 new ServerStreamingMethod<Etcd.RangeRequest, RangeStreamResponse>(RangeStream, Etcd.RangeRequest.Parser, kv.RangeStreamAsync),
@@ -62,6 +65,8 @@ internal static class EtcdApi
                 new UnaryMethod<LeaderRequest, LeaderResponse>(Leader, LeaderRequest.Parser, elections.LeaderAsync),
                 new ServerStreamingMethod<LeaderRequest, LeaderResponse>(Observe, LeaderRequest.Parser, elections.ObserveAsync),
                 new UnaryMethod<ResignRequest, ResignResponse>(Resign, ResignRequest.Parser, elections.ResignAsync),
+                new UnaryMethod<FinalizeUpgradeRequest, FinalizeUpgradeResponse>(
+                    FinalizeUpgrade, FinalizeUpgradeRequest.Parser, maintenance.FinalizeUpgradeAsync),
             ]);
     }
 }

@@ -33,6 +33,8 @@ internal sealed class MaintenanceService
             RaftIndex = status.RaftIndex,
             RaftTerm = status.Header.RaftTerm,
             RaftAppliedIndex = status.AppliedIndex,
+            ClusterVersion = (uint)status.ClusterVersion,
+            SupportedClusterVersion = (uint)status.SupportedClusterVersion,
 
             // There is no quota but the disk, and no downgrade under way, ever: dbSizeQuota stays 0, and downgradeInfo says no.
             StorageVersion = ApiVersion.EtcdCluster,
@@ -122,4 +124,8 @@ internal sealed class MaintenanceService
         var status = await _database.StatusAsync(cancellationToken);
         return new MoveLeaderResponse { Header = status.Header.ToWire() };
     }
+
+    public async Task<FinalizeUpgradeResponse> FinalizeUpgradeAsync(
+        FinalizeUpgradeRequest request, CancellationToken cancellationToken) =>
+        new() { ClusterVersion = (uint)await _database.FinalizeUpgradeAsync(cancellationToken) };
 }
