@@ -69,7 +69,7 @@ internal sealed class DumpLoader
                 throw _reader.Fault("it should begin with 'tree' or 'end'");
             }
 
-            byte[] name = _reader.ReadWord(ref _key, _store.KeyBytesMaximum).ToArray();
+            byte[] name = _reader.ReadWord(ref _key, StoreLimits.MaxKeyBytes).ToArray();
             _reader.Expect(' ');
             ulong count = _reader.ReadNumber();
             _reader.Expect('\n');
@@ -96,6 +96,7 @@ internal sealed class DumpLoader
         do
         {
             using WriteTransaction transaction = _store.BeginWrite();
+            transaction.MaxKeyBytes = StoreLimits.MaxKeyBytes;
             TreeWriter tree = transaction.OpenTree(name);
             for (long bytes = 0; count > 0 && bytes < StoreDump.BatchBytes; count--)
             {
@@ -109,7 +110,7 @@ internal sealed class DumpLoader
 
     private long LoadRecord(TreeWriter tree)
     {
-        ReadOnlySpan<byte> key = _reader.ReadWord(ref _key, _store.KeyBytesMaximum);
+        ReadOnlySpan<byte> key = _reader.ReadWord(ref _key, StoreLimits.MaxKeyBytes);
         if (key.IsEmpty)
         {
             throw _reader.Fault("a key is missing");

@@ -69,6 +69,7 @@ internal sealed unsafe class SalvageSource : IDisposable
         TreeCount = meta.TreeCount,
         PageCount = Math.Min(meta.PageCount, PageCount),
         Mapping = File.Mapping,
+        HasLongKeys = meta.HasLongKeys,
     };
 
     /// <summary>The node on a page, if there is a sound one.</summary>
@@ -82,6 +83,28 @@ internal sealed unsafe class SalvageSource : IDisposable
         }
         catch (StoreDamagedException)
         {
+            return false;
+        }
+    }
+
+    /// <summary>The key of a slot.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="index">The slot.</param>
+    /// <param name="low">The key; of a long one whose run is damaged, the beginning that the node has.</param>
+    /// <param name="high">The key; of such a long one, the first key behind all with that beginning, if any is.</param>
+    /// <returns>Whether the key is known.</returns>
+    internal bool TryGetKey(NodePage node, int index, out byte[] low, out byte[]? high)
+    {
+        try
+        {
+            high = low = _pages.KeyToArray(node, index);
+            return true;
+        }
+        catch (StoreDamagedException)
+        {
+            low = node.StoredKeyToArray(index)[.._pages.MaxInlineKeyBytes];
+            int last = low.AsSpan().LastIndexOfAnyExcept(byte.MaxValue);
+            high = last < 0 ? null : [.. low.AsSpan(0, last), (byte)(low[last] + 1)];
             return false;
         }
     }

@@ -103,9 +103,9 @@ internal sealed unsafe class SalvageTrees
             NodePage leaf = _source.Pages.GetNode(leafId, 0);
             for (int i = 0; i < leaf.Count; i++)
             {
-                if (TryReadRecord(leaf, i, out TreeRecord record))
+                if (TryReadRecord(leaf, i, out TreeRecord record) && _source.TryGetKey(leaf, i, out byte[] name, out _))
                 {
-                    trees[leaf.KeyToArray(i)] = record;
+                    trees[name] = record;
                 }
                 else
                 {

@@ -18,7 +18,7 @@ internal sealed class SalvageWalk
     /// <summary>Page numbers in key order.</summary>
     internal List<ulong> Leaves { get; } = [];
 
-    /// <summary>In key order, none inside another.</summary>
+    /// <summary>In key order; beside a damaged long key they may overlap.</summary>
     internal List<LostRange> Lost { get; } = [];
 
     internal long EntryCount { get; private set; }
@@ -35,6 +35,26 @@ internal sealed class SalvageWalk
         }
 
         return walk;
+    }
+
+    /// <summary>Sorts ranges and joins those that overlap.</summary>
+    internal static List<LostRange> Normalize(IEnumerable<LostRange> ranges)
+    {
+        var apart = new List<LostRange>();
+        var order = Comparer<LostRange>.Create(static (a, b) => a.From.AsSpan().SequenceCompareTo(b.From));
+        foreach (LostRange range in ranges.Order(order))
+        {
+            if (apart.Count == 0 || (apart[^1].To is { } end && range.From.AsSpan().SequenceCompareTo(end) >= 0))
+            {
+                apart.Add(range);
+            }
+            else if (apart[^1].To is { } to && (range.To is null || range.To.AsSpan().SequenceCompareTo(to) > 0))
+            {
+                apart[^1] = new LostRange(apart[^1].From, range.To);
+            }
+        }
+
+        return apart;
     }
 
     /// <summary>Whether a key lies in one of the ranges, which are in order and apart.</summary>
@@ -76,9 +96,14 @@ internal sealed class SalvageWalk
         byte[]? from = low;
         for (int i = 0; i < node.Count; i++)
         {
-            byte[]? to = i + 1 < node.Count ? node.KeyToArray(i + 1) : high;
+            (byte[]? nextFrom, byte[]? to) = (null, high);
+            if (i + 1 < node.Count)
+            {
+                _source.TryGetKey(node, i + 1, out nextFrom, out to);
+            }
+
             Visit(node.Child(i), node.Level - 1, from, to, node.Transaction);
-            from = to;
+            from = nextFrom;
         }
     }
 }

@@ -150,16 +150,16 @@ public sealed class Scrubber
                 NodePage node = GetNode(reader, root, PageSource.AnyLevel);
                 for (int level = node.Level; level > 0; level--)
                 {
-                    int child = _from.Length == 0 ? 0 : node.ChildIndex(_from);
+                    int child = _from.Length == 0 ? 0 : reader.Pages.ChildIndex(node, _from);
                     if (child + 1 < node.Count)
                     {
-                        next = node.KeyToArray(child + 1);
+                        next = _verifying.KeyToArray(node, child + 1);
                     }
 
                     node = GetNode(reader, node.Child(child), level - 1);
                 }
 
-                VerifyValues(node);
+                VerifyRuns(node);
             }
             catch (StoreDamagedException damage)
             {
@@ -191,18 +191,14 @@ public sealed class Scrubber
         return node;
     }
 
-    private void VerifyValues(NodePage leaf)
+    private void VerifyRuns(NodePage leaf)
     {
         for (int i = 0; i < leaf.Count; i++)
         {
-            if (!leaf.TryGetOverflow(i, out _, out _))
-            {
-                continue;
-            }
-
             try
             {
-                _bytes += _verifying.GetValue(leaf, i).Length;
+                _bytes += leaf.TryGetLongKey(i, out _, out _) ? _verifying.KeyToArray(leaf, i).Length : 0;
+                _bytes += leaf.TryGetOverflow(i, out _, out _) ? _verifying.GetValue(leaf, i).Length : 0;
             }
             catch (StoreDamagedException damage)
             {

@@ -36,6 +36,7 @@ public static class StoreCopy
             for (bool goesOn = true; goesOn;)
             {
                 using WriteTransaction writer = target.BeginWrite();
+                writer.MaxKeyBytes = StoreLimits.MaxKeyBytes;
                 TreeWriter copy = writer.OpenTree(name);
                 for (long bytes = 0; bytes < StoreDump.BatchBytes && (goesOn = cursor.Next());)
                 {

@@ -122,7 +122,7 @@ public sealed class StoreSalvage
             lost = walk.Lost;
             var unreadable = new List<LostRange>();
             copied = CopyLeaves(name, walk.Leaves, within: null, unreadable);
-            lost = [.. lost.Concat(unreadable).Order(Comparer<LostRange>.Create(static (a, b) => a.From.AsSpan().SequenceCompareTo(b.From)))];
+            lost = SalvageWalk.Normalize(lost.Concat(unreadable));
         }
 
         long older = 0;
@@ -130,7 +130,7 @@ public sealed class StoreSalvage
         {
             HashSet<ulong> leaves = OlderLeaves(name, trees);
             leaves.ExceptWith(walk?.Leaves ?? []);
-            older = CopyLeaves(name, OldestFirst(leaves), lost, unreadable: null);
+            older = CopyLeaves(name, NewestFirst(leaves), lost, unreadable: null);
         }
 
         return new SalvagedTree
@@ -151,7 +151,7 @@ public sealed class StoreSalvage
             Name = UnnamedTree.ToArray(),
             ExpectedRecords = null,
             CopiedRecords = 0,
-            OlderRecords = CopyLeaves(UnnamedTree.ToArray(), OldestFirst(leaves), everything, unreadable: null),
+            OlderRecords = CopyLeaves(UnnamedTree.ToArray(), NewestFirst(leaves), everything, unreadable: null),
             LostRanges = everything,
         };
     }
@@ -175,8 +175,8 @@ public sealed class StoreSalvage
         return leaves;
     }
 
-    /// <summary>So that the newest version of a key is written last.</summary>
-    private List<ulong> OldestFirst(IEnumerable<ulong> leaves) => [.. leaves.OrderBy(id => _source.Pages.GetNode(id, 0).Transaction)];
+    /// <summary>So that the newest version of a key is the one that is kept.</summary>
+    private List<ulong> NewestFirst(IEnumerable<ulong> leaves) => [.. leaves.OrderByDescending(id => _source.Pages.GetNode(id, 0).Transaction)];
 
     /// <summary>Copies records into the target, a bounded batch at a time.</summary>
     /// <returns>How many keys the target's tree has gained.</returns>
@@ -186,6 +186,7 @@ public sealed class StoreSalvage
         for (int next = 0; next < leaves.Count || next == 0;)
         {
             using WriteTransaction transaction = _target.BeginWrite();
+            transaction.MaxKeyBytes = StoreLimits.MaxKeyBytes;
             TreeWriter tree = transaction.OpenTree(name);
             long before = tree.Count;
             for (long bytes = 0; next < leaves.Count && bytes < BatchBytes; next++)
@@ -212,12 +213,15 @@ public sealed class StoreSalvage
     private long CopyLeaf(TreeWriter tree, NodePage leaf, IReadOnlyList<LostRange>? within, List<LostRange>? unreadable)
     {
         long bytes = 0;
-        byte[] buffer = new byte[_source.PageSizeBytes];
         for (int i = 0; i < leaf.Count; i++)
         {
-            Span<byte> key = buffer.AsSpan(0, leaf.KeyBytes(i));
-            leaf.CopyKey(i, key);
-            if (key.IsEmpty || key.Length > _target.KeyBytesMaximum || (within is not null && !SalvageWalk.Contains(within, key)))
+            if (!_source.TryGetKey(leaf, i, out byte[] key, out byte[]? behind))
+            {
+                unreadable?.Add(new LostRange(key, behind));
+                continue;
+            }
+
+            if (key.Length == 0 || (within is not null && (!SalvageWalk.Contains(within, key) || tree.TryGet(key, out _))))
             {
                 continue;
             }
@@ -231,7 +235,7 @@ public sealed class StoreSalvage
             catch (StoreDamagedException damage) when (damage.Path == _source.File.Path)
             {
                 // A large value is damaged, or of another version: the key is known, what it held is not.
-                unreadable?.Add(new LostRange(key.ToArray(), [.. key, 0]));
+                unreadable?.Add(new LostRange(key, [.. key, 0]));
             }
         }
 

@@ -51,6 +51,7 @@ public unsafe ref struct Cursor
 
     /// <summary>The key the cursor is on, valid until the cursor moves.</summary>
     /// <exception cref="InvalidOperationException">The cursor is not on an entry.</exception>
+    /// <exception cref="StoreDamagedException">The pages of a long key are damaged.</exception>
     public ReadOnlySpan<byte> Key
     {
         get
@@ -222,7 +223,8 @@ public unsafe ref struct Cursor
     {
         NodePage leaf = Leaf;
         int prefixBytes = leaf.PrefixBytes;
-        return _keyBuffer.AsSpan(0, prefixBytes + leaf.CopySuffix(index, _keyBuffer.AsSpan(prefixBytes)));
+        int keyBytes = prefixBytes + leaf.CopySuffix(index, _keyBuffer.AsSpan(prefixBytes));
+        return keyBytes <= _pages.MaxInlineKeyBytes ? _keyBuffer.AsSpan(0, keyBytes) : LongKeyAt(index);
     }
 
     internal readonly ReadOnlySpan<byte> ValueAt(int index) => _pages.GetValue(Leaf, index);
@@ -235,7 +237,7 @@ public unsafe ref struct Cursor
     {
         NodePage leaf = Leaf;
         int first = Top.Index;
-        int limit = bound.IsEmpty ? (isDescending ? 0 : leaf.Count) : leaf.LowerBound(bound, isDescending ? 0 : first, out _);
+        int limit = bound.IsEmpty ? (isDescending ? 0 : leaf.Count) : _pages.LowerBound(leaf, bound, isDescending ? 0 : first, out _);
         _keyBuffer ??= ArrayPool<byte>.Shared.Rent(_pages.PageSizeBytes);
         leaf.Prefix.CopyTo(_keyBuffer);
         byte* next = fetchesAhead && _pages is MappedPages pages && _depth > 1 ? Neighbour(pages, isDescending) : null;
@@ -259,7 +261,7 @@ public unsafe ref struct Cursor
         {
             NodePage leaf = Leaf;
             int from = Top.Index;
-            int to = end.IsEmpty ? leaf.Count : leaf.LowerBound(end, from, out _);
+            int to = end.IsEmpty ? leaf.Count : _pages.LowerBound(leaf, end, from, out _);
             count += to - from;
             isOnEntry = to == leaf.Count && LeaveLeaf(isDescending: false);
         }
@@ -287,12 +289,12 @@ public unsafe ref struct Cursor
         NodePage node = _pages.GetNode(Root, PageSource.AnyLevel);
         for (int level = node.Level; level > 0; level--)
         {
-            int child = node.ChildIndex(key);
+            int child = _pages.ChildIndex(node, key);
             Push(node, child);
             node = _pages.GetNode(node.Child(child), level - 1);
         }
 
-        int index = node.LowerBound(key, 0, out isExact);
+        int index = _pages.LowerBound(node, key, 0, out isExact);
         Push(node, index);
         if (isExactOnly && !isExact)
         {
@@ -406,7 +408,33 @@ public unsafe ref struct Cursor
         _keyBuffer ??= ArrayPool<byte>.Shared.Rent(_pages.PageSizeBytes);
         _keyBytes = leaf.KeyBytes(index);
         leaf.CopyKey(index, _keyBuffer);
+        if (_keyBytes > _pages.MaxInlineKeyBytes)
+        {
+            BufferLongKey(index);
+        }
+
         _keyIsBuffered = true;
+    }
+
+    private void BufferLongKey(int index)
+    {
+        // If the run is damaged, the stub must not pass for the key.
+        _place = Place.Broken;
+        ReadOnlySpan<byte> key = LongKeyAt(index);
+        if (key.Length > _keyBuffer!.Length)
+        {
+            ArrayPool<byte>.Shared.Return(_keyBuffer);
+            _keyBuffer = ArrayPool<byte>.Shared.Rent(StoreLimits.MaxKeyBytes);
+        }
+
+        key.CopyTo(_keyBuffer);
+        (_keyBytes, _place) = (key.Length, Place.OnEntry);
+    }
+
+    private readonly ReadOnlySpan<byte> LongKeyAt(int index)
+    {
+        Leaf.TryGetLongKey(index, out OverflowReference run, out int keyBytes);
+        return _pages.GetOverflow(run, keyBytes);
     }
 
     internal readonly void ThrowIfEnded()

@@ -69,6 +69,7 @@ public sealed partial class Store : IDisposable
             TreeCount = newest.TreeCount,
             PageCount = newest.PageCount,
             Mapping = file.Mapping,
+            HasLongKeys = newest.HasLongKeys,
         };
         if ((metas.IsOtherUnreadable || metas.DiscardedTxId != 0) && !options.ReadOnly)
         {
@@ -87,8 +88,8 @@ public sealed partial class Store : IDisposable
     /// <summary>Page size in bytes.</summary>
     public int PageSizeBytes => _file.PageSizeBytes;
 
-    /// <summary>Longest key in bytes.</summary>
-    public int KeyBytesMaximum => StoreLimits.KeyBytesMaximum(PageSizeBytes);
+    /// <summary>Longest key in bytes that can be written: <see cref="StoreOptions.MaxKeyBytes"/>.</summary>
+    public int KeyBytesMaximum => _options.MaxKeyBytes;
 
     /// <summary>
     /// The mark of the newest state that survives power loss. After opening it is that of the state found, which a process that was killed may have left in the
@@ -250,6 +251,7 @@ public sealed partial class Store : IDisposable
                 TreeCount = (ulong)treeOfTrees.EntryCount,
                 PageCount = Math.Min(_freelist.PageCount, _file.PageCapacity),
                 Mapping = mapping,
+                HasLongKeys = previous.HasLongKeys || treeOfTrees.Pages.HasWrittenLongKey,
             };
         }
     }

@@ -81,6 +81,7 @@ public static class StoreBackup
         private Guid _storeId;
         private ulong _txId;
         private ulong _mark;
+        private bool _hasLongKeys;
 
         internal BackupSummary Copy()
         {
@@ -125,9 +126,12 @@ public static class StoreBackup
             ThrowIf(!header[..8].SequenceEqual(BackupFormat.Magic), "it does not begin like one");
             ThrowIf(BinaryPrimitives.ReadUInt32LittleEndian(header[60..]) != Crc32C.Compute(header[..60]), "its header is damaged");
             uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
-            if (version != BackupFormat.FormatVersion)
+            _hasLongKeys = version == BackupFormat.LongKeysFormatVersion;
+            if (version != BackupFormat.FormatVersion && !_hasLongKeys)
             {
-                throw new NotSupportedException($"The backup has format version {version}; this program reads version {BackupFormat.FormatVersion}.");
+                throw new NotSupportedException(
+                    $"The backup has format version {version}; this program reads versions "
+                    + $"{BackupFormat.FormatVersion} and {BackupFormat.LongKeysFormatVersion}.");
             }
 
             _pageSizeBytes = BinaryPrimitives.ReadInt32LittleEndian(header[12..]);
@@ -204,6 +208,7 @@ public static class StoreBackup
                 PageCount = allPages,
                 MapRoot = map.Map.Root.Page,
                 MapTxId = map.Map.Root.Transaction,
+                HasLongKeys = _hasLongKeys,
             };
             Span<byte> page0 = stackalloc byte[MetaPage.SizeBytes];
             for (int slot = 0; slot < 2; slot++)

@@ -69,6 +69,13 @@ public sealed class StoreOptions
     /// </summary>
     public long MaxDirtyBytes { get; init; } = 256L << 20;
 
+    /// <summary>
+    /// Longest key in bytes that a transaction may write, from 1 to <see cref="StoreLimits.MaxKeyBytes"/>; 32 KiB unless set.
+    /// Longer keys that the file has already can be read and deleted. <see cref="StoreLimits.MaxInlineKeyBytes"/> as the
+    /// limit keeps a file in format 2.
+    /// </summary>
+    public int MaxKeyBytes { get; init; } = StoreLimits.DefaultMaxKeyBytes;
+
     /// <summary>Tells the age of readers; the system's clock unless set.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
@@ -87,6 +94,8 @@ public sealed class StoreOptions
         ArgumentOutOfRangeException.ThrowIfNegative(MaximumPinnedBytes);
         ArgumentOutOfRangeException.ThrowIfNegative(MaximumUnwrittenBytes);
         ArgumentOutOfRangeException.ThrowIfNegative(MaxDirtyBytes);
+        ArgumentOutOfRangeException.ThrowIfLessThan(MaxKeyBytes, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxKeyBytes, StoreLimits.MaxKeyBytes);
         ArgumentNullException.ThrowIfNull(TimeProvider);
     }
 }

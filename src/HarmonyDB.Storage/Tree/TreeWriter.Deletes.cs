@@ -66,14 +66,12 @@ public sealed partial class TreeWriter
             return false;
         }
 
-        key.CopyTo(Input);
+        key = Memory.CopyKey(key);
         Prepare();
         NoteChange();
-        DescendWritable(Input.AsSpan(0, key.Length));
+        DescendWritable(key);
         int last = Path.Depth - 1;
-        NodeEditor leaf = _pages.Edit(Path.PageId(last));
-        SubtreeRemover.FreeValue(_pages, leaf.Node, Path.Index(last));
-        leaf.Remove(Path.Index(last));
+        _pages.RemoveSlot(_pages.Edit(Path.PageId(last)), Path.Index(last));
         EntryCount--;
         Root = NodeMerger.Rebalance(_pages, Path);
         return true;
@@ -133,11 +131,10 @@ public sealed partial class TreeWriter
         int last = Path.Depth - 1;
         int from = Path.Index(last);
         NodeEditor leaf = _pages.Edit(Path.PageId(last));
-        int to = end.IsEmpty ? leaf.Node.Count : leaf.Node.LowerBound(end, from, out _);
+        int to = end.IsEmpty ? leaf.Node.Count : _pages.LowerBound(leaf.Node, end, from, out _);
         for (int i = to - 1; i >= from; i--)
         {
-            SubtreeRemover.FreeValue(_pages, leaf.Node, i);
-            leaf.Remove(i);
+            _pages.RemoveSlot(leaf, i);
         }
 
         EntryCount -= to - from;

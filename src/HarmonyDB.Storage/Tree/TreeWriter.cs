@@ -29,7 +29,7 @@ public sealed partial class TreeWriter
     }
 
     /// <summary>Longest key in bytes that this store accepts.</summary>
-    public int KeyBytesMaximum => StoreLimits.KeyBytesMaximum(_pages.PageSizeBytes);
+    public int KeyBytesMaximum => _transaction.MaxKeyBytes;
 
     /// <summary>Number of entries.</summary>
     public long Count
@@ -100,9 +100,9 @@ public sealed partial class TreeWriter
                 return TryGet(key, out value);
             }
 
-            key.CopyTo(Input);
+            key = Memory.CopyKey(key);
             Prepare();
-            _isSoughtFound = DescendWritable(Input.AsSpan(0, key.Length));
+            _isSoughtFound = DescendWritable(key);
             NoteChange();
             _soughtVersion = Version;
             _soughtBytes = key.Length;
@@ -225,25 +225,19 @@ public sealed partial class TreeWriter
     }
 
     /// <summary>Makes the leaf of a key, and every page above it, this transaction's own, without changing an entry.</summary>
-    /// <returns>The leaf.</returns>
-    internal ulong CopyPath(ReadOnlySpan<byte> key)
+    /// <returns>The path, until the next change.</returns>
+    internal TreePath CopyPath(ReadOnlySpan<byte> key)
     {
         Prepare();
         NoteChange();
         DescendWritable(key);
-        return Path.PageId(Path.Depth - 1);
+        return Path;
     }
 
     /// <summary>The pages are about to move: cursors and the kept path must find them again.</summary>
     internal void ForgetAddresses() => Version++;
 
     internal void ThrowIfTransactionEnded() => _transaction.ThrowIfEnded();
-
-    internal void ThrowIfKeyInvalid(ReadOnlySpan<byte> key)
-    {
-        ArgumentOutOfRangeException.ThrowIfZero(key.Length, nameof(key));
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, KeyBytesMaximum, nameof(key));
-    }
 
     /// <summary>The transaction has ended: gives back its working memory.</summary>
     internal void End()
@@ -258,7 +252,15 @@ public sealed partial class TreeWriter
     private void ThrowIfNotPuttable(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         _transaction.ThrowIfNotWritable();
-        ThrowIfKeyInvalid(key);
+        ArgumentOutOfRangeException.ThrowIfZero(key.Length, nameof(key));
+
+        // The tree of trees gets only names that were checked when their trees were created.
+        if (key.Length > KeyBytesMaximum && Name.Length > 0)
+        {
+            throw new ArgumentOutOfRangeException(
+                nameof(key), $"The key has {key.Length} bytes; a key may have at most {KeyBytesMaximum}.");
+        }
+
         ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, StoreLimits.ValueBytesMaximum, nameof(value));
         _pages.KeepsReserve |= Name.Length > 0;
     }
@@ -284,7 +286,8 @@ public sealed partial class TreeWriter
         return IsBehindLast(node, key);
     }
 
-    private static bool IsBehindLast(NodePage leaf, ReadOnlySpan<byte> key) => leaf.LowerBound(key, Math.Max(0, leaf.Count - 1), out _) == leaf.Count;
+    private bool IsBehindLast(NodePage leaf, ReadOnlySpan<byte> key) =>
+        _pages.LowerBound(leaf, key, Math.Max(0, leaf.Count - 1), out _) == leaf.Count;
 
     /// <summary>Whether the path, left at the end of the tree by the change before this one, is also the path of a key.</summary>
     private bool TryStayAtEnd(ReadOnlySpan<byte> key)
@@ -311,9 +314,8 @@ public sealed partial class TreeWriter
         bool isSoughtKey = _soughtVersion == Version && key.SequenceEqual(Input.AsSpan(0, _soughtBytes));
 
         // The caller's spans may lie in pages that the insert moves.
-        key.CopyTo(Input);
+        key = Memory.CopyKey(key);
         Span<byte> payload = Input.AsSpan(key.Length);
-        key = Input.AsSpan(0, key.Length);
         uint header = (uint)value.Length;
         int inlineBytes = NodePage.LeafSlotBytes + NodePage.LeafCellBytes + key.Length + value.Length;
         if (inlineBytes <= StoreLimits.InlineCellBytesMaximum(_pages.PageSizeBytes) || value.Length <= ReferenceBytes)
@@ -340,10 +342,15 @@ public sealed partial class TreeWriter
         NoteChange();
         ulong leafId = Path.PageId(Path.Depth - 1);
         int index = Path.Index(Path.Depth - 1);
+        if (key.Length > _pages.MaxInlineKeyBytes)
+        {
+            key = found ? _pages.Edit(leafId).Node.StoredKeyToArray(index) : _pages.WriteLongKey(key);
+        }
+
         if (found)
         {
             NodeEditor leaf = _pages.Edit(leafId);
-            SubtreeRemover.FreeValue(_pages, leaf.Node, index);
+            _pages.FreeValue(leaf.Node, index);
             if (leaf.TryOverwrite(index, header, payload))
             {
                 return;
@@ -387,7 +394,7 @@ public sealed partial class TreeWriter
         Root = pageId;
         for (int level = editor.Node.Level; level > 0; level--)
         {
-            int index = editor.Node.ChildIndex(key);
+            int index = _pages.ChildIndex(editor.Node, key);
             _isAtEnd &= index == editor.Node.Count - 1;
             ulong child = editor.Node.Child(index);
             _pages.Prefetch(child);
@@ -402,7 +409,7 @@ public sealed partial class TreeWriter
             editor = writable;
         }
 
-        int slot = editor.Node.LowerBound(key, 0, out bool found);
+        int slot = _pages.LowerBound(editor.Node, key, 0, out bool found);
         _isAtEnd &= slot == editor.Node.Count;
         Path.Push(pageId, slot);
         return found;

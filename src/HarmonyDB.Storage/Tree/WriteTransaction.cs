@@ -29,6 +29,7 @@ public sealed class WriteTransaction : IDisposable
         _pages = pages;
         _treeOfTrees = new TreeWriter(this, pages, [], state.Root, (long)state.TreeCount);
         _mark = state.Mark;
+        MaxKeyBytes = store.KeyBytesMaximum;
     }
 
     /// <summary>The application's mark, stored with the commit: HarmonyDB keeps the index of the last applied log entry here.</summary>
@@ -48,6 +49,9 @@ public sealed class WriteTransaction : IDisposable
         }
     }
 
+    /// <summary>Longest key that may be written. Tools that copy another store raise it to what a file can hold.</summary>
+    internal int MaxKeyBytes { get; set; }
+
     internal TreeWriter TreeOfTrees => _treeOfTrees;
 
     internal UncommittedPages Pages => _pages;
@@ -59,7 +63,7 @@ public sealed class WriteTransaction : IDisposable
     public TreeWriter OpenTree(ReadOnlySpan<byte> name)
     {
         ThrowIfNotWritable();
-        _treeOfTrees.ThrowIfKeyInvalid(name);
+        ArgumentOutOfRangeException.ThrowIfZero(name.Length, nameof(name));
         foreach (TreeWriter open in _trees)
         {
             if (name.SequenceEqual(open.Name))
@@ -209,6 +213,10 @@ public sealed class WriteTransaction : IDisposable
         if (exists)
         {
             record = TreeRecord.Read(_store.Path, leaf, _pages.GetValue(leaf, index));
+        }
+        else
+        {
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(name.Length, MaxKeyBytes, nameof(name));
         }
 
         _pages.KeepsReserve |= !exists;

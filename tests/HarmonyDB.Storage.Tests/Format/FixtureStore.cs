@@ -15,7 +15,7 @@ internal static class FixtureStore
 
     /// <summary>
     /// The file as a process leaves it that is killed after a commit with a single flush: with a list in one meta page, an older state in the other,
-    /// free pages, leaves and branches with and without a prefix, keys up to the longest, values in leaves and in overflow runs.
+    /// free pages, leaves and branches with and without a prefix, keys inside nodes and in overflow runs, values in leaves and in overflow runs.
     /// </summary>
     internal static byte[] Create()
     {
@@ -25,7 +25,8 @@ internal static class FixtureStore
         using (WriteTransaction transaction = store.BeginWrite())
         {
             transaction.Mark = 1;
-            FillKeys(transaction.OpenTree("keys"u8), store.KeyBytesMaximum);
+            FillKeys(transaction.OpenTree("keys"u8), StoreLimits.MaxInlineKeyBytes(PageSizeBytes));
+            FillKeys(transaction.OpenTree("long keys"u8), StoreLimits.MaxInlineKeyBytes(PageSizeBytes) + 1);
             FillValues(transaction.OpenTree("values"u8));
             transaction.OpenTree("empty"u8);
             TreeWriter prefixed = transaction.OpenTree("prefixed"u8);

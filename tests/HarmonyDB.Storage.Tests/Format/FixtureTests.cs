@@ -14,7 +14,7 @@ namespace HarmonyDB.Storage.Tests.Format;
 /// </summary>
 public sealed class FixtureTests
 {
-    private static string CurrentName => string.Create(CultureInfo.InvariantCulture, $"store-v{MetaPage.FormatVersion}");
+    private static string CurrentName => string.Create(CultureInfo.InvariantCulture, $"store-v{MetaPage.LongKeysFormatVersion}");
 
     public static TheoryData<string> Stores() =>
         [.. Golden.Fixtures(".hdb").Append(CurrentName + ".hdb").Distinct().Select(static name => name[..^".hdb".Length])];
@@ -81,7 +81,7 @@ public sealed class FixtureTests
     public void StoreOfAnUnknownVersion_IsRefusedAsSuch()
     {
         byte[] page = FormatImages.MetaPage();
-        BitConverter.TryWriteBytes(page.AsSpan(8), MetaPage.FormatVersion + 1);
+        BitConverter.TryWriteBytes(page.AsSpan(8), MetaPage.LongKeysFormatVersion + 1);
         int list = FormatImages.Meta.Listed.Count * MetaPage.ListedBytes;
         BitConverter.TryWriteBytes(page.AsSpan(124), Crc32C.Compute([.. page.AsSpan(0, 124), .. page.AsSpan(128, list)]));
         Assert.Throws<NotSupportedException>(() => MetaPage.TryRead(page, 1, out _));

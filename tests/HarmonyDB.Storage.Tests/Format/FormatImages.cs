@@ -97,7 +97,7 @@ internal static unsafe class FormatImages
     internal static byte[] BackupHeader()
     {
         byte[] header = new byte[BackupFormat.HeaderBytes];
-        BackupFormat.WriteHeader(header, StoreId, PageSizeBytes, TxId, Meta.Mark);
+        BackupFormat.WriteHeader(header, StoreId, PageSizeBytes, TxId, Meta.Mark, hasLongKeys: false);
         return header;
     }
 

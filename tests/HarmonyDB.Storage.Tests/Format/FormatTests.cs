@@ -297,6 +297,7 @@ public sealed class FormatTests
         (string What, long Value)[] expected =
         [
             ("format version of a store file", MetaPage.FormatVersion),
+            ("format version of a store file that has had long keys", MetaPage.LongKeysFormatVersion),
             ("smallest page in bytes", StoreLimits.PageBytesMinimum),
             ("largest page in bytes", StoreLimits.PageBytesMaximum),
             ("page header in bytes", PageHeader.SizeBytes),
@@ -305,8 +306,10 @@ public sealed class FormatTests
             ("first page that is not a meta page", (long)PageHeader.FirstPageId),
             ("most levels of a tree", StoreLimits.DepthMaximum),
             ("shortest key in bytes", 1),
-            ("longest key in bytes, pages of 4,096", StoreLimits.KeyBytesMaximum(4096)),
-            ("longest key in bytes, pages of 65,536", StoreLimits.KeyBytesMaximum(65_536)),
+            ("longest key in bytes", StoreLimits.MaxKeyBytes),
+            ("longest key inside a node in bytes, pages of 4,096", StoreLimits.MaxInlineKeyBytes(4096)),
+            ("longest key inside a node in bytes, pages of 65,536", StoreLimits.MaxInlineKeyBytes(65_536)),
+            ("tail of the stub of a long key in bytes", LongKey.TailBytes),
             ("longest value in bytes", StoreLimits.ValueBytesMaximum),
             ("longest slot and cell with its value inside in bytes, pages of 4,096", StoreLimits.InlineCellBytesMaximum(4096)),
             ("longest slot and cell with its value inside in bytes, pages of 65,536", StoreLimits.InlineCellBytesMaximum(65_536)),
@@ -318,6 +321,7 @@ public sealed class FormatTests
             ("pages that a chunk of the space map covers, pages of 4,096", SpaceMap.PagesPerChunk(4096)),
             ("pages of the level below that an index page of the space map names, pages of 4,096", (4096 - PageHeader.SizeBytes) / 16),
             ("format version of a backup", BackupFormat.FormatVersion),
+            ("format version of a backup of a store in format 3", BackupFormat.LongKeysFormatVersion),
             ("format version of a log segment", SegmentHeader.FormatVersion),
             ("segment header in bytes", SegmentHeader.Bytes),
             ("record head in bytes", LogRecord.HeadBytes),

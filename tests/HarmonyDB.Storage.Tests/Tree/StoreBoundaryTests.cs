@@ -33,7 +33,8 @@ public sealed unsafe class StoreBoundaryTests
 
             // Few fit into a page, so every other one splits it; that keys differ in the first byte only makes separators short, in the last byte only long.
             var random = new Random(pageSizeBytes);
-            foreach (int length in new[] { 1, 2, 3, 4, 5, maximum - 1, maximum })
+            int inline = StoreLimits.MaxInlineKeyBytes(pageSizeBytes);
+            foreach (int length in new[] { 1, 2, 3, 4, 5, inline - 1, inline, inline + 1, maximum })
             {
                 for (int i = 0; i < 60; i++)
                 {

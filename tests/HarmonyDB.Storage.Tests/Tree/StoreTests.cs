@@ -62,7 +62,7 @@ public sealed class StoreTests : IDisposable
     public void B16_KeyAndValueLimits_HoldOnEveryWrite()
     {
         int maximum = _store.KeyBytesMaximum;
-        Assert.Equal(1280, maximum);
+        Assert.Equal(32_768, maximum);
         using WriteTransaction transaction = _store.BeginWrite();
         TreeWriter tree = transaction.OpenTree(StoreFixture.TreeName);
         for (byte i = 0; i < 50; i++)

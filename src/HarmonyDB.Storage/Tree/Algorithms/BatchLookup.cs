@@ -52,7 +52,7 @@ internal static unsafe class BatchLookup
             for (int i = 0; i < count; i++)
             {
                 NodePage node = pages.GetNode(ids[i], level);
-                ids[i] = node.Child(node.ChildIndex(keys[from + i]));
+                ids[i] = node.Child(pages.ChildIndex(node, keys[from + i]));
                 pages.Prefetch(ids[i]);
             }
         }
@@ -68,7 +68,10 @@ internal static unsafe class BatchLookup
             if (indexes[i] >= 0)
             {
                 NodePage leaf = pages.GetTrustedNode(ids[i]);
-                int index = leaf.SettleGuess(keys[from + i], indexes[i], out bool isFound);
+                ReadOnlySpan<byte> key = keys[from + i];
+                int index = key.Length <= pages.MaxInlineKeyBytes
+                    ? leaf.SettleGuess(key, indexes[i], out bool isFound)
+                    : pages.LowerBound(leaf, key, 0, out isFound);
                 if (isFound)
                 {
                     ReadOnlySpan<byte> value = pages.GetValue(leaf, index);

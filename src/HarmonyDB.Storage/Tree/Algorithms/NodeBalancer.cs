@@ -54,10 +54,11 @@ internal static unsafe class NodeBalancer
             return false;
         }
 
-        byte[] separator = new byte[entries[cut].KeyBytes];
-        int separatorBytes = NodeSplitter.WriteSeparator(entries, 0, cut, separator);
-        return parent.CanReplaceKey(leftIndex + 1, separator.AsSpan(0, separatorBytes))
-            && Write(pages, parent, leftIndex, cut, separator.AsSpan(0, separatorBytes));
+        // A long separator takes pages of its own: that is left to a split.
+        ReadOnlySpan<byte> separator = NodeSplitter.ShortestSeparator(pages, cut);
+        return separator.Length <= pages.MaxInlineKeyBytes
+            && parent.CanReplaceKey(leftIndex + 1, separator)
+            && Write(pages, parent, leftIndex, cut, separator);
     }
 
     private static bool Write(UncommittedPages pages, NodeEditor parent, int leftIndex, int cut, ReadOnlySpan<byte> separator)
@@ -68,7 +69,7 @@ internal static unsafe class NodeBalancer
         entries.Write(0, cut, pages.Edit(leftId).Node.Pointer, leftId, pages.Transaction);
         entries.Write(cut, entries.Count, pages.Edit(rightId).Node.Pointer, rightId, pages.Transaction);
         parent.SetChild(leftIndex, leftId);
-        parent.Remove(leftIndex + 1);
+        pages.RemoveSlot(parent, leftIndex + 1);
         return parent.TryInsert(leftIndex + 1, separator, rightId, default, pages.LeftScratch);
     }
 

@@ -25,7 +25,7 @@ internal static unsafe class NodeMerger
             if (node.Count == 0)
             {
                 pages.FreeNode(pageId, node.Level);
-                pages.Edit(parent).Remove(index);
+                pages.RemoveSlot(pages.Edit(parent), index);
             }
             else if ((node.UsedBytes >= mergeBelowBytes || !(TryMerge(pages, parent, index) || TryMerge(pages, parent, index - 1))) && !isWhole)
             {
@@ -87,6 +87,12 @@ internal static unsafe class NodeMerger
         parent.SetChild(leftIndex, mergedId);
         entries.Write(0, entries.Count, pages.Edit(mergedId).Node.Pointer, mergedId, pages.Transaction);
         pages.FreeNode(rightId, level);
+        if (level == 0)
+        {
+            // Between branches the separator has moved down, with its run.
+            pages.FreeKey(parent.Node, leftIndex + 1);
+        }
+
         parent.Remove(leftIndex + 1);
         return true;
     }

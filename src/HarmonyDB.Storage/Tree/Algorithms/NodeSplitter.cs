@@ -9,7 +9,6 @@ internal static unsafe class NodeSplitter
     {
         int depth = path.Depth - 1;
         int index = path.Index(depth);
-        byte[]? separator = null;
         while (true)
         {
             ulong pageId = path.PageId(depth);
@@ -25,12 +24,12 @@ internal static unsafe class NodeSplitter
                 return path.PageId(0);
             }
 
-            if (Split(pages, editor, index, isLast, key, fixedPart, payload, out ulong right, ref separator) is not { } separatorBytes)
+            if (Split(pages, editor, index, isLast, key, fixedPart, payload, out ulong right) is not { } separator)
             {
                 return path.PageId(0);
             }
 
-            key = separator.AsSpan(0, separatorBytes);
+            key = separator;
             fixedPart = right;
             payload = default;
             if (depth == 0)
@@ -43,8 +42,8 @@ internal static unsafe class NodeSplitter
         }
     }
 
-    /// <returns>The length of the separator that the parent needs, or null if the rebuilt node holds the entry.</returns>
-    private static int? Split(
+    /// <returns>The separator as the parent is to store it, or null if the rebuilt node holds the entry.</returns>
+    private static byte[]? Split(
         UncommittedPages pages,
         NodeEditor editor,
         int index,
@@ -52,8 +51,7 @@ internal static unsafe class NodeSplitter
         ReadOnlySpan<byte> key,
         ulong fixedPart,
         ReadOnlySpan<byte> payload,
-        out ulong right,
-        ref byte[]? separator)
+        out ulong right)
     {
         NodePage node = editor.Node;
         int level = node.Level;
@@ -92,21 +90,42 @@ internal static unsafe class NodeSplitter
                 cut--;
             }
 
-            byte[] nextSeparator = new byte[entries[cut].KeyBytes];
-            int separatorBytes = WriteSeparator(entries, level, cut, nextSeparator);
+            // A branch gives its middle key away, with its run if it has one.
+            byte[] separator = level > 0 ? entries[cut].KeyToArray() : StoreKey(pages, ShortestSeparator(pages, cut));
             right = pages.AllocateNode(level);
             entries.Write(0, cut, node.Pointer, node.Id, pages.Transaction);
             entries.Write(cut, entries.Count, pages.Edit(right).Node.Pointer, right, pages.Transaction);
-            separator = nextSeparator;
-            return separatorBytes;
+            return separator;
         }
     }
 
-    /// <summary>A leaf's separator is the shortest key above the left half; a branch gives its middle key away.</summary>
-    internal static int WriteSeparator(NodeEntries entries, int level, int cut, byte[] separator)
+    /// <summary>The shortest key that is above the leaf entries before a cut, and not above the others.</summary>
+    internal static ReadOnlySpan<byte> ShortestSeparator(UncommittedPages pages, int cut)
     {
-        entries[cut].CopyKey(0, separator);
-        return level > 0 ? separator.Length : NodeEntry.CommonPrefixBytes(entries[cut - 1], entries[cut]) + 1;
+        NodeEntries entries = pages.Entries;
+        int commonBytes = NodeEntry.CommonPrefixBytes(entries[cut - 1], entries[cut]);
+        if (commonBytes < pages.MaxInlineKeyBytes)
+        {
+            return entries[cut].KeyToArray().AsSpan(0, commonBytes + 1);
+        }
+
+        ReadOnlySpan<byte> above = WholeKey(pages, entries[cut]);
+        return above[..(above.CommonPrefixLength(WholeKey(pages, entries[cut - 1])) + 1)];
+    }
+
+    private static byte[] StoreKey(UncommittedPages pages, ReadOnlySpan<byte> key) =>
+        key.Length > pages.MaxInlineKeyBytes ? pages.WriteLongKey(key) : key.ToArray();
+
+    private static ReadOnlySpan<byte> WholeKey(UncommittedPages pages, in NodeEntry entry)
+    {
+        if (entry.KeyBytes <= pages.MaxInlineKeyBytes)
+        {
+            return entry.KeyToArray();
+        }
+
+        byte* end = entry.Rest + entry.SuffixBytes - KeyHead.SizeBytes;
+        OverflowReference run = LongKey.ReadTail(end - OverflowReference.SizeBytes, out int keyBytes);
+        return pages.GetOverflow(run, keyBytes);
     }
 
     private static ulong GrowRoot(UncommittedPages pages, ulong left, ReadOnlySpan<byte> separator, ulong right)

@@ -19,15 +19,6 @@ internal static class SubtreeRemover
         return Trim(pages, root, PageSource.AnyLevel, start, end, ref removed);
     }
 
-    /// <summary>Frees the pages of the value of an entry, if it has any.</summary>
-    internal static void FreeValue(UncommittedPages pages, NodePage leaf, int index)
-    {
-        if (leaf.TryGetOverflow(index, out OverflowReference reference, out int valueBytes))
-        {
-            pages.FreeOverflow(reference, valueBytes);
-        }
-    }
-
     private static ulong Trim(
         UncommittedPages pages, ulong pageId, int level, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, ref long removed)
     {
@@ -38,8 +29,8 @@ internal static class SubtreeRemover
         }
 
         // The children that lead to the ends stay, so that no node is ever emptied here.
-        int first = start.IsEmpty ? -1 : node.ChildIndex(start);
-        int last = end.IsEmpty ? node.Count : node.ChildIndex(end);
+        int first = start.IsEmpty ? -1 : pages.ChildIndex(node, start);
+        int last = end.IsEmpty ? node.Count : pages.ChildIndex(node, end);
         ulong firstChild = first < 0 ? 0 : Trim(pages, node.Child(first), node.Level - 1, start, first == last ? end : default, ref removed);
         ulong lastChild = last == node.Count || first == last ? 0 : Trim(pages, node.Child(last), node.Level - 1, default, end, ref removed);
         for (int i = first + 1; i < last; i++)
@@ -66,7 +57,7 @@ internal static class SubtreeRemover
 
         for (int i = last - 1; i > first; i--)
         {
-            editor.Remove(i);
+            pages.RemoveSlot(editor, i);
         }
 
         if (first >= 0)
@@ -88,7 +79,8 @@ internal static class SubtreeRemover
             entries = node.Count;
             for (int i = 0; i < node.Count; i++)
             {
-                FreeValue(pages, node, i);
+                pages.FreeValue(node, i);
+                pages.FreeKey(node, i);
             }
         }
         else
@@ -101,6 +93,7 @@ internal static class SubtreeRemover
                 }
 
                 entries += Free(pages, node.Child(i), level - 1);
+                pages.FreeKey(node, i);
             }
         }
 

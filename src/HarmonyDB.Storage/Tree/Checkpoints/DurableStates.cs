@@ -223,6 +223,7 @@ internal sealed class DurableStates
         PageCount = step.PageCount,
         MapRoot = step.Map.Map.Root.Page,
         MapTxId = step.Map.Map.Root.Transaction,
+        HasLongKeys = step.State.HasLongKeys,
         Listed = listed,
     };
 

@@ -17,6 +17,9 @@ internal sealed class Snapshot
 
     internal required Mapping Mapping { get; init; }
 
+    /// <inheritdoc cref="MetaPage.HasLongKeys"/>
+    internal required bool HasLongKeys { get; init; }
+
     /// <summary>The same state through another mapping.</summary>
     internal Snapshot Remap(Mapping mapping) => new()
     {
@@ -26,5 +29,6 @@ internal sealed class Snapshot
         TreeCount = TreeCount,
         PageCount = Math.Min(PageCount, mapping.PageCount),
         Mapping = mapping,
+        HasLongKeys = HasLongKeys,
     };
 }

@@ -9,16 +9,20 @@ internal static class BackupFormat
     internal const int TrailerBytes = 64;
     internal const uint FormatVersion = 1;
 
+    /// <summary>The version of a backup of a store that has had long keys.</summary>
+    internal const uint LongKeysFormatVersion = 2;
+
     /// <summary>Stands in the trailer where a page has its type.</summary>
     internal const byte TrailerType = 5;
 
     internal static ReadOnlySpan<byte> Magic => "HARMBAK0"u8;
 
-    internal static void WriteHeader(Span<byte> header, Guid storeId, int pageSizeBytes, ulong txId, ulong mark)
+    internal static void WriteHeader(
+        Span<byte> header, Guid storeId, int pageSizeBytes, ulong txId, ulong mark, bool hasLongKeys)
     {
         header.Clear();
         Magic.CopyTo(header);
-        BinaryPrimitives.WriteUInt32LittleEndian(header[8..], FormatVersion);
+        BinaryPrimitives.WriteUInt32LittleEndian(header[8..], hasLongKeys ? LongKeysFormatVersion : FormatVersion);
         BinaryPrimitives.WriteInt32LittleEndian(header[12..], pageSizeBytes);
         storeId.TryWriteBytes(header[16..], bigEndian: true, out _);
         BinaryPrimitives.WriteUInt64LittleEndian(header[32..], txId);

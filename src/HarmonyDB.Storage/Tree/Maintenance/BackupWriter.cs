@@ -38,8 +38,9 @@ internal sealed unsafe class BackupWriter
     {
         Snapshot state = _reader.Snapshot;
         Span<byte> frame = stackalloc byte[BackupFormat.HeaderBytes];
-        BackupFormat.WriteHeader(frame, _storeId, _pageSizeBytes, state.TxId, state.Mark);
+        BackupFormat.WriteHeader(frame, _storeId, _pageSizeBytes, state.TxId, state.Mark, state.HasLongKeys);
         Write(frame);
+
         ulong root = state.Root == 0 ? 0 : CopyNode(state.Root, PageSource.AnyLevel, isTreeOfTrees: true);
         BackupFormat.WriteTrailer(frame, _next, root, state.TreeCount, _checksum);
         Write(frame);
@@ -62,6 +63,12 @@ internal sealed unsafe class BackupWriter
             var editor = new NodeEditor(page, _pageSizeBytes);
             for (int i = 0; i < source.Count; i++)
             {
+                if (source.TryGetLongKey(i, out OverflowReference run, out int keyBytes))
+                {
+                    OverflowReference copy = CopyRun(run.Transaction, _pages.GetOverflow(run, keyBytes));
+                    copy.Write(new Span<byte>(editor.Node.KeyReference(i), OverflowReference.SizeBytes));
+                }
+
                 if (source.IsLeaf)
                 {
                     CopyValue(editor.Node, i, isTreeOfTrees);

@@ -139,7 +139,7 @@ internal sealed class Checker
         byte[]? from = low;
         for (int i = 0; i < node.Count; i++)
         {
-            byte[]? to = i + 1 < node.Count ? node.KeyToArray(i + 1) : high;
+            byte[]? to = i + 1 < node.Count ? CheckKey(tree, node, i + 1) : high;
             CheckOrder(node.Id, from, to, high);
             Visit(tree, node.Child(i), node.Level - 1, from, to, node.Transaction, collectsTrees);
             from = to;
@@ -154,7 +154,7 @@ internal sealed class Checker
         byte[]? previous = null;
         for (int i = 0; i < node.Count; i++)
         {
-            byte[] key = node.KeyToArray(i);
+            byte[] key = CheckKey(tree, node, i);
             bool isAbovePrevious = previous is null || key.AsSpan().SequenceCompareTo(previous) > 0;
             bool isInside = (low is null || key.AsSpan().SequenceCompareTo(low) >= 0) && (high is null || key.AsSpan().SequenceCompareTo(high) < 0);
             if (!isAbovePrevious || !isInside)
@@ -181,21 +181,47 @@ internal sealed class Checker
         ReadOnlySpan<byte> value = _pages.GetValue(leaf, index);
         if (leaf.TryGetOverflow(index, out OverflowReference reference, out int valueBytes))
         {
-            int count = OverflowRun.PageCount(valueBytes, _file.PageSizeBytes);
-            tree.OverflowPages += count;
-            for (ulong i = reference.FirstPageId; i < reference.FirstPageId + (ulong)count; i++)
-            {
-                if (!_used.Add(i))
-                {
-                    Report(i, "it belongs to a large value and to something else");
-                }
-            }
+            AccountForRun(tree, reference, valueBytes);
         }
 
         if (collectsTrees)
         {
             TreeRecord record = TreeRecord.Read(_file.Path, leaf, value);
             _trees.Add(new TreeCheck { Name = key, Entries = record.Count, Root = record.Root });
+        }
+    }
+
+    /// <returns>The whole key of a slot.</returns>
+    private byte[] CheckKey(TreeCheck tree, NodePage node, int index)
+    {
+        byte[] key = _pages.KeyToArray(node, index);
+        if (node.TryGetLongKey(index, out OverflowReference run, out int keyBytes))
+        {
+            AccountForRun(tree, run, keyBytes);
+            if (!node.StoredKeyToArray(index).AsSpan().SequenceEqual(LongKey.CreateStub(key, run, _file.PageSizeBytes)))
+            {
+                Report(node.Id, $"the long key of slot {index} does not match its stub");
+            }
+
+            if (!_state.HasLongKeys)
+            {
+                Report(node.Id, $"it has a long key, which format {MetaPage.FormatVersion} does not allow");
+            }
+        }
+
+        return key;
+    }
+
+    private void AccountForRun(TreeCheck tree, OverflowReference run, int lengthBytes)
+    {
+        int count = OverflowRun.PageCount(lengthBytes, _file.PageSizeBytes);
+        tree.OverflowPages += count;
+        for (ulong i = run.FirstPageId; i < run.FirstPageId + (ulong)count; i++)
+        {
+            if (!_used.Add(i))
+            {
+                Report(i, "it belongs to a large value and to something else");
+            }
         }
     }
 

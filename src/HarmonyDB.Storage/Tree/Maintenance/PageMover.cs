@@ -4,7 +4,7 @@ namespace HarmonyDB.Storage.Tree;
 /// One pass over all trees, in as many write transactions as it takes, that copies what lies behind a page to free places before it. It
 /// remembers where it is by tree name and key, so the trees may change between two transactions.
 /// </summary>
-internal sealed class PageMover
+internal sealed unsafe class PageMover
 {
     /// <summary>Commits wait for a step, and each leaf may have to come from the device.</summary>
     private const int LeavesMaximum = 1024;
@@ -76,7 +76,7 @@ internal sealed class PageMover
         _treeName = [.. _treeName, 0];
     }
 
-    /// <summary>Moves the leaf of the current key, the branches above it and its large values, as far as they lie behind the target. After many of those it is the current one still.</summary>
+    /// <summary>Moves the leaf of the current key, the branches above it, and their long keys and large values, as far as they lie behind the target. After many of those it is the current one still.</summary>
     /// <returns>False if it is the last leaf of the tree.</returns>
     private bool VisitLeaf(UncommittedPages pages, TreeWriter tree, long maximumPages)
     {
@@ -88,53 +88,57 @@ internal sealed class PageMover
         byte[]? next = null;
         ulong highest = tree.Root;
         NodePage node = pages.GetNode(tree.Root, PageSource.AnyLevel);
-        for (int level = node.Level; level > 0; level--)
+        for (int depth = 0, level = node.Level; level > 0; depth++, level--)
         {
-            int index = _key.Length == 0 ? 0 : node.ChildIndex(_key);
-            next = index + 1 < node.Count ? node.KeyToArray(index + 1) : next;
+            int index = _key.Length == 0 ? 0 : pages.ChildIndex(node, _key);
+            next = index + 1 < node.Count ? pages.KeyToArray(node, index + 1) : next;
+            MoveKey(pages, tree, depth, ref node, index);
             highest = Math.Max(highest, node.Child(index));
             node = pages.GetNode(node.Child(index), level - 1);
         }
 
-        byte[] key = node.KeyToArray(0);
+        int leafDepth = pages.GetNode(tree.Root, PageSource.AnyLevel).Level;
         if (highest >= _target && pages.HasFreeBelow(highest))
         {
-            tree.CopyPath(key);
+            node = CopyPath(pages, tree, leafDepth);
         }
 
-        if (!TryMoveValues(pages, tree, key, node.Count, maximumPages))
+        long retiredBefore = pages.Retired.PageCount;
+        for (int i = 0; i < node.Count; i++)
         {
-            return true;
+            if (pages.Retired.PageCount - retiredBefore >= maximumPages)
+            {
+                return true;
+            }
+
+            MoveKey(pages, tree, leafDepth, ref node, i);
+            if (node.TryGetOverflow(i, out OverflowReference run, out int valueBytes) && TryMove(pages, ref run, valueBytes))
+            {
+                node = CopyPath(pages, tree, leafDepth);
+                run.Write(new Span<byte>(node.Payload(i), OverflowReference.SizeBytes));
+            }
         }
 
         _key = next ?? [];
         return next is not null;
     }
 
-    private unsafe bool TryMoveValues(UncommittedPages pages, TreeWriter tree, byte[] key, int count, long maximumPages)
+    private void MoveKey(UncommittedPages pages, TreeWriter tree, int depth, ref NodePage node, int index)
     {
-        long movedPages = 0;
-        pages.TryFind(tree.Root, key, out NodePage leaf, out _);
-        for (int i = 0; i < count; i++)
+        if (node.TryGetLongKey(index, out OverflowReference run, out int keyBytes) && TryMove(pages, ref run, keyBytes))
         {
-            if (!leaf.TryGetOverflow(i, out OverflowReference reference, out int valueBytes))
-            {
-                continue;
-            }
-
-            ulong end = reference.FirstPageId + (ulong)OverflowRun.PageCount(valueBytes, pages.PageSizeBytes);
-            if (end > _target && pages.TryMoveOverflow(reference, valueBytes, out OverflowReference moved))
-            {
-                leaf = pages.Edit(tree.CopyPath(key)).Node;
-                moved.Write(new Span<byte>(leaf.Payload(i), OverflowReference.SizeBytes));
-                movedPages += (long)end - (long)reference.FirstPageId;
-                if (movedPages >= maximumPages && i + 1 < count)
-                {
-                    return false;
-                }
-            }
+            // The descent may still read the old run, which stays as it is until after the commit.
+            node = CopyPath(pages, tree, depth);
+            run.Write(new Span<byte>(node.KeyReference(index), OverflowReference.SizeBytes));
         }
-
-        return true;
     }
+
+    private bool TryMove(UncommittedPages pages, ref OverflowReference run, int lengthBytes) =>
+        run.FirstPageId + (ulong)OverflowRun.PageCount(lengthBytes, pages.PageSizeBytes) > _target
+        && pages.TryMoveOverflow(run, lengthBytes, out run);
+
+    /// <summary>Makes the path to the current leaf writable.</summary>
+    /// <returns>Its node at a depth.</returns>
+    private NodePage CopyPath(UncommittedPages pages, TreeWriter tree, int depth) =>
+        pages.Edit(tree.CopyPath(_key).PageId(depth)).Node;
 }

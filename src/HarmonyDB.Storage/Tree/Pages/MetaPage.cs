@@ -13,6 +13,9 @@ internal sealed record MetaPage
     internal const int ListedBytes = 12;
     internal const uint FormatVersion = 2;
 
+    /// <summary>The version of a file from the first state on that has had a <see cref="LongKey"/>.</summary>
+    internal const uint LongKeysFormatVersion = 3;
+
     /// <summary>Most pages that a meta page lists. A commit that wrote more flushes its pages before it writes the meta page.</summary>
     internal const int ListedMaximum = 128;
 
@@ -44,6 +47,9 @@ internal sealed record MetaPage
     /// <summary>The transaction that wrote that root.</summary>
     internal required ulong MapTxId { get; init; }
 
+    /// <summary>Whether this state, or one before it, has had a long key.</summary>
+    internal bool HasLongKeys { get; init; }
+
     /// <summary>The pages that were flushed together with this meta page; empty if they were flushed before it.</summary>
     internal IReadOnlyList<WrittenPage> Listed { get; init; } = [];
 
@@ -52,7 +58,7 @@ internal sealed record MetaPage
     {
         page[..SizeBytes].Clear();
         Magic.CopyTo(page);
-        BinaryPrimitives.WriteUInt32LittleEndian(page[8..], FormatVersion);
+        BinaryPrimitives.WriteUInt32LittleEndian(page[8..], HasLongKeys ? LongKeysFormatVersion : FormatVersion);
         BinaryPrimitives.WriteInt32LittleEndian(page[12..], PageSizeBytes);
         StoreId.TryWriteBytes(page[16..], bigEndian: true, out _);
         BinaryPrimitives.WriteUInt64LittleEndian(page[32..], TxId);
@@ -89,9 +95,10 @@ internal sealed record MetaPage
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(page[8..]);
-        if (version != FormatVersion)
+        if (version is not (FormatVersion or LongKeysFormatVersion))
         {
-            throw new NotSupportedException($"The store has format version {version}; this program reads version {FormatVersion}.");
+            throw new NotSupportedException(
+                $"The store has format version {version}; this program reads versions {FormatVersion} and {LongKeysFormatVersion}.");
         }
 
         meta = new MetaPage
@@ -105,6 +112,7 @@ internal sealed record MetaPage
             PageCount = BinaryPrimitives.ReadUInt64LittleEndian(page[64..]),
             MapRoot = BinaryPrimitives.ReadUInt64LittleEndian(page[72..]),
             MapTxId = BinaryPrimitives.ReadUInt64LittleEndian(page[80..]),
+            HasLongKeys = version == LongKeysFormatVersion,
             Listed = ReadListed(page, listed),
         };
         return true;

@@ -167,7 +167,10 @@ internal sealed unsafe class NodeEntries
     private int FirstKeyed(int from) => _level == 0 ? from : from + 1;
 
     /// <summary>Of a single key no prefix is taken: the next insert would only have to take it back.</summary>
-    private int CommonPrefixBytes(int from, int to) => to - from < 2 ? 0 : NodeEntry.CommonPrefixBytes(_entries[from], _entries[to - 1]);
+    /// <remarks>A prefix never reaches into the tail of a stub.</remarks>
+    private int CommonPrefixBytes(int from, int to) => to - from < 2
+        ? 0
+        : Math.Min(NodeEntry.CommonPrefixBytes(_entries[from], _entries[to - 1]), StoreLimits.MaxInlineKeyBytes(_pageSizeBytes));
 
     private static void WriteRest(in NodeEntry entry, int prefixBytes, byte* rest, int restBytes)
     {

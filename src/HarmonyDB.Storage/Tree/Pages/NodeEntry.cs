@@ -55,6 +55,14 @@ internal unsafe struct NodeEntry
         PayloadBytes = payloadBytes,
     };
 
+    /// <summary>The key as a node has it: the stub of a long one.</summary>
+    internal readonly byte[] KeyToArray()
+    {
+        byte[] key = new byte[KeyBytes];
+        CopyKey(0, key);
+        return key;
+    }
+
     /// <summary>Copies the key without its first bytes.</summary>
     internal readonly void CopyKey(int skipBytes, Span<byte> destination)
     {

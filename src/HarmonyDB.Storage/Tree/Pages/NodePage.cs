@@ -109,7 +109,8 @@ internal readonly unsafe struct NodePage
         CopySuffix(index, destination[PrefixBytes..]);
     }
 
-    internal byte[] KeyToArray(int index)
+    /// <summary>The key as the node has it: the stub of a long one.</summary>
+    internal byte[] StoredKeyToArray(int index)
     {
         byte[] key = new byte[KeyBytes(index)];
         CopyKey(index, key);
@@ -165,6 +166,23 @@ internal readonly unsafe struct NodePage
         return isLarge;
     }
 
+    /// <summary>Whether the slot has the stub of a long key, and in which overflow run that key lies.</summary>
+    internal bool TryGetLongKey(int index, out OverflowReference reference, out int keyBytes)
+    {
+        if (KeyBytes(index) != LongKey.StubBytes(_sizeBytes))
+        {
+            (reference, keyBytes) = (default, 0);
+            return false;
+        }
+
+        reference = LongKey.ReadTail(KeyReference(index), out keyBytes);
+        return true;
+    }
+
+    /// <summary>Where the stub of a long key has the reference to its overflow run.</summary>
+    internal byte* KeyReference(int index) =>
+        RestPointer(index) + RestBytes(SuffixBytes(index)) - OverflowReference.SizeBytes;
+
     /// <summary>Bytes that a value takes in its cell.</summary>
     internal static int PayloadBytes(uint valueHeader) =>
         (valueHeader & OverflowFlag) != 0 ? sizeof(uint) + OverflowReference.SizeBytes : (int)valueHeader;
@@ -173,6 +191,7 @@ internal readonly unsafe struct NodePage
         CellBytesOf(Level, SuffixBytes(index), IsLeaf ? PayloadBytes(ValueHeader(index)) : 0);
 
     /// <summary>The first slot, from <paramref name="from"/> on, whose key is not below <paramref name="key"/>.</summary>
+    /// <remarks>Like all searches here, only for keys that fit into a node; <see cref="PageSource"/> takes any key.</remarks>
     internal int LowerBound(ReadOnlySpan<byte> key, int from, out bool found)
     {
         if (!TrySkipPrefix(ref key, out bool isBelow))
@@ -293,7 +312,7 @@ internal readonly unsafe struct NodePage
         }
 
         // The bound on the prefix also keeps a vector that begins at a head inside the page.
-        if (PrefixBytes > StoreLimits.KeyBytesMaximum(_sizeBytes))
+        if (PrefixBytes > StoreLimits.MaxInlineKeyBytes(_sizeBytes))
         {
             return "its common prefix is longer than a key can be";
         }
@@ -333,7 +352,8 @@ internal readonly unsafe struct NodePage
 
         int suffixBytes = *(ushort*)(_page + offset);
         int end = offset + headerBytes + RestBytes(suffixBytes);
-        if (PrefixBytes + suffixBytes > StoreLimits.KeyBytesMaximum(_sizeBytes))
+        int maxInlineBytes = StoreLimits.MaxInlineKeyBytes(_sizeBytes);
+        if (PrefixBytes + suffixBytes > maxInlineBytes && PrefixBytes + suffixBytes != LongKey.StubBytes(_sizeBytes))
         {
             return "a key is longer than a key can be";
         }
@@ -351,6 +371,11 @@ internal readonly unsafe struct NodePage
         if (end > _sizeBytes)
         {
             return "a cell reaches beyond the page";
+        }
+
+        if (TryGetLongKey(index, out _, out int keyBytes) && (keyBytes <= maxInlineBytes || keyBytes > StoreLimits.MaxKeyBytes))
+        {
+            return "a long key has an impossible length";
         }
 
         return level == 0 && *(ushort*)(_page + offset + sizeof(ushort)) >= OverflowMark && ValueHeader(index) > (OverflowFlag | StoreLimits.ValueBytesMaximum)

@@ -73,14 +73,20 @@ internal sealed unsafe class MappedPages : PageSource
         NodePage node = GetNode(root, AnyLevel);
         for (int level = node.Level; level > 0; level--)
         {
-            ulong child = node.Child(node.ChildIndex(key));
+            ulong child = node.Child(ChildIndex(node, key));
             Prefetch(child);
             node = GetNode(child, level - 1);
         }
 
         leaf = node;
-        int guess = node.GuessAndPrefetch(key);
         bool found = false;
+        if (key.Length > MaxInlineKeyBytes)
+        {
+            index = LowerBound(node, key, 0, out found);
+            return found;
+        }
+
+        int guess = node.GuessAndPrefetch(key);
         index = guess < 0 ? ~guess : node.SettleGuess(key, guess, out found);
         return found;
     }

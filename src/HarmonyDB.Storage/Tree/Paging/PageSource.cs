@@ -6,7 +6,18 @@ internal abstract unsafe class PageSource
     /// <summary>Any level: for a root, whose level only its own page tells.</summary>
     internal const int AnyLevel = -1;
 
-    internal int PageSizeBytes { get; private protected init; }
+    internal int PageSizeBytes
+    {
+        get;
+        private protected init
+        {
+            field = value;
+            MaxInlineKeyBytes = StoreLimits.MaxInlineKeyBytes(value);
+        }
+    }
+
+    /// <summary>Keys above this length are <see cref="LongKey"/>s.</summary>
+    internal int MaxInlineKeyBytes { get; private init; }
 
     /// <summary>The page, verified. Levels fall by one with each step down, so no damage can make a descent endless (B29).</summary>
     /// <exception cref="StoreDamagedException">The page is damaged, or not a node of this level.</exception>
@@ -26,4 +37,41 @@ internal abstract unsafe class PageSource
 
     /// <summary>Descends to the leaf of a key.</summary>
     internal abstract bool TryFind(ulong root, ReadOnlySpan<byte> key, out NodePage leaf, out int index);
+
+    /// <summary>The first slot, from <paramref name="from"/> on, whose key is not below a key of any length.</summary>
+    /// <exception cref="StoreDamagedException">The run of a long key is damaged.</exception>
+    internal int LowerBound(NodePage node, ReadOnlySpan<byte> key, int from, out bool found) =>
+        key.Length <= MaxInlineKeyBytes ? node.LowerBound(key, from, out found) : LongLowerBound(node, key, from, out found);
+
+    /// <summary>The slot of the child that holds a key of any length.</summary>
+    /// <exception cref="StoreDamagedException">The run of a long key is damaged.</exception>
+    internal int ChildIndex(NodePage node, ReadOnlySpan<byte> key)
+    {
+        int index = LowerBound(node, key, 1, out bool found);
+        return found ? index : index - 1;
+    }
+
+    /// <summary>A copy of the whole key of a slot.</summary>
+    /// <exception cref="StoreDamagedException">It is a long key, and its run is damaged.</exception>
+    internal byte[] KeyToArray(NodePage node, int index) => node.TryGetLongKey(index, out OverflowReference run, out int keyBytes)
+        ? GetOverflow(run, keyBytes).ToArray()
+        : node.StoredKeyToArray(index);
+
+    private int LongLowerBound(NodePage node, ReadOnlySpan<byte> key, int from, out bool found)
+    {
+        // Behind the key's beginning come the stubs that share it. Any key that fits into the node is above those.
+        int low = node.LowerBound(key[..MaxInlineKeyBytes], from, out bool hasBeginning) + (hasBeginning ? 1 : 0);
+        int high = node.Count;
+        found = false;
+        while (low < high)
+        {
+            int middle = (low + high) >>> 1;
+            bool isLong = node.TryGetLongKey(middle, out OverflowReference run, out int keyBytes);
+            int order = isLong ? GetOverflow(run, keyBytes).SequenceCompareTo(key) : 1;
+            (low, high) = order < 0 ? (middle + 1, high) : (low, middle);
+            found |= order == 0;
+        }
+
+        return low;
+    }
 }

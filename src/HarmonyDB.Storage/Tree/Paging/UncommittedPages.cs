@@ -87,6 +87,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <summary>Whether it wrote large values or spilled pages, which are in the file and in no list.</summary>
     internal bool HasWrittenToFile { get; private set; }
 
+    /// <summary>Whether it wrote a long key, which raises the format of the file.</summary>
+    internal bool HasWrittenLongKey { get; private set; }
+
     /// <summary>Whether it has more pages in memory than <see cref="StoreOptions.MaxDirtyBytes"/> allows.</summary>
     internal bool MustSpill => _nodes.Count > _maxDirtyPages;
 
@@ -270,7 +273,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         return WriteOverflow(value, first, count);
     }
 
-    internal void FreeOverflow(OverflowReference reference, int valueBytes)
+    private void FreeOverflow(OverflowReference reference, int valueBytes)
     {
         int count = OverflowRun.PageCount(valueBytes, PageSizeBytes);
         if (reference.Transaction == Transaction)
@@ -284,6 +287,50 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         {
             Retire(reference.FirstPageId, count, reference.Transaction);
         }
+    }
+
+    /// <summary>Writes a long key to an overflow run. May be called within an operation: pages in memory do not move.</summary>
+    /// <returns>The stub for a node.</returns>
+    internal byte[] WriteLongKey(ReadOnlySpan<byte> key)
+    {
+        HasWrittenLongKey = true;
+        return LongKey.CreateStub(key, WriteOverflow(key), PageSizeBytes);
+    }
+
+    /// <summary>Frees the run of the key of a slot, if it has one.</summary>
+    internal void FreeKey(NodePage node, int index)
+    {
+        if (node.TryGetLongKey(index, out OverflowReference run, out int keyBytes))
+        {
+            FreeOverflow(run, keyBytes);
+        }
+    }
+
+    /// <summary>Frees the run of the value of a slot, if it has one.</summary>
+    internal void FreeValue(NodePage leaf, int index)
+    {
+        if (leaf.TryGetOverflow(index, out OverflowReference run, out int valueBytes))
+        {
+            FreeOverflow(run, valueBytes);
+        }
+    }
+
+    /// <summary>Removes a slot of a writable node, and frees the runs that go with it.</summary>
+    internal void RemoveSlot(NodeEditor editor, int index)
+    {
+        NodePage node = editor.Node;
+        if (node.IsLeaf)
+        {
+            FreeValue(node, index);
+            FreeKey(node, index);
+        }
+        else if (node.Count > 1)
+        {
+            // In place of slot 0, which has no key, slot 1 loses its own.
+            FreeKey(node, Math.Max(1, index));
+        }
+
+        editor.Remove(index);
     }
 
     /// <summary>Gives back the places that were set aside and not taken.</summary>
