@@ -22,7 +22,9 @@ internal sealed class StoreFlipTarget : FlipTarget
     {
         _isDisposed = isDisposed;
         using var disk = CrashImage.Empty.ToDisk(0);
-        using (var store = Store.Open(CrashImage.StorePath, FolderContent.StoreOptions(disk)))
+
+        // The last commit is to have a single flush, so it neither spills nor writes an overflow run.
+        using (var store = Store.Open(CrashImage.StorePath, FolderContent.StoreOptions(disk, 1 << 20)))
         {
             _pageBytes = store.PageSizeBytes;
             for (var state = 0; state < _states.Length; state++)
@@ -71,7 +73,7 @@ internal sealed class StoreFlipTarget : FlipTarget
         var tree = transaction.OpenTree(StoreState.TreeName);
         for (var key = 0; key < KeyCount; key++)
         {
-            if (state == 0 || key % 3 == 0)
+            if (state == 0 || (key % 3 == 0 && !StoreState.IsOverflowing(key)))
             {
                 var value = new byte[key % 30 == 29 ? 6_000 : 100 + key];
                 new Random((key * 2) + state).NextBytes(value);

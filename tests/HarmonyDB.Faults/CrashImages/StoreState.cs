@@ -11,18 +11,18 @@ internal sealed record StoreState(ulong Mark, SortedDictionary<int, byte[]> Valu
 {
     private const int LongKeyBytes = 260;
 
-    /// <summary>From this number on keys do not fit into a node, and the first one raises the format of the file.</summary>
-    private const int FirstOverflowingKey = 56;
-
     public static ReadOnlySpan<byte> TreeName => "tree"u8;
+
+    /// <summary>Whether the key does not fit into a node. The first such key raises the format of the file.</summary>
+    public static bool IsOverflowing(int number) => number is >= 56 and < 60;
 
     /// <summary>The key of a number: in the same order, and every fifth a long one.</summary>
     public static byte[] KeyOf(int number)
     {
         var digits = number.ToString("D4", CultureInfo.InvariantCulture);
-        if (number >= FirstOverflowingKey)
+        if (IsOverflowing(number))
         {
-            return Encoding.ASCII.GetBytes(new string('9', StoreLimits.MaxInlineKeyBytes(4096)) + digits);
+            return Encoding.ASCII.GetBytes("0056".PadRight(StoreLimits.MaxInlineKeyBytes(4096), '9') + digits);
         }
 
         return Encoding.ASCII.GetBytes(number % 5 == 0 ? digits.PadRight(LongKeyBytes, 'k') : digits);
