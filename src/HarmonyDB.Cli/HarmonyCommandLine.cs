@@ -97,6 +97,13 @@ internal sealed class HarmonyCommandLine
         help.Action = new HelpWithExamples((HelpAction)help.Action!, _help, _globals);
     }
 
+    /// <summary>The command tree.</summary>
+    public Command Root => _root;
+
+    /// <summary>The options that a command accepts: its own, and the global ones that it does not reject.</summary>
+    public IEnumerable<Option> OptionsOf(Command command) =>
+        command.Options.Union(_root.Options.Where(option => option.Recursive)).Except(_globals.RefusedBy(command));
+
     /// <summary>Parses and runs one command line.</summary>
     /// <returns>One of <see cref="ExitCode"/>.</returns>
     public async Task<int> InvokeAsync(IReadOnlyList<string> arguments, CancellationToken cancellationToken = default)
@@ -150,7 +157,7 @@ internal sealed class HarmonyCommandLine
         // An option that is not known is taken for an argument where one has its place.
         var mistyped = result.Tokens.FirstOrDefault(token => token.Type == TokenType.Argument && token.Value.StartsWith("--", StringComparison.Ordinal))?.Value ?? result.UnmatchedTokens[0];
         var command = result.CommandResult.Command;
-        var options = command.Options.Concat(_root.Options.Where(option => option.Recursive)).Where(option => !option.Hidden);
+        var options = OptionsOf(command).Where(option => !option.Hidden);
         return Spelling.Closest(mistyped, command.Subcommands.Select(known => known.Name).Concat(options.Select(option => option.Name)));
     }
 
