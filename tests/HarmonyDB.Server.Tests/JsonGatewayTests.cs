@@ -126,6 +126,46 @@ public sealed class JsonGatewayTests : ServerFixture
     }
 
     [Theory]
+    [InlineData("kv/txn", """{"compare":[{"result":"greater"}]}""", "result must be one of EQUAL, GREATER, LESS, NOT_EQUAL, not 'greater'")]
+    [InlineData("kv/txn", """{"compare":[{"target":"1"}]}""", "Compare.target must be one of")]
+    [InlineData("kv/txn", """{"compare":[{"key":"YQ==","value":"MQ=="}]}""", "Compare.target must be VALUE")]
+    [InlineData("kv/txn", """{"compare":[{"target":"MOD","version":3}]}""", "Compare.target must be VERSION")]
+    [InlineData("kv/txn", """{"compare":[{"version":0,"lease":0}]}""", "cannot be given together with version")]
+    [InlineData("kv/txn", """{"Compare":[{"key":"YQ=="}]}""", "TxnRequest.compare is misspelled as 'Compare'")]
+    [InlineData("kv/txn", """{"compare":[{"key":"YQ=="}],"compare":null}""", "TxnRequest.compare is given twice")]
+    [InlineData("kv/txn", """{"compare":{"key":"YQ=="}}""", "must be an array")]
+    [InlineData("kv/txn", """{"success":[null]}""", "must be an object")]
+    [InlineData("kv/range", """{"key":"YQ==","sort_order":"descend"}""", "sort_order must be one of")]
+    [InlineData("kv/range", """{"key":"YQ==","limit":1.0000000000000000001}""", "must be a whole number")]
+    [InlineData("kv/range", """{"key":"YQ==","limit":9223372036854775808}""", "must be a whole number")]
+    [InlineData("kv/range", """{"key":"YQ==","limit":"010"}""", "must be a whole number")]
+    [InlineData("kv/deleterange", """{"key":"YQ==","range_end":"Yg==","rangeEnd":"AA=="}""", "is given twice")]
+    [InlineData("kv/deleterange", """{"key":"YQ==","prev-kv":true}""", "is misspelled")]
+    [InlineData("lease/grant", """{"ttl":60}""", "TTL is misspelled as 'ttl'")]
+    [InlineData("watch", """{"create_request":{"key":"YQ==","filters":["noput"]}}""", "filters must be one of")]
+    [InlineData("watch", """{"create_request":{"key":"YQ==","filters":[7]}}""", "filters must be one of")]
+    [InlineData("maintenance/alarm", """{"action":"disarm"}""", "action must be one of")]
+    [InlineData("cluster/member/add", """{"peerURLs":["\ud800"]}""", "not valid Unicode")]
+    public async Task Request_WhoseMeaningIsInDoubt_IsRejectedAndNothingIsExecuted(string path, string body, string error)
+    {
+        using var response = await SendAsync($"/v3/{path}", body);
+        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+        Assert.Contains(error, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Equal(0, Database.Requests);
+    }
+
+    [Theory]
+    [InlineData("9007199254740993.0", 9007199254740993)]
+    [InlineData("9.007199254740993e15", 9007199254740993)]
+    [InlineData("\"1e3\"", 1000)]
+    [InlineData("null", 0)]
+    public async Task Number_InAnyNotation_IsReadExactly(string text, long limit)
+    {
+        await OkAsync("/v3/kv/range", $$"""{"key":"YQ==","limit":{{text}}}""");
+        Assert.Equal(limit, Database.LastRange!.Limit);
+    }
+
+    [Theory]
     [InlineData("/v3/kv/nonsense", 404)]
     [InlineData("/v3/auth/enable", 501)]
     [InlineData("/v3/auth/authenticate", 400)]

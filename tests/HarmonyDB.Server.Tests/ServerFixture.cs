@@ -47,7 +47,7 @@ public abstract class ServerFixture : IAsyncLifetime
     }
 
     /// <summary>A message with its prefix, as given or with a lie about its length.</summary>
-    private protected static byte[] Frame(ReadOnlySpan<byte> message, uint? announcedLength = null, byte compressed = 0)
+    internal static byte[] Frame(ReadOnlySpan<byte> message, uint? announcedLength = null, byte compressed = 0)
     {
         var frame = new byte[GrpcFrame.PrefixBytes + message.Length];
         frame[0] = compressed;

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
 using HarmonyDB.Server.Grpc;
@@ -11,12 +10,6 @@ namespace HarmonyDB.Server.Json;
 /// <summary>A call whose messages are JSON values, one after the other, in the body of a POST; the answer is one value, or for a method that streams a line for each.</summary>
 internal sealed class JsonCall : RpcCall
 {
-    // Each of 32 transactions inside one another is three: an object, its list, and the operation.
-    private const int LevelsMax = 128;
-
-    // Any number with as many digits is a double without loss.
-    private const int DoubleDigits = 15;
-
     private readonly bool _isStreaming;
     private readonly long _bodyBytesMax;
     private readonly PartialMessageBudget _arriving;
@@ -138,45 +131,16 @@ internal sealed class JsonCall : RpcCall
     {
         try
         {
-            return ProtoJson.Read(parser, ToText(value));
+            return (TMessage)ProtoJsonReader.Read(value, parser);
         }
         catch (JsonException exception)
         {
             throw new GrpcStatusException(GrpcStatusCode.InvalidArgument, $"the body is no JSON: {exception.Message}");
         }
-        catch (Exception exception) when (exception is InvalidProtocolBufferException or FormatException or InvalidOperationException)
+        catch (FormatException exception)
         {
             throw new GrpcStatusException(GrpcStatusCode.InvalidArgument, exception.Message);
         }
-    }
-
-    /// <summary>The text for the parser of messages, which takes more than JSON, and every number for a double: of long ones only those in quotes are read exactly.</summary>
-    /// <exception cref="JsonException">It is no JSON.</exception>
-    private static string ToText(ReadOnlySequence<byte> value)
-    {
-        var reader = new Utf8JsonReader(value, new JsonReaderOptions { MaxDepth = LevelsMax });
-        var text = new StringBuilder();
-        var rest = value;
-        while (reader.Read())
-        {
-            if (reader.TokenType != JsonTokenType.Number)
-            {
-                continue;
-            }
-
-            var number = reader.HasValueSequence ? reader.ValueSequence.ToArray() : reader.ValueSpan;
-            if (number.Length > DoubleDigits && !number.ContainsAny(".eE"u8))
-            {
-                // With the point it is still no base64, for a field of bytes.
-                var before = reader.BytesConsumed - number.Length - (value.Length - rest.Length);
-                text.Append(Encoding.UTF8.GetString(rest.Slice(0, before)));
-                text.Append('"').Append(Encoding.ASCII.GetString(number)).Append(".\"");
-                rest = rest.Slice(before + number.Length);
-            }
-        }
-
-        var end = Encoding.UTF8.GetString(rest);
-        return text.Length == 0 ? end : text.Append(end).ToString();
     }
 
     // As in etcd's gateway an empty body is an empty message.

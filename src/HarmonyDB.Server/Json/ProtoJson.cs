@@ -8,24 +8,13 @@ using Google.Protobuf.Reflection;
 namespace HarmonyDB.Server.Json;
 
 /// <summary>
-/// Messages as JSON, as etcd's gateway writes and reads them: fields by their names in the .proto file, 64-bit numbers as strings, bytes in base64, enumerations by name, and nothing for
+/// Messages as JSON, as etcd's gateway writes them: fields by their names in the .proto file, 64-bit numbers as strings, bytes in base64, enumerations by name, and nothing for
 /// what has its default value.
 /// </summary>
 internal static class ProtoJson
 {
-    private static readonly JsonParser Parser = new(JsonParser.Settings.Default.WithIgnoreUnknownFields(true));
-
     /// <summary>Texts stand for themselves as far as JSON allows: what is written here is no part of a web page.</summary>
     public static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
-    /// <summary>Reads a message. As in etcd fields that it does not know are ignored.</summary>
-    /// <exception cref="InvalidProtocolBufferException">It is no JSON, or not that of such a message.</exception>
-    public static TMessage Read<TMessage>(MessageParser<TMessage> parser, string json)
-        where TMessage : class, IMessage<TMessage>
-    {
-        var message = parser.ParseFrom(ByteString.Empty);
-        return (TMessage)Parser.Parse(json, message.Descriptor);
-    }
 
     /// <summary>Writes a message as one value.</summary>
     public static void Write(Utf8JsonWriter json, IMessage message)
