@@ -68,6 +68,7 @@ internal sealed class HarmonyCommandLine
         Add(snapshot, new SnapshotSaveCommand(host, _globals));
         Add(snapshot, new SnapshotStatusCommand(host, _globals));
         Add(snapshot, new SnapshotRestoreCommand(host, _globals));
+        Add(_root, new RecoverCommand(host, _globals));
         var store = new Command("store", "Looks into a store file that no node runs on, and mends it.");
         _root.Add(store);
         Add(store, new StoreStatCommand(host, _globals));

@@ -44,4 +44,18 @@ public sealed class SnapshotCommandTests : IDisposable
         Assert.Equal(ExitCode.Failed, (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path + ".none", .. restore])).ExitCode);
         Assert.False(Directory.Exists(data));
     }
+
+    [Fact]
+    public async Task RecoverAndStoreRestore_NothingToWorkOn_FailAndMakeNothing()
+    {
+        var backup = Path.Combine(_folder, "bad.backup");
+        await File.WriteAllBytesAsync(backup, new byte[100]);
+
+        var recover = await CommandRun.OfAsync(new FakeCluster(), "recover", "--data-dir", _folder);
+        var restore = await CommandRun.OfAsync(new FakeCluster(), "store", "restore", Path.Combine(_folder, "new.hdb"), backup);
+
+        Assert.Equal((ExitCode.Failed, ExitCode.Failed), (recover.ExitCode, restore.ExitCode));
+        Assert.Contains("no data directory", recover.Error, StringComparison.Ordinal);
+        Assert.Equal([backup], Directory.EnumerateFileSystemEntries(_folder));
+    }
 }

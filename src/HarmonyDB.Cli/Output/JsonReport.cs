@@ -83,6 +83,18 @@ internal static class JsonReport
         }
     });
 
+    /// <summary>What a data directory says of its member.</summary>
+    public static string Survivor(SurvivingMember member) => Write(json =>
+    {
+        Number(json, "cluster_id", member.ClusterId);
+        Number(json, "member_id", member.MemberId);
+        json.WriteString("name", member.Name);
+        json.WriteString("raft_address", member.RaftAddress);
+        Number(json, "last_term", member.LastTerm);
+        Number(json, "last_index", member.LastIndex);
+        Number(json, "commit_index", member.CommitIndex);
+    });
+
     /// <summary>What a watch says, without what was there before.</summary>
     public static string Watch(WatchResponse response) => Write(json =>
     {

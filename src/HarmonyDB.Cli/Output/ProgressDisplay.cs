@@ -13,7 +13,7 @@ internal static class ProgressDisplay
     /// <param name="title">What is going on, a few words.</param>
     /// <param name="totalBytes">Bytes when all is done; 0 when unknown.</param>
     /// <param name="work">The transfer.</param>
-    /// <param name="unit">What it transfers, in the plural.</param>
+    /// <param name="unit">What it transfers, in the plural; <c>%</c> for work that has no rate.</param>
     public static Task<T> RunAsync<T>(
         Terminal terminal, string title, long totalBytes, Func<Action<TransferProgress>, Task<T>> work, string unit = "records") =>
         terminal.IsInteractive ? RunWithBarAsync(terminal, title, totalBytes, work, unit) : RunWithLinesAsync(terminal, title, work, unit);
@@ -57,6 +57,7 @@ internal static class ProgressDisplay
         });
     }
 
-    private static string Describe(TransferProgress progress, TimeSpan elapsed, string unit) =>
-        $"{ByteText.Number(progress.Records)} {unit}, {ByteText.Number((long)(progress.Records / Math.Max(0.001, elapsed.TotalSeconds)))}/s";
+    private static string Describe(TransferProgress progress, TimeSpan elapsed, string unit) => unit == "%"
+        ? $"{progress.Records} %"
+        : $"{ByteText.Number(progress.Records)} {unit}, {ByteText.Number((long)(progress.Records / Math.Max(0.001, elapsed.TotalSeconds)))}/s";
 }

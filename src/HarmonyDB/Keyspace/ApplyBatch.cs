@@ -132,6 +132,19 @@ internal sealed class ApplyBatch : IDisposable
         }
     }
 
+    /// <summary>Skips revisions when a new cluster is made, in the batch of its first configuration. No log entry does this.</summary>
+    /// <param name="count">How many.</param>
+    /// <param name="compacts">Whether to compact the history up to the new revision.</param>
+    public void RaiseRevision(long count, bool compacts)
+    {
+        ThrowIfNotOpen();
+        _writer.RaiseRevision(count);
+        if (compacts)
+        {
+            _writer.Compact(_writer.Revision);
+        }
+    }
+
     /// <summary>Passes over an entry without commands, such as a leader's first one: only the applied index moves.</summary>
     /// <param name="index">As in <see cref="Apply"/>.</param>
     /// <exception cref="ArgumentOutOfRangeException">An entry between the last applied one and this one is missing.</exception>

@@ -57,6 +57,9 @@ internal sealed class KeyspaceWriter
     /// <summary>The revision of the last command that wrote something and has ended.</summary>
     public long Revision { get; private set; }
 
+    /// <summary>Skips revisions, between two commands.</summary>
+    public void RaiseRevision(long count) => Revision = checked(Revision + count);
+
     /// <summary>Ends a command. All that it changed has one revision; a command that changed nothing spends none.</summary>
     public void EndCommand()
     {

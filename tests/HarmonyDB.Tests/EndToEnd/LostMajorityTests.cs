@@ -4,7 +4,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Most members are lost for good: what docs/operations.md says to do then.</summary>
+/// <summary>Most members are lost for good: what docs/recovery.md says to do then.</summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class LostMajorityTests : IAsyncLifetime
 {
@@ -38,5 +38,45 @@ public sealed class LostMajorityTests : IAsyncLifetime
         Assert.Equal("here", await restored.GetAsync("k/99"));
         Assert.Equal(content, await restored.ContentAsync());
         await restored.PutAsync("after", "all");
+        await _cluster.StopAsync("n3");
+
+        AssertFailedRestoresLeaveNothing(file);
+
+        // The same from its own directory, with the old list of members, and so that old watches notice.
+        var options = new NewClusterOptions { BumpRevision = 1000, MarkCompacted = true };
+        DataDirectoryRecovery.Recover(_cluster.DataFolder("n3"), options);
+        EmbeddedNode recovered = await _cluster.StartAsync("n3");
+        Assert.Equal(status.Header.Revision + 1001, (await recovered.PutAsync("k/00", "new")).Header.Revision);
+        Assert.Equal(content.Skip(2), (await recovered.ContentAsync()).Skip(2));
+        var resumed = new WatchRequest(EmbeddedNode.Bytes("k/00")) { StartRevision = status.Header.Revision + 1 };
+        await Assert.ThrowsAsync<CompactedRevisionException>(async () =>
+        {
+            await foreach (WatchResponse response in recovered.Database.WatchAsync(resumed))
+            {
+                Assert.Empty(response.Events);
+            }
+        });
+    }
+
+    private void AssertFailedRestoresLeaveNothing(string file)
+    {
+        string parent = _cluster.DataFolder("failed");
+        string folder = Path.Combine(parent, "data");
+        var options = new NewClusterOptions { Name = "n3", RaftAddress = "127.0.0.1:4053", BumpRevision = 5 };
+
+        // Cancelled once the file is verified, when the directory exists and the store is being written.
+        using var cancellation = new CancellationTokenSource();
+        Assert.ThrowsAny<OperationCanceledException>(() => SnapshotFile.Restore(
+            file, folder, options with { Progress = _ => cancellation.Cancel() }, cancellation.Token));
+        Assert.False(Directory.Exists(parent));
+
+        // What a crash leaves is replaced.
+        Directory.CreateDirectory(Path.Combine(folder, "log"));
+        File.WriteAllText(Path.Combine(folder, "restore.pending"), "");
+        File.WriteAllText(Path.Combine(folder, "store.hdb"), "half");
+        Assert.Equal(106, SnapshotFile.Restore(file, folder, options).Content.Revision);
+
+        Assert.Throws<DataFolderException>(() => SnapshotFile.Restore(file, folder, options));
+        Assert.True(File.Exists(Path.Combine(folder, "identity")));
     }
 }

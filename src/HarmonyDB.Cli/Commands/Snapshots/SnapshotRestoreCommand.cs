@@ -13,20 +13,7 @@ internal sealed class SnapshotRestoreCommand : ICommand
     private readonly GlobalOptions _globals;
     private readonly Argument<string> _file = new("FILE") { Description = "What harmony snapshot save, or etcdctl snapshot save, wrote." };
     private readonly Option<string> _dataDir = new("--data-dir") { Description = "The data folder to make, as harmony.data-dir will name it.", HelpName = "FOLDER", Required = true };
-    private readonly Option<string> _name = new("--name") { Description = "The member's name, as harmony.name will be.", HelpName = "NAME", Required = true };
-    private readonly Option<string> _raftAddress = new("--raft-address")
-    {
-        Description = "host:port at which its remoting will listen, just as its configuration has it.",
-        HelpName = "ADDRESS",
-        Required = true,
-    };
-
-    private readonly Option<string[]> _clientUrls = new("--client-urls")
-    {
-        Description = "Where clients will reach it, such as http://10.0.0.1:2379.",
-        HelpName = "URL",
-        AllowMultipleArgumentsPerToken = true,
-    };
+    private readonly NewClusterArguments _cluster = new(needsMember: true);
 
     public SnapshotRestoreCommand(CommandHost host, GlobalOptions globals)
     {
@@ -36,35 +23,34 @@ internal sealed class SnapshotRestoreCommand : ICommand
 
     /// <inheritdoc/>
     public string[] Examples =>
-        ["harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 --client-urls http://10.0.0.1:2379"];
+    [
+        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 --client-urls http://10.0.0.1:2379",
+        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 --bump-revision 1000000000 --mark-compacted",
+    ];
 
     /// <inheritdoc/>
     public string Notes =>
         "FOLDER must not exist, or be empty. The new cluster has an id of its own and this one member; the old cluster's nodes are none of its. Start it, then\n"
-        + "have others join with empty folders: harmony member add ADDRESS, and start each with harmony.cluster.join = on. A damaged FILE is refused.";
+        + "have others join with empty folders: harmony member add ADDRESS, and start each with harmony.cluster.join = on. A failed restore leaves nothing behind.";
 
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("restore", "Makes a new cluster of a snapshot: the data folder of its first member.") { _file, _dataDir, _name, _raftAddress, _clientUrls };
+        var command = new Command("restore", "Makes a new cluster of a snapshot: the data folder of its first member.") { _file, _dataDir };
+        _cluster.AddTo(command);
         _globals.RefuseClusterIn(command);
         return command;
     }
 
     /// <inheritdoc/>
-    public Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         var folder = arguments.GetRequiredValue(_dataDir);
-        var member = SnapshotFiles.Guard(() => SnapshotFile.Restore(
-            arguments.GetRequiredValue(_file),
-            folder,
-            arguments.GetRequiredValue(_name),
-            arguments.GetRequiredValue(_raftAddress),
-            arguments.GetValue(_clientUrls) ?? [],
-            cancellationToken));
+        var member = await _cluster.RunAsync(_host.Terminal, "restoring", arguments, options => SnapshotFiles.Guard(
+            () => SnapshotFile.Restore(arguments.GetRequiredValue(_file), folder, options, cancellationToken)));
         _host.Terminal.WriteLine(_globals.Format(arguments) == OutputFormat.Json
             ? JsonReport.Snapshot(member.Content, member)
             : $"{ByteText.Number(member.Content.Keys)} keys at revision {member.Content.Revision} restored to {folder}: cluster {member.ClusterId:x16}, member {member.MemberId:x}");
-        return Task.FromResult(ExitCode.Success);
+        return ExitCode.Success;
     }
 }

@@ -41,6 +41,12 @@ internal sealed class FolderRecovery
     /// <exception cref="DataFolderException">Something is damaged that this node cannot do without.</exception>
     public (SegmentedLog Log, OpenStore Store) Open(ref FolderIdentity identity)
     {
+        if (_disk.FileExists(DataDirectoryRecovery.UnfinishedPath(Folder)))
+        {
+            throw new DataFolderException(
+                $"The recovery of '{Folder}' was interrupted. Finish it: harmony recover --data-dir '{Folder}'");
+        }
+
         if (Quarantine.IsFolderMarked(_disk, Folder))
         {
             identity = Quarantine.TakeFolder(_disk, Folder, identity, _newBirthId, finding: null);
@@ -96,6 +102,7 @@ internal sealed class FolderRecovery
         MaximumReaders = _settings.Store.ReadersMaximum,
         MaximumUnwrittenBytes = _settings.Store.UnwrittenBytesMaximum,
         MaxDirtyBytes = _settings.Store.UnwrittenBytesMaximum,
+        MaxKeyBytes = StoreLimits.MaxKeyBytes,
         IsLockedByCaller = true,
     };
 
@@ -191,7 +198,7 @@ internal sealed class FolderRecovery
         Store? store = null;
         try
         {
-            store = OpenNewestStore(log, StoreOptions(identity));
+            store = OpenNewestStore(_disk, Folder, log, StoreOptions(identity));
             FolderChecks.RefuseForeignStore(store, identity, Folder);
             var keyspace = new KeyspaceStateMachine(store);
             _ = keyspace.Configuration;
@@ -210,19 +217,19 @@ internal sealed class FolderRecovery
     }
 
     // A snapshot is installed once the log begins after it. If the node stopped before the store was replaced, that is done now (R45, R46, R48).
-    private Store OpenNewestStore(SegmentedLog log, StoreOptions options)
+    internal static Store OpenNewestStore(Disk disk, string directory, SegmentedLog log, StoreOptions options)
     {
-        string path = NodeFiles.StorePath(Folder);
-        bool waits = IncomingSnapshot.IsComplete(_disk, Folder, log);
-        Store? store = !waits || _disk.FileExists(path) ? Store.Open(path, options) : null;
+        string path = NodeFiles.StorePath(directory);
+        bool waits = IncomingSnapshot.IsComplete(disk, directory, log);
+        Store? store = !waits || disk.FileExists(path) ? Store.Open(path, options) : null;
         if (waits && (store is null || store.DurableMark < log.FirstIndex - 1))
         {
             store?.Dispose();
-            IncomingSnapshot.ReplaceStore(_disk, Folder, log.FirstIndex - 1, log.TermAt(log.FirstIndex - 1));
+            IncomingSnapshot.ReplaceStore(disk, directory, log.FirstIndex - 1, log.TermAt(log.FirstIndex - 1));
             store = Store.Open(path, options);
         }
 
-        IncomingSnapshot.DiscardAll(_disk, Folder);
+        IncomingSnapshot.DiscardAll(disk, directory);
         return store!;
     }
 

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Security.Cryptography;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
@@ -12,8 +11,6 @@ namespace HarmonyDB.DataFolder;
 /// <remarks>Static and without state; safe for use from any thread. No node has to run.</remarks>
 public static class SnapshotFile
 {
-    // What a cluster that is born has, too: the first election of its one member is in a term after it.
-    private const ulong FirstTerm = 1;
     private const int ReadBytes = 1 << 20;
 
     /// <summary>Reads all of a snapshot, checks it, and says what is in it.</summary>
@@ -25,12 +22,12 @@ public static class SnapshotFile
     public static SnapshotContent Inspect(string path, string scratchDirectory, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(scratchDirectory);
-        using FileStream file = OpenChecked(path, cancellationToken);
+        using FileStream file = OpenChecked(path, progress: null, cancellationToken);
         var disk = new SystemDisk();
         string storePath = Path.Combine(scratchDirectory, $"snapshot-{Guid.NewGuid():n}.hdb");
         try
         {
-            RestoreStore(file, storePath, disk, Guid.NewGuid(), cancellationToken);
+            RestoreStore(file, storePath, disk, Guid.NewGuid(), pages: null, cancellationToken);
             using Store store = Store.Open(storePath, new StoreOptions { Disk = disk, ReadOnly = true, IsLockedByCaller = true });
             return Describe(store, file.Length);
         }
@@ -50,9 +47,11 @@ public static class SnapshotFile
     /// <param name="name">The member's name, as <c>harmony.name</c> will be, 1 to 64 bytes.</param>
     /// <param name="raftAddress">Where its peers will reach it, <c>host:port</c>.</param>
     /// <param name="clientUrls">Where clients will reach it, each with <c>http://</c> or <c>https://</c>.</param>
-    /// <param name="cancellationToken">Ends it; the folder is then of no use, and refused.</param>
+    /// <param name="cancellationToken">Ends it, like a failure.</param>
     /// <returns>What was restored, under its new ids.</returns>
-    /// <remarks>The identity is written last: a folder that was not finished is refused by every start.</remarks>
+    /// <remarks>
+    /// A failure leaves nothing behind. What a crash leaves is rejected by every start, and replaced by the next restore.
+    /// </remarks>
     /// <exception cref="ArgumentException">The name or an address cannot be used.</exception>
     /// <exception cref="DataFolderException">There is something in the folder.</exception>
     /// <exception cref="InvalidDataException">The file is no snapshot, ends early, or is damaged. Nothing was made of it.</exception>
@@ -60,81 +59,56 @@ public static class SnapshotFile
     public static RestoredMember Restore(
         string path, string dataDirectory, string name, string raftAddress, IReadOnlyList<string> clientUrls, CancellationToken cancellationToken = default)
     {
-        ArgumentException.ThrowIfNullOrEmpty(dataDirectory);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         ArgumentNullException.ThrowIfNull(clientUrls);
-        if (System.Text.Encoding.UTF8.GetByteCount(name) > IdentityFile.NameBytesMaximum || !Configuration.SettingsReader.IsPeerAddress(raftAddress))
-        {
-            throw new ArgumentException($"\"{name}\" at \"{raftAddress}\" cannot be a member: a name has at most {IdentityFile.NameBytesMaximum} bytes, an address is host:port.");
-        }
+        var options = new NewClusterOptions { Name = name, RaftAddress = raftAddress, ClientUrls = clientUrls };
+        return Restore(path, dataDirectory, options, cancellationToken);
+    }
 
-        if (clientUrls.FirstOrDefault(url => !Configuration.SettingsReader.IsClientUrl(url)) is { } wrong)
-        {
-            throw new ArgumentException($"\"{wrong}\" cannot be a client URL; it must be one such as http://127.0.0.1:2379.");
-        }
-
+    /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"/>
+    /// <param name="path">The snapshot.</param>
+    /// <param name="dataDirectory">The directory: not there yet, or empty.</param>
+    /// <param name="options">The member, with its name and address, and the revision to start at.</param>
+    /// <param name="cancellationToken">Ends it, like a failure.</param>
+    public static RestoredMember Restore(
+        string path, string dataDirectory, NewClusterOptions options, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(dataDirectory);
+        ArgumentNullException.ThrowIfNull(options);
+        var cluster = new NewCluster(options, Guid.NewGuid());
+        FolderIdentity identity = cluster.Identity;
         var disk = new SystemDisk();
         string directory = Path.GetFullPath(dataDirectory);
-        FolderChecks.RefuseFile(disk, directory);
-        if (Directory.Exists(directory) && Directory.EnumerateFileSystemEntries(directory).Any())
-        {
-            throw new DataFolderException($"'{directory}' is not empty. Restore into a folder that is not there yet; what is in this one may be the only copy of something.");
-        }
+        using var target = new RestoreTarget(disk, directory);
 
-        using FileStream file = OpenChecked(path, cancellationToken);
-        var self = new NodeIdentity(name, raftAddress, [.. clientUrls], Guid.NewGuid(), 0, 0);
-        ulong clusterId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
-        var configuration = ClusterConfiguration.Initial(clusterId, [self]);
-        disk.CreateDirectory(directory);
-        using IDisposable folderLock = disk.Lock(Path.Combine(directory, "lock"));
-        string unfinished = UnfinishedPath(directory);
-        disk.Open(unfinished, DiskFileMode.CreateNew).Dispose();
-        disk.FlushDirectory(directory);
+        using FileStream file = OpenChecked(path, done => options.Progress?.Invoke(done / 2), cancellationToken);
         string storePath = NodeFiles.StorePath(directory);
-        RestoreStore(file, storePath, disk, self.BirthId, cancellationToken);
-        SnapshotContent content = Found(storePath, disk, self.BirthId, configuration, file.Length);
-        CreateLog(disk, directory, self.BirthId, content.AppliedIndex);
+        var pages = new Reports(_ => options.Progress?.Invoke((1 + ((double)file.Position / file.Length)) / 2));
+        RestoreStore(file, storePath, disk, identity.BirthId, pages, cancellationToken);
 
-        // From here on store and log without an identity say as much.
-        disk.Delete(unfinished);
-        IdentityFile.Write(disk, directory, new FolderIdentity(name, self.BirthId, clusterId, configuration.Members[0].Id.Value));
-        return new RestoredMember(clusterId, configuration.Members[0].Id.Value, content);
-    }
-
-    /// <summary>The mark of a folder that a snapshot is being restored to: without it, one in which that ended early could look like a new one.</summary>
-    internal static string UnfinishedPath(string directory) => Path.Combine(directory, "restore.pending");
-
-    // The old members and what they agreed on end here: from the next entry on this member alone is the cluster.
-    private static SnapshotContent Found(string storePath, Disk disk, Guid birthId, ClusterConfiguration configuration, long fileBytes)
-    {
-        using Store store = Store.Open(storePath, new StoreOptions { Disk = disk, StoreId = birthId });
-        var keyspace = new KeyspaceStateMachine(store);
-        using (ApplyBatch batch = keyspace.BeginApply())
+        SnapshotContent content;
+        using (Store store = Store.Open(storePath, new StoreOptions { Disk = disk }))
+        using (SegmentedLog log = NewCluster.OpenLog(disk, directory, identity.BirthId))
         {
-            batch.ApplyConfiguration(keyspace.AppliedIndex + 1, configuration.ToPayload());
-            batch.Commit();
+            // Reading it first rejects a keyspace of an unknown format.
+            Describe(store, file.Length);
+            cluster.Found(store, log, ClusterVersion.Newest);
+            content = Describe(store, file.Length);
         }
 
-        store.Checkpoint();
-        return Describe(store, fileBytes);
+        target.Finish(identity);
+        return new RestoredMember(identity.ClusterId, identity.MemberId, content);
     }
 
-    private static void CreateLog(Disk disk, string directory, Guid birthId, ulong appliedIndex)
-    {
-        using var log = SegmentedLog.Open(disk, NodeFiles.LogPath(directory), new LogOptions
-        {
-            OwnerId = FolderIdentity.LogOwnerOf(birthId),
-            SegmentBytes = 1 << 20,
-        });
-        log.Reset(appliedIndex, FirstTerm, new LogHardState(FirstTerm, 0, appliedIndex));
-        log.Close();
-    }
+    /// <summary>Where the mark of an unfinished restore is.</summary>
+    internal static string UnfinishedPath(string directory) => Path.Combine(directory, RestoreTarget.MarkName);
 
-    private static void RestoreStore(Stream file, string storePath, Disk disk, Guid storeId, CancellationToken cancellationToken)
+    private static void RestoreStore(
+        Stream file, string storePath, Disk disk, Guid storeId, IProgress<long>? pages, CancellationToken cancellationToken)
     {
         try
         {
-            StoreSnapshot.Restore(file, storePath, disk, storeId, cancellationToken);
+            StoreSnapshot.Restore(file, storePath, disk, storeId, pages, cancellationToken);
         }
         catch (NotSupportedException e)
         {
@@ -142,16 +116,26 @@ public static class SnapshotFile
         }
     }
 
-    private static SnapshotContent Describe(Store store, long fileBytes)
+    /// <exception cref="InvalidDataException">The store holds no keyspace that this version reads.</exception>
+    internal static SnapshotContent Describe(Store store, long fileBytes)
     {
         using ReadTransaction read = store.BeginRead();
-        KeyspaceState state = KeyspaceReader.State(read);
+        KeyspaceState state;
+        try
+        {
+            state = KeyspaceReader.State(read);
+        }
+        catch (KeyspaceCorruptException e)
+        {
+            throw new InvalidDataException(e.Message, e);
+        }
+
         long keys = read.TryOpenTree(KeyspaceLayout.LatestTree, out TreeReader latest) ? latest.Count : 0;
         return new SnapshotContent(state.Revision, read.Mark, keys, state.Hash.Value, fileBytes);
     }
 
     // Opened at its beginning, once the hash at its end was found to be that of the rest.
-    private static FileStream OpenChecked(string path, CancellationToken cancellationToken)
+    private static FileStream OpenChecked(string path, Action<double>? progress, CancellationToken cancellationToken)
     {
         var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, ReadBytes, FileOptions.SequentialScan);
         try
@@ -169,6 +153,7 @@ public static class SnapshotFile
                 int count = file.ReadAtLeast(buffer.AsSpan(0, (int)Math.Min(left, buffer.Length)), 1);
                 hash.AppendData(buffer, 0, count);
                 left -= count;
+                progress?.Invoke((double)file.Position / file.Length);
             }
 
             file.ReadExactly(buffer.AsSpan(0, SnapshotTrailer.HashBytes));
@@ -185,6 +170,12 @@ public static class SnapshotFile
             file.Dispose();
             throw;
         }
+    }
+
+    // Unlike Progress<T>, it reports on the calling thread.
+    private sealed class Reports(Action<long> report) : IProgress<long>
+    {
+        public void Report(long value) => report(value);
     }
 }
 

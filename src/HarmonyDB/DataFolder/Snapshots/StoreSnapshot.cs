@@ -26,14 +26,16 @@ internal static class StoreSnapshot
     /// <param name="path">The file to create.</param>
     /// <param name="disk">The disk it lives on.</param>
     /// <param name="storeId">Identity of the store: that of this folder, not of the one it came from.</param>
+    /// <param name="pages">Receives the number of pages restored so far, now and then.</param>
     /// <param name="cancellationToken">Ends the work; no file is left.</param>
     /// <returns>The mark of the state: what it has applied.</returns>
     /// <exception cref="InvalidDataException">The stream is damaged or ends early, or what it holds is no sound store.</exception>
     /// <exception cref="NotSupportedException">It comes from a version with another format.</exception>
     /// <exception cref="DiskFullException">No space is left.</exception>
-    public static ulong Restore(Stream source, string path, Disk disk, Guid storeId, CancellationToken cancellationToken = default)
+    public static ulong Restore(
+        Stream source, string path, Disk disk, Guid storeId, IProgress<long>? pages = null, CancellationToken cancellationToken = default)
     {
-        BackupSummary summary = StoreBackup.Restore(source, path, disk, storeId, progress: null, cancellationToken);
+        BackupSummary summary = StoreBackup.Restore(source, path, disk, storeId, pages, cancellationToken);
         string? problem;
         try
         {

@@ -1,0 +1,69 @@
+using System.CommandLine;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.DataFolder;
+
+namespace HarmonyDB.Cli.Commands.Snapshots;
+
+/// <summary>The options that <c>snapshot restore</c> and <c>recover</c> share.</summary>
+/// <param name="needsMember">Whether name and address must be given, as there is no old member to take them from.</param>
+internal sealed class NewClusterArguments(bool needsMember)
+{
+    private const long Percent = 100;
+
+    private readonly Option<string> _name = new("--name")
+    {
+        Description = "The member's name, as harmony.name will be.",
+        HelpName = "NAME",
+        Required = needsMember,
+    };
+
+    private readonly Option<string> _raftAddress = new("--raft-address")
+    {
+        Description = "host:port at which its peers will reach it, as its configuration has it.",
+        HelpName = "ADDRESS",
+        Required = needsMember,
+    };
+
+    private readonly Option<string[]> _clientUrls = new("--client-urls")
+    {
+        Description = "Where clients will reach it, such as http://10.0.0.1:2379.",
+        HelpName = "URL",
+        AllowMultipleArgumentsPerToken = true,
+    };
+
+    private readonly Option<long> _bumpRevision = new("--bump-revision")
+    {
+        Description = "Adds N to the revision, so that clients see none twice. 1000000000 covers a week of 1,500 writes a second.",
+        HelpName = "N",
+    };
+
+    private readonly Option<bool> _markCompacted = new("--mark-compacted")
+    {
+        Description = "Compacts the history up to the new revision. With --bump-revision, old watches end and their clients read again.",
+    };
+
+    public void AddTo(Command command)
+    {
+        foreach (var option in (Option[])[_name, _raftAddress, _clientUrls, _bumpRevision, _markCompacted])
+        {
+            command.Add(option);
+        }
+    }
+
+    /// <summary>Runs the work with the given options, and shows its progress.</summary>
+    public Task<T> RunAsync<T>(Terminal terminal, string title, ParseResult arguments, Func<NewClusterOptions, T> work) =>
+        ProgressDisplay.RunAsync(
+            terminal,
+            title,
+            Percent,
+            report => Task.Run(() => work(new NewClusterOptions
+            {
+                Name = arguments.GetValue(_name),
+                RaftAddress = arguments.GetValue(_raftAddress),
+                ClientUrls = arguments.GetValue(_clientUrls) is { Length: > 0 } urls ? urls : null,
+                BumpRevision = arguments.GetValue(_bumpRevision),
+                MarkCompacted = arguments.GetValue(_markCompacted),
+                Progress = done => report(new TransferProgress((long)(done * Percent), (long)(done * Percent))),
+            })),
+            unit: "%");
+}

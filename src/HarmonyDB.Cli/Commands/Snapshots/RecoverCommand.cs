@@ -1,0 +1,100 @@
+using System.CommandLine;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Storage.Files;
+
+namespace HarmonyDB.Cli.Commands.Snapshots;
+
+/// <summary><c>harmony recover</c>: a new cluster made from the data directory of one surviving member.</summary>
+internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : ICommand
+{
+    private readonly NewClusterArguments _cluster = new(needsMember: false);
+
+    private readonly Option<string> _dataDir = new("--data-dir")
+    {
+        Description = "The data directory of the surviving member. It is changed in place.",
+        HelpName = "DIRECTORY",
+        Required = true,
+    };
+
+    private readonly Option<bool> _dryRun = new("--dry-run")
+    {
+        Description = "Only prints how far the member's log reaches. Of several survivors take the highest term, then index.",
+    };
+
+    /// <inheritdoc/>
+    public string[] Examples =>
+    [
+        "harmony recover --data-dir data/n1 --dry-run",
+        "harmony recover --data-dir data/n1 --bump-revision 1000000000 --mark-compacted",
+        "harmony recover --data-dir data/n1 --raft-address 10.0.0.7:4053 --client-urls http://10.0.0.7:2379",
+    ];
+
+    /// <inheritdoc/>
+    public string Notes =>
+        "Only for a cluster that has lost its majority for good. Stop all its nodes first. The member keeps its whole log, and its\n"
+        + "name and addresses unless others are given. If the command is interrupted, run it again. Then start the member, and have\n"
+        + "others join with empty directories: harmony member add ADDRESS, and start each with harmony.cluster.join = on.";
+
+    /// <inheritdoc/>
+    public Command Describe()
+    {
+        var command = new Command("recover", "Makes a new cluster from the data directory of one member.") { _dataDir, _dryRun };
+        _cluster.AddTo(command);
+        globals.RefuseClusterIn(command);
+        return command;
+    }
+
+    /// <inheritdoc/>
+    public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        var directory = arguments.GetRequiredValue(_dataDir);
+        var isJson = globals.Format(arguments) == OutputFormat.Json;
+        if (arguments.GetValue(_dryRun))
+        {
+            var survivor = Guard(() => DataDirectoryRecovery.Inspect(directory));
+            host.Terminal.WriteLine(isJson ? JsonReport.Survivor(survivor) : Describe(survivor));
+            return ExitCode.Success;
+        }
+
+        var member = await _cluster.RunAsync(host.Terminal, "recovering", arguments, options => Guard(
+            () => DataDirectoryRecovery.Recover(directory, options, cancellationToken)));
+        host.Terminal.WriteLine(isJson
+            ? JsonReport.Snapshot(member.Content, new RestoredMember(member.ClusterId, member.MemberId, member.Content))
+            : $"{Describe(member.Before)}\n"
+                + $"{ByteText.Number(member.Content.Keys)} keys at revision {member.Content.Revision} recovered: "
+                + $"cluster {member.ClusterId:x16}, member {member.MemberId:x}. Start it as {member.Name} at {member.RaftAddress}.");
+        return ExitCode.Success;
+    }
+
+    private static string Describe(SurvivingMember member) =>
+        $"{member.Name}, member {member.MemberId:x} of cluster {member.ClusterId:x16}: the log ends in term {member.LastTerm} "
+        + $"at index {member.LastIndex}; up to {member.CommitIndex} it is known to be committed.";
+
+    private static T Guard<T>(Func<T> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (ArgumentException exception)
+        {
+            throw new CommandException(ExitCode.Usage, exception.Message, "harmony recover --help", exception);
+        }
+        catch (DataFolderException exception)
+        {
+            throw new CommandException(ExitCode.Failed, exception.Message, "the data directory of a member that has run", exception);
+        }
+        catch (FileLockedException exception)
+        {
+            throw new CommandException(ExitCode.Failed, exception.Message, "the same once the node is stopped", exception);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException(
+                ExitCode.Failed, exception.Message, "the same again, as the node's user and with free space", exception);
+        }
+    }
+}

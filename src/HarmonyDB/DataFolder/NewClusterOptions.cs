@@ -1,0 +1,44 @@
+namespace HarmonyDB.DataFolder;
+
+/// <summary>
+/// The first member of a new cluster that is made from a snapshot (<see cref="SnapshotFile"/>) or from a data directory
+/// (<see cref="DataDirectoryRecovery"/>), and the revision that it starts at.
+/// </summary>
+public sealed record NewClusterOptions
+{
+    /// <summary>The largest <see cref="BumpRevision"/>: 10^15, which leaves room for any number of later writes.</summary>
+    public const long MaxBumpRevision = 1_000_000_000_000_000;
+
+    /// <summary>
+    /// The member's name, as <c>harmony.name</c> will be: 1 to 64 bytes. A restore needs it; in a recovery, null keeps
+    /// the name that the member had.
+    /// </summary>
+    public string? Name { get; init; }
+
+    /// <summary>
+    /// Where peers will reach it, <c>host:port</c>. A restore needs it; in a recovery, null keeps the address that the
+    /// member had.
+    /// </summary>
+    public string? RaftAddress { get; init; }
+
+    /// <summary>
+    /// Where clients will reach it, each with <c>http://</c> or <c>https://</c>. Null means none in a restore, and those
+    /// that the member had in a recovery.
+    /// </summary>
+    public IReadOnlyList<string>? ClientUrls { get; init; }
+
+    /// <summary>
+    /// Added to the revision, from 0 (the default) to <see cref="MaxBumpRevision"/>. Choose more than the old cluster
+    /// can have written since, so that no client sees a revision twice.
+    /// </summary>
+    public long BumpRevision { get; init; }
+
+    /// <summary>
+    /// Compacts the history up to the new revision. With <see cref="BumpRevision"/>, every watch that resumes from the
+    /// old cluster then ends with "compacted", and its client reads the current state again.
+    /// </summary>
+    public bool MarkCompacted { get; init; }
+
+    /// <summary>Called from time to time, on the calling thread, with the part of the work that is done: 0 to 1.</summary>
+    public Action<double>? Progress { get; init; }
+}

@@ -1,0 +1,112 @@
+using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.DataFolder;
+
+/// <summary>
+/// Makes a new cluster from the data directory of one member, after a majority was lost for good: etcd's
+/// <c>--force-new-cluster</c>.
+/// </summary>
+/// <remarks>Safe for use from any thread. No node may run on the directory; it is locked meanwhile.</remarks>
+public static class DataDirectoryRecovery
+{
+    /// <summary>Says how far a member got, so that the best of several survivors can be chosen.</summary>
+    /// <param name="dataDirectory">The member's data directory. Only a torn tail of its log is cut, as by a start.</param>
+    /// <exception cref="DataFolderException">It is no member's, or too much of it is corrupt.</exception>
+    /// <exception cref="FileLockedException">A node runs on it.</exception>
+    /// <exception cref="IOException">It cannot be read.</exception>
+    public static SurvivingMember Inspect(string dataDirectory)
+    {
+        using var survivor = SurvivorFiles.Open(new SystemDisk(), dataDirectory);
+        return survivor.Describe();
+    }
+
+    /// <summary>
+    /// Applies the member's whole log, committed or not, and makes the directory that of the only member of a cluster with
+    /// a new id, in place. The result is durable on return.
+    /// </summary>
+    /// <param name="dataDirectory">The member's data directory.</param>
+    /// <param name="options">What is to change; null keeps name, addresses and revision.</param>
+    /// <param name="cancellationToken">Ends it between two steps.</param>
+    /// <returns>The new member.</returns>
+    /// <remarks>
+    /// Everything is checked before the first change. After a later failure or a crash nothing is lost: no node starts on
+    /// the directory, and calling this again finishes the work.
+    /// </remarks>
+    /// <exception cref="ArgumentException">An option cannot be used, or the directory does not know its own address.</exception>
+    /// <exception cref="DataFolderException">It is no member's, or too much of it is corrupt.</exception>
+    /// <exception cref="FileLockedException">A node runs on it.</exception>
+    /// <exception cref="IOException">It cannot be read or written, or the disk is full.</exception>
+    public static RecoveredMember Recover(
+        string dataDirectory, NewClusterOptions? options = null, CancellationToken cancellationToken = default) =>
+        Recover(new SystemDisk(), dataDirectory, options ?? new NewClusterOptions(), cancellationToken);
+
+    /// <summary>The file that keeps nodes off a directory whose recovery has begun.</summary>
+    internal static string UnfinishedPath(string directory) => Path.Combine(directory, "recover.pending");
+
+    internal static RecoveredMember Recover(
+        Disk disk, string dataDirectory, NewClusterOptions options, CancellationToken cancellationToken)
+    {
+        using var files = SurvivorFiles.Open(disk, dataDirectory);
+        SurvivingMember before = files.Describe();
+        options = options with
+        {
+            Name = options.Name ?? before.Name,
+            RaftAddress = options.RaftAddress ?? before.RaftAddress ?? throw new ArgumentException(
+                $"No configuration in '{files.Directory}' has this member's address. Give its raft address."),
+            ClientUrls = options.ClientUrls ?? before.ClientUrls,
+        };
+        var cluster = new NewCluster(options, files.Identity.BirthId);
+        files.Check(done => options.Progress?.Invoke(done / 2), cancellationToken);
+
+        // From here on the store may hold entries that the old cluster never committed, so the old member must not start.
+        SpaceReserve.GiveUp(disk, files.Directory);
+        disk.Open(UnfinishedPath(files.Directory), DiskFileMode.OpenOrCreate).Dispose();
+        disk.FlushDirectory(files.Directory);
+
+        Store store = files.ApplyLog(done => options.Progress?.Invoke((1 + done) / 2), cancellationToken);
+
+        // At the version that it had: a rollback stays possible, and the leader raises it if its settings say so.
+        cluster.Found(store, files.Log, new KeyspaceStateMachine(store).ClusterVersion);
+        IdentityFile.Write(disk, files.Directory, cluster.Identity);
+        disk.Delete(UnfinishedPath(files.Directory));
+        disk.FlushDirectory(files.Directory);
+
+        SnapshotContent content = SnapshotFile.Describe(store, store.Statistics.FileBytes);
+        return new RecoveredMember(
+            cluster.Identity.ClusterId, cluster.Identity.MemberId, options.Name, options.RaftAddress, content, before);
+    }
+}
+
+/// <summary>
+/// What a data directory says of its member. Of several survivors, the one with the highest <see cref="LastTerm"/>, and
+/// among those with the highest <see cref="LastIndex"/>, has the most.
+/// </summary>
+/// <param name="ClusterId">Its cluster.</param>
+/// <param name="MemberId">Its id there.</param>
+/// <param name="Name">Its name.</param>
+/// <param name="RaftAddress">Its address; null if no configuration in the directory names the member.</param>
+/// <param name="ClientUrls">Where clients reached it.</param>
+/// <param name="LastTerm">The term of the last entry of its log.</param>
+/// <param name="LastIndex">The index of that entry.</param>
+/// <param name="CommitIndex">The last entry that it has recorded as committed. Later ones may be committed too.</param>
+public sealed record SurvivingMember(
+    ulong ClusterId,
+    ulong MemberId,
+    string Name,
+    string? RaftAddress,
+    IReadOnlyList<string> ClientUrls,
+    ulong LastTerm,
+    ulong LastIndex,
+    ulong CommitIndex);
+
+/// <summary>The only member of a cluster that was made from a data directory.</summary>
+/// <param name="ClusterId">The new cluster.</param>
+/// <param name="MemberId">The member's id in it.</param>
+/// <param name="Name">The name to start it with.</param>
+/// <param name="RaftAddress">The address to start it with.</param>
+/// <param name="Content">What it starts with; the length is that of its store file.</param>
+/// <param name="Before">What it was before.</param>
+public sealed record RecoveredMember(
+    ulong ClusterId, ulong MemberId, string Name, string RaftAddress, SnapshotContent Content, SurvivingMember Before);
