@@ -12,6 +12,9 @@ internal static class EtcdErrors
     /// <summary>How the text of a <see cref="ClusterVersionException"/> starts; its message follows.</summary>
     public const string ClusterVersionPrefix = "harmonydb: cluster version too old: ";
 
+    /// <summary>How the text for a key above the limit starts; the message, which names the limit, follows.</summary>
+    public const string KeyTooLargePrefix = "etcdserver: key is too large: ";
+
     public static readonly GrpcStatus EmptyKey = new(GrpcStatusCode.InvalidArgument, "etcdserver: key is not provided");
     public static readonly GrpcStatus RequestTooLarge = new(GrpcStatusCode.InvalidArgument, "etcdserver: request is too large");
     public static readonly GrpcStatus TooManyRequests = new(GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests");
@@ -82,7 +85,8 @@ internal static class EtcdErrors
             InvalidRequestReason.LeaseProvided => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: lease is provided"),
             InvalidRequestReason.KeyNotFound => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: key not found"),
             InvalidRequestReason.InvalidSortOption => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: invalid sort option"),
-            InvalidRequestReason.KeyTooLarge or InvalidRequestReason.RequestTooLarge => RequestTooLarge,
+            InvalidRequestReason.KeyTooLarge => new GrpcStatus(GrpcStatusCode.InvalidArgument, KeyTooLargePrefix + invalid.Message),
+            InvalidRequestReason.RequestTooLarge => RequestTooLarge,
             _ => new GrpcStatus(GrpcStatusCode.InvalidArgument, $"etcdserver: {invalid.Message}"),
         },
 

@@ -28,6 +28,8 @@ internal static class RemoteFailures
                 when failure.Detail.StartsWith(EtcdErrors.ClusterVersionPrefix, StringComparison.Ordinal) =>
                 new ClusterVersionException(failure.Detail[EtcdErrors.ClusterVersionPrefix.Length..]),
             GrpcStatusCode.ResourceExhausted => new TooManyRequestsException(failure.Message, failure),
+            GrpcStatusCode.InvalidArgument when failure.Detail.StartsWith(EtcdErrors.KeyTooLargePrefix, StringComparison.Ordinal) =>
+                new InvalidRequestException(InvalidRequestReason.KeyTooLarge, failure.Message, failure),
             GrpcStatusCode.InvalidArgument => new InvalidRequestException(InvalidRequestReason.Malformed, failure.Message, failure),
             _ => new ServerFailedException(failure.Message, mayHaveHappened: false, failure),
         };
@@ -56,7 +58,7 @@ internal static class RemoteFailures
             [EtcdErrors.FutureRevision.Message] = (message, cause) => new FutureRevisionException(message, cause),
         };
 
-        // KeyTooLarge and RequestTooLarge have one text, and Busy has that of too many requests.
+        // The texts of Malformed and KeyTooLarge vary, and Busy has that of too many requests.
         foreach (var reason in Enum.GetValues<InvalidRequestReason>().Where(r => r is not InvalidRequestReason.Malformed and not InvalidRequestReason.KeyTooLarge))
         {
             var status = EtcdErrors.ToStatus(new InvalidRequestException(reason, ""))!.Value;

@@ -46,7 +46,7 @@ internal static class PutFastPath
     {
         put = default;
         if (!TryTakeField(ref entry, Commands, out var command) || !TryTakeField(ref command, Put, out var fields)
-            || !TryTakeField(ref fields, Key, out var key) || !TryTakeField(ref fields, Value, out var value) || !fields.IsEmpty || key.Length > KeyspaceLayout.KeyBytesMax)
+            || !TryTakeField(ref fields, Key, out var key) || !TryTakeField(ref fields, Value, out var value) || !fields.IsEmpty || key.Length > ClusterVersion.MaxV1KeyBytes)
         {
             return false;
         }

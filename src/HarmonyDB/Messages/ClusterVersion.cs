@@ -15,12 +15,18 @@ internal static class ClusterVersion
     /// <summary>The newest version that this build supports.</summary>
     public const int Newest = V2;
 
+    /// <summary>Longest key, in bytes, that can be put at version 1.</summary>
+    public const int MaxV1KeyBytes = 1 << 10;
+
     /// <summary>The oldest version whose members all apply this command alike.</summary>
-    public static int RequiredBy(Command command) => command.OperationCase <= Command.OperationOneofCase.Alarm ? V1 : V2;
+    public static int RequiredBy(Command command) => command.OperationCase <= Command.OperationOneofCase.Alarm && !PutsLongKey(command.Put, command.Txn) ? V1 : V2;
 
     /// <summary>Reads a version field. It is absent, and so 0, in what release 0.1.0 writes.</summary>
     public static int FromWire(uint field) => (int)Math.Clamp(field, V1, int.MaxValue);
 
     /// <summary>The version field. Version 1 leaves it out, so that the bytes are those of release 0.1.0.</summary>
     public static uint ToWire(int version) => version == V1 ? 0 : (uint)version;
+
+    private static bool PutsLongKey(PutCommand? put, TxnCommand? txn) => put?.Key.Length > MaxV1KeyBytes
+        || (txn is not null && txn.Success.Concat(txn.Failure).Any(static op => PutsLongKey(op.Put, op.Txn)));
 }

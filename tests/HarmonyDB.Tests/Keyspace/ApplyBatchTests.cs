@@ -123,6 +123,7 @@ public sealed class ApplyBatchTests : IDisposable
     [Fact]
     public void Put_LongestKey_IsStored()
     {
+        _keyspace.RaiseClusterVersion();
         var key = Enumerable.Repeat((byte)'k', KeyspaceLayout.KeyBytesMax).ToArray();
         _keyspace.Apply(new Command { Put = new PutCommand { Key = ByteString.CopyFrom(key) } });
         Assert.True(Assert.Single(_keyspace.Everything().KeyValues).Key.Span.SequenceEqual(key));

@@ -47,6 +47,16 @@ internal sealed class KeyspaceFixture : IDisposable
         },
     });
 
+    /// <summary>Applies a configuration at the newest cluster version; a new keyspace is at version 1.</summary>
+    public void RaiseClusterVersion()
+    {
+        var self = new NodeIdentity("n1", "127.0.0.1:4053", [], Guid.AllBitsSet, 0, 0);
+        using var batch = StateMachine.BeginApply();
+        batch.ApplyConfiguration(
+            StateMachine.AppliedIndex + 1, ClusterConfiguration.Initial(1, [self]).WithVersion(ClusterVersion.Newest).ToPayload());
+        batch.Commit();
+    }
+
     public CommandResult Compact(long revision) => Apply(new Command { Compact = new CompactCommand { Revision = revision } });
 
     public CommandResult Sweep() => Apply(new Command { Compact = new CompactCommand { SweepOnly = true } });
@@ -95,7 +105,7 @@ internal sealed class KeyspaceFixture : IDisposable
 
     private (Store Store, KeyspaceStateMachine StateMachine) Open()
     {
-        var store = Store.Open(Path, new StoreOptions { Disk = _disk });
+        var store = Store.Open(Path, new StoreOptions { Disk = _disk, MaxKeyBytes = StoreLimits.MaxKeyBytes });
         return (store, new KeyspaceStateMachine(store));
     }
 }

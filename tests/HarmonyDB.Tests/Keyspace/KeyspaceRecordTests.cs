@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using HarmonyDB.Storage.Tree;
 using Xunit;
 
 namespace HarmonyDB.Tests.Keyspace;
@@ -123,7 +125,8 @@ public sealed class KeyspaceRecordTests
     [Fact]
     public void KeyBytesMax_FitsEveryStoreAndAllThatSettingsAllow()
     {
-        Assert.True(KeyspaceLayout.KeyBytesMax + KeyspaceLayout.LeaseIdBytes <= HarmonyDB.Storage.Tree.StoreLimits.PageBytesMinimum / 16 * 5);
-        Assert.True(KeyspaceLayout.KeyBytesMax >= 1 << 10);
+        Assert.True(KeyspaceLayout.KeyBytesMax + KeyspaceLayout.LeaseIdBytes <= StoreLimits.MaxKeyBytes);
+        Assert.True(
+            ClusterVersion.MaxV1KeyBytes + KeyspaceLayout.LeaseIdBytes <= StoreLimits.MaxInlineKeyBytes(StoreLimits.PageBytesMinimum));
     }
 }

@@ -96,6 +96,7 @@ public sealed class LeaseTests : IDisposable
     [Fact]
     public void Put_LongestKey_FitsBehindItsLease()
     {
+        _keyspace.RaiseClusterVersion();
         Grant(-1, 60);
         _keyspace.Put(new string('k', KeyspaceLayout.KeyBytesMax), "1", lease: -1);
         Assert.Equal(1, Revoke(-1).Deleted);

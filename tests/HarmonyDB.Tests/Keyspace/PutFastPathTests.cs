@@ -17,7 +17,7 @@ public sealed class PutFastPathTests : IDisposable
         ["the lease kept"] = Put(p => p.IgnoreLease = true),
         ["no key"] = Put(p => p.Key = ByteString.Empty),
         ["no value"] = Put(p => p.Value = ByteString.Empty),
-        ["a key that is too long"] = Put(p => p.Key = ByteString.CopyFrom(new byte[KeyspaceLayout.KeyBytesMax + 1])),
+        ["a key that is too long"] = Put(p => p.Key = ByteString.CopyFrom(new byte[ClusterVersion.MaxV1KeyBytes + 1])),
         ["a value beyond two bytes of length"] = Put(p => p.Value = ByteString.CopyFrom(new byte[1 << 14])),
         ["a session without an id"] = OfSession(0, 1, 0),
         ["a request without a sequence"] = OfSession(1, 0, 0),

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Keyspace;
 
@@ -60,11 +59,8 @@ internal static class KeyspaceLayout
     /// <summary>What each command of an entry has room for at least, in bytes, however large the answers to the others are.</summary>
     public const long SmallAnswerBytes = 16 << 10;
 
-    /// <summary>
-    /// Longest key that can be stored, in bytes: what the smallest page takes in <see cref="LeaseKeysTree"/>, whatever the pages of this node's store. Were it the
-    /// store's own limit, nodes with different page sizes would answer differently.
-    /// </summary>
-    public const int KeyBytesMax = (StoreLimits.PageBytesMinimum / 16 * 5) - LeaseIdBytes;
+    /// <summary>Longest key that can be stored, in bytes. The store takes more, as <see cref="LeaseKeysTree"/> needs.</summary>
+    public const int KeyBytesMax = 32 << 10;
 
     /// <summary>Length of a lease's id in the keys of <see cref="LeasesTree"/> and <see cref="LeaseKeysTree"/>.</summary>
     public const int LeaseIdBytes = sizeof(long);

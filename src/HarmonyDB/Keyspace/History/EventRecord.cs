@@ -76,7 +76,7 @@ internal readonly ref struct EventRecord
 
         var rest = stored[1..];
         var keyBytes = Varint.Read(ref rest);
-        if (keyBytes == 0 || keyBytes > (ulong)rest.Length)
+        if (keyBytes is 0 or > KeyspaceLayout.KeyBytesMax || keyBytes > (ulong)rest.Length)
         {
             throw new KeyspaceCorruptException($"The event {at} has a key of {keyBytes} bytes.");
         }

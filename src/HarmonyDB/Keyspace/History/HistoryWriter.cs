@@ -67,7 +67,7 @@ internal sealed class HistoryWriter
     /// <param name="storedLatest">What the tree of latest versions still has of it.</param>
     public void AppendDelete(HistoryKey at, ReadOnlySpan<byte> key, Predecessor version, ReadOnlySpan<byte> storedLatest)
     {
-        Span<byte> stored = stackalloc byte[EventRecord.StoredBytesMax(KeyspaceLayout.KeyBytesMax, 0)];
+        Span<byte> stored = stackalloc byte[EventRecord.StoredBytesMax(key.Length, 0)];
         Span<byte> deleted = stackalloc byte[Predecessor.StoredBytesMax];
         var head = EventRecord.WriteHead(stored, at, isDelete: true, key, version);
         var length = head + version.Pointers.WriteNext(stored[head..], at, version.At);
@@ -153,8 +153,7 @@ internal sealed class HistoryWriter
     private int LetGo(EventRecord @event)
     {
         // The event lies in pages that change below.
-        Span<byte> key = stackalloc byte[KeyspaceLayout.KeyBytesMax];
-        key = key[..@event.Key.Length];
+        Span<byte> key = stackalloc byte[@event.Key.Length];
         @event.Key.CopyTo(key);
         var (at, isDelete) = (@event.At, @event.IsDelete);
         if (@event.HasPrevious && !TryRemove(@event.Predecessor))
