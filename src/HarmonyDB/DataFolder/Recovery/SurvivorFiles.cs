@@ -37,7 +37,13 @@ internal sealed class SurvivorFiles : IDisposable
                 throw new DataFolderException($"'{directory}' is no data directory: it has no file 'identity'.");
             }
 
-            FolderChecks.RefuseOpenFolder(disk, directory);
+            if (disk is SystemDisk && SystemDisk.FindForeignOwner(Path.Combine(directory, "identity")) is (uint owner, uint self))
+            {
+                throw new DataFolderException(
+                    $"The files in '{directory}' belong to user {owner}, who could not read what user {self} writes there. "
+                    + $"Run this as user {owner}.");
+            }
+
             _held.Push(disk.Lock(Path.Combine(directory, "lock")));
             _held.Push(disk.Lock(NodeFiles.StorePath(directory) + ".lock"));
             Identity = IdentityFile.Read(disk, directory)!;
