@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Akka.Configuration;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Storage.Files;
 using HarmonyDB.Testing;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
@@ -84,7 +85,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task Restore_EndsBeforeAllIsThere_FolderIsNotTakenForANewOne()
+    public async Task Restore_Fails_LeavesNothing_AndWhatACrashLeavesIsNotTakenForANewFolder()
     {
         EmbeddedNode node = await StartAsync("n1");
         await node.PutAsync("a", "1");
@@ -96,6 +97,10 @@ public sealed class MaintenanceTests : IAsyncLifetime
         await File.WriteAllBytesAsync(file, [.. content, .. SHA256.HashData(content)]);
         Assert.Throws<InvalidDataException>(() => SnapshotFile.Restore(file, _folder.File("n2"), "n2", Address("n2"), []));
 
+        Assert.False(Directory.Exists(_folder.File("n2")));
+
+        new SystemDisk().CreateDirectory(_folder.File("n2"));
+        await File.WriteAllTextAsync(SnapshotFile.UnfinishedPath(_folder.File("n2")), "");
         DataFolderException refusal = await Assert.ThrowsAsync<DataFolderException>(() => StartAsync("n2"));
         Assert.Contains("restore it again", refusal.Message, StringComparison.Ordinal);
     }
