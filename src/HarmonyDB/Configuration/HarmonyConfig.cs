@@ -43,62 +43,34 @@ public static class HarmonyConfig
         """);
 
     /// <summary>
-    /// A node's configuration with what an ActorSystem of its own needs beside: remoting that listens at the member's <c>raft-address</c>, frames that hold the largest
-    /// request, TLS if <c>akka.remote.dot-netty.tcp.ssl.certificate.path</c> names a certificate, <see cref="Akka"/>. What the configuration says itself goes before.
+    /// Adds what any ActorSystem with a node needs of remoting: frames that hold the largest request, quick
+    /// reconnection, TLS if a peer certificate is configured, and <see cref="Akka"/>. It chooses neither the provider
+    /// nor the address, and closes nothing. The configuration's own values take precedence.
     /// </summary>
-    /// <param name="config">A <c>harmony</c> section, and an <c>akka</c> section if these defaults do not do.</param>
-    /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
-    public static Config ForActorSystem(Config config)
+    /// <param name="config">Any configuration; its <c>harmony</c> section need not be complete.</param>
+    public static Config ForRemoting(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);
-        var settings = HarmonySettings.From(config);
-        int colon = settings.Self.RaftAddress.LastIndexOf(':');
-        string defaults = $$"""
-            akka {
-              actor.provider = remote
-              loglevel = INFO
-              stdout-loglevel = WARNING
-              log-dead-letters = off
-
-              # Longer than a node takes to stop: with Akka.NET's 5 s the system could end under it.
-              coordinated-shutdown.phases.before-actor-system-terminate.timeout = 15s
-
-              # Less than a request waits: a peer that is back after a failure is asked in time.
-              remote.retry-gate-closed-for = 1s
-
-              # Each node writes only to connections that it has opened. Else, when two connect to each other at once, one may write for ever to one that the other reads no more.
-              remote.use-passive-connections = off
-
-              # A connection that nothing comes through is made anew. TCP alone would try again only after as long as a partition has lasted.
-              remote.transport-failure-detector {
-                implementation-class = "HarmonyDB.Dispatch.RunningTimeFailureDetector, HarmonyDB"
-                heartbeat-interval = 1s
-                acceptable-heartbeat-pause = 10s
-              }
-              remote.dot-netty.tcp.connection-timeout = 3s
-
-              # A thread for what travels between nodes: heartbeats wait for no work on the thread pool. And no message waits for the next to leave with it.
-              remote.default-remote-dispatcher { type = Dispatcher, executor = "HarmonyDB.Dispatch.PinnedThreadExecutorConfigurator, HarmonyDB" }
-              remote.dot-netty.tcp.batching.enabled = off
-
-              remote.dot-netty.tcp {
-                # Else another node of this machine could listen at the same address, and peers reach either.
-                tcp-reuse-addr = off
-                hostname = "{{settings.Self.RaftAddress[..colon]}}"
-                port = {{settings.Self.RaftAddress[(colon + 1)..]}}
-                maximum-frame-size = {{Math.Max(LimitSettings.RequestBytesLargest, settings.Raft.AppendBytesMaximum) + (1 << 20)}}b
-                enable-ssl = {{(UsesTls(config) ? "on" : "off")}}
-                ssl.validate-certificate-hostname = on
-              }
-            }
-            """;
-        return config.WithFallback(Parse(defaults)).WithFallback(Akka);
+        return config.WithFallback(Parse(RemotingDefaults.ForAnySystem(config))).WithFallback(Akka);
     }
+
+    /// <summary>
+    /// <see cref="ForRemoting"/>, and remoting that is on and listens at this member's <c>raft-address</c>, or at
+    /// <c>harmony.peer.listen</c>. The configuration's own values take precedence.
+    /// </summary>
+    /// <param name="config">A <c>harmony</c> section, and an <c>akka</c> section if the defaults do not do.</param>
+    /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
+    public static Config ForActorSystem(Config config) =>
+        ForRemoting(config).WithFallback(Parse(RemotingDefaults.ForOwnSystem(HarmonySettings.From(config))));
 
     /// <summary>
     /// Creates an ActorSystem for a node alone: with the name that its cluster's systems have (<c>harmony.cluster.actor-system</c>) and <see cref="ForActorSystem"/>. Unless the configuration
     /// has <c>akka.loggers</c>, its log goes to the standard output, where what remoting says of a member that is not there comes once a minute instead of each second.
     /// </summary>
+    /// <remarks>
+    /// The system keeps Akka.NET's serializers and remote deployment, for actors of your own.
+    /// <c>NodeActorSystem.CreateAsync</c> makes one whose port takes only HarmonyDB's protocol.
+    /// </remarks>
     /// <param name="config">As for <see cref="ForActorSystem"/>.</param>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
     public static ActorSystem CreateActorSystem(Config config)

@@ -8,6 +8,8 @@ namespace HarmonyDB.Dispatch;
 /// </summary>
 internal sealed class WakeUp
 {
+    private const int MonotonicClock = 1;
+
     // sem_t has 32 bytes on 64-bit systems. Pinned, because threads sleep on its address; nothing has to be released.
     private readonly long[] _semaphore = GC.AllocateArray<long>(8, pinned: true);
     private readonly SemaphoreSlim? _portable;
@@ -46,7 +48,7 @@ internal sealed class WakeUp
         }
     }
 
-    /// <summary>Sleeps about so long at most: a signal ends it sooner, and if the system's clock is set back meanwhile only the next call of <see cref="One"/> does.</summary>
+    /// <summary>Sleeps at most this long on the monotonic clock; a signal may end it sooner.</summary>
     /// <returns>Whether it was woken.</returns>
     public bool TryWait(TimeSpan timeout)
     {
@@ -55,19 +57,23 @@ internal sealed class WakeUp
             return _portable.Wait((int)Math.Ceiling(timeout.TotalMilliseconds));
         }
 
-        (long seconds, long ticks) = Math.DivRem((DateTime.UtcNow + timeout - DateTime.UnixEpoch).Ticks, TimeSpan.TicksPerSecond);
-        return WaitUntil(ref _semaphore[0], new UnixTime((nint)seconds, (nint)(ticks * TimeSpan.NanosecondsPerTick))) == 0;
+        _ = GetTime(MonotonicClock, out TimeSpec now);
+        (long seconds, long nanoseconds) = Math.DivRem(now.Nanoseconds + (long)timeout.TotalNanoseconds, 1_000_000_000);
+        var deadline = new TimeSpec(now.Seconds + (nint)seconds, (nint)nanoseconds);
+        return WaitUntil(ref _semaphore[0], MonotonicClock, deadline) == 0;
     }
 
     private bool TryInitialize()
     {
         try
         {
-            return Initialize(ref _semaphore[0], isShared: 0, value: 0) == 0;
+            // The wait ends at once, and shows that this C library has sem_clockwait.
+            return Initialize(ref _semaphore[0], isShared: 0, value: 1) == 0
+                && WaitUntil(ref _semaphore[0], MonotonicClock, default) == 0;
         }
         catch (Exception e) when (e is EntryPointNotFoundException or DllNotFoundException)
         {
-            // Before version 2.34 of glibc it was in another library.
+            // glibc before 2.34 has these in another library, and musl has no sem_clockwait.
             return false;
         }
     }
@@ -81,9 +87,12 @@ internal sealed class WakeUp
     [DllImport("libc", EntryPoint = "sem_wait")]
     private static extern int Wait(ref long semaphore);
 
-    [DllImport("libc", EntryPoint = "sem_timedwait")]
-    private static extern int WaitUntil(ref long semaphore, in UnixTime deadline);
+    [DllImport("libc", EntryPoint = "sem_clockwait")]
+    private static extern int WaitUntil(ref long semaphore, int clock, in TimeSpec deadline);
+
+    [DllImport("libc", EntryPoint = "clock_gettime")]
+    private static extern int GetTime(int clock, out TimeSpec time);
 
     [StructLayout(LayoutKind.Sequential)]
-    private readonly record struct UnixTime(nint Seconds, nint Nanoseconds);
+    private readonly record struct TimeSpec(nint Seconds, nint Nanoseconds);
 }

@@ -163,6 +163,13 @@ internal sealed partial class NodeLog
     [LoggerMessage(EventId = 40, Level = LogLevel.Warning, Message = "{Text}")]
     public partial void DoubtfulSetting(string text);
 
+    /// <summary>The wall clock stepped back.</summary>
+    [LoggerMessage(
+        EventId = 41, Level = LogLevel.Warning,
+        Message = "The wall clock stepped back by {Seconds:F1} s. Reconnecting to {Peers} unreachable peers; "
+            + "Akka.Remote reports that as a quarantine of UID -1, which is harmless.")]
+    public partial void ClockSteppedBack(double seconds, int peers);
+
     [LoggerMessage(EventId = 11, Level = LogLevel.Information, Message = "{Role} in term {Term}, leader is {Leader}.")]
     private partial void LeaderKnown(Role role, Term term, string leader);
 

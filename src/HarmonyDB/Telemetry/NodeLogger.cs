@@ -12,7 +12,7 @@ internal sealed class NodeLogger : DefaultLogger
     /// <inheritdoc/>
     protected override void Print(LogEvent logEvent)
     {
-        if (_repeats.IsDue(logEvent.LogSource, logEvent.Message.ToString() ?? "", logEvent.Timestamp))
+        if (_repeats.IsDue(logEvent.LogSource, logEvent.Message.ToString() ?? "", Context.System.Scheduler.MonotonicClock))
         {
             base.Print(logEvent);
         }

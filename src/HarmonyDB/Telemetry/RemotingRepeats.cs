@@ -8,13 +8,13 @@ internal sealed class RemotingRepeats
 
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
-    private readonly Dictionary<string, DateTime> _last = [];
+    private readonly Dictionary<string, TimeSpan> _last = [];
 
     /// <summary>Whether a line is to be written.</summary>
     /// <param name="source">Who logs it, as Akka.NET names it.</param>
     /// <param name="text">The line.</param>
-    /// <param name="at">When it came.</param>
-    public bool IsDue(string source, string text, DateTime at)
+    /// <param name="at">When it came, on a monotonic clock.</param>
+    public bool IsDue(string source, string text, TimeSpan at)
     {
         bool isRemoting = source.StartsWith("remoting", StringComparison.Ordinal) || source.Contains("/system/endpointManager/", StringComparison.Ordinal);
         if (!isRemoting)
@@ -22,7 +22,7 @@ internal sealed class RemotingRepeats
             return true;
         }
 
-        if (_last.TryGetValue(text, out DateTime last) && (at - last).Duration() < Interval)
+        if (_last.TryGetValue(text, out TimeSpan last) && at - last < Interval)
         {
             return false;
         }

@@ -9,7 +9,7 @@ public sealed class RemotingRepeatsTests
     private const string Writer = "akka.tcp://harmony@127.0.0.1:4053/system/endpointManager/reliableEndpointWriter-akka.tcp%3A%2F%2Fharmony%40127.0.0.1%3A4063-";
 
     private readonly RemotingRepeats _repeats = new();
-    private DateTime _now = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc);
+    private TimeSpan _now;
 
     [Fact]
     public void MemberIsNotThereForTenMinutes_IsToldOnceAMinute()
