@@ -1,6 +1,8 @@
 using Akka.Actor;
 using HarmonyDB.Configuration;
+using HarmonyDB.Remoting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HarmonyDB.Hosting;
 
@@ -11,6 +13,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     private static readonly TimeSpan TerminateTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Lazy<HarmonyDb> _database;
+    private readonly CancellationToken _stopping;
     private ActorSystem? _own;
     private bool _isStopping;
 
@@ -18,8 +21,11 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     /// <param name="options">What the application said.</param>
     /// <param name="system">The host's ActorSystem; null when it has none.</param>
     /// <param name="loggers">The host's loggers; null when it has none.</param>
-    public HarmonyDbHost(HarmonyDbHostOptions options, ActorSystem? system, ILoggerFactory? loggers)
+    /// <param name="stopping">Ends the wait for the node's own host name.</param>
+    public HarmonyDbHost(
+        HarmonyDbHostOptions options, ActorSystem? system, ILoggerFactory? loggers, CancellationToken stopping)
     {
+        _stopping = stopping;
         _database = new Lazy<HarmonyDb>(() => Start(options, system, loggers));
     }
 
@@ -64,7 +70,9 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     {
         if (options.Configuration is { } configuration)
         {
-            _own = HarmonyConfig.CreateActorSystem(configuration);
+            ILogger logger = (loggers ?? NullLoggerFactory.Instance).CreateLogger("HarmonyDB");
+            _own = NodeActorSystem.CreateAsync(configuration, text => logger.LogWarning("{Text}", text), _stopping)
+                .GetAwaiter().GetResult();
         }
 
         try

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -22,7 +23,10 @@ public static class HarmonyDbServices
 
         // Resolved only when it is needed: its factory may itself ask for the database.
         services.AddSingleton(provider => new HarmonyDbHost(
-            options, options.Configuration is null ? provider.GetService<ActorSystem>() : null, provider.GetService<ILoggerFactory>()));
+            options,
+            options.Configuration is null ? provider.GetService<ActorSystem>() : null,
+            provider.GetService<ILoggerFactory>(),
+            provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None));
         services.AddSingleton(provider => provider.GetRequiredService<HarmonyDbHost>().Database);
         services.AddSingleton<IHarmonyDb>(provider => provider.GetRequiredService<HarmonyDbHost>().Database);
         services.AddSingleton(options);

@@ -1,8 +1,10 @@
+using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.Remoting;
 using HarmonyDB.Server.Connections;
 
 namespace HarmonyDB.Server;
@@ -36,7 +38,9 @@ public sealed class HarmonyNode : IAsyncDisposable
     /// <summary>Ends when the database has stopped, because it was asked to or because a part of it failed.</summary>
     public Task<NodeStopReason> Completion => _database.Completion;
 
-    /// <summary>Starts a node.</summary>
+    /// <summary>
+    /// Starts a node. It first waits for its own host names to resolve, for up to <c>harmony.resolve-timeout</c>.
+    /// </summary>
     /// <param name="config">A <c>harmony</c> section, and an <c>akka</c> section if its defaults do not do; where remoting listens follows from the member's <c>raft-address</c>.</param>
     /// <param name="cancellationToken">Gives up starting.</param>
     /// <returns>Once clients are served. It may have no leader yet.</returns>
@@ -50,13 +54,15 @@ public sealed class HarmonyNode : IAsyncDisposable
         HarmonySettings settings = HarmonySettings.From(config);
 
         // Before anything is started.
-        _ = HarmonyServerOptions.ListenOf(settings);
+        DnsEndPoint listen = HarmonyServerOptions.ListenOf(settings);
         if (settings.Server.Tls is { } tls)
         {
             ServerCertificates.Check(tls);
         }
 
-        ActorSystem system = CreateSystem(config, settings);
+        await LocalHostName.ResolveAsync(listen.Host, settings.ResolveTimeout, Warn, cancellationToken)
+            .ConfigureAwait(false);
+        ActorSystem system = await CreateSystemAsync(config, settings, cancellationToken).ConfigureAwait(false);
         try
         {
             HarmonyDb database = HarmonyDb.Get(system);
@@ -96,24 +102,30 @@ public sealed class HarmonyNode : IAsyncDisposable
 
     private static Task TerminateAsync(ActorSystem system) => system.Terminate().WaitAsync(TerminateTimeout);
 
-    private static ActorSystem CreateSystem(Config config, HarmonySettings settings)
+    // There is no ActorSystem yet; its log would go to the standard output too.
+    private static void Warn(string text) => Console.WriteLine($"[WARNING] {text}");
+
+    private static async Task<ActorSystem> CreateSystemAsync(
+        Config config, HarmonySettings settings, CancellationToken cancellationToken)
     {
         try
         {
-            return HarmonyConfig.CreateActorSystem(config);
+            return await NodeActorSystem.CreateAsync(config, Warn, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e) when (e is not (OutOfMemoryException or ConfigurationProblemException or OperationCanceledException))
         {
             // The innermost exception says why. An AggregateException gives the first that is none itself, and remoting has the one of the socket inside that.
             Exception cause = e.GetBaseException().GetBaseException();
             string reason = cause.Message.TrimEnd('.');
-            string address = settings.Self.RaftAddress;
+            string address = settings.Peer.Listen is { } listen
+                ? $"harmony.peer.listen {listen.Host}:{listen.Port}"
+                : $"the raft-address {settings.Self.RaftAddress}";
             throw cause switch
             {
                 SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse } => new ListenException(
-                    $"Cannot listen at the raft-address {address}: another program has the port. Stop it (another node, perhaps), or change this member's raft-address.", e),
+                    $"Cannot listen at {address}: another program has the port. Stop it (another node, perhaps), or choose another port.", e),
                 SocketException => new ConfigurationProblemException(
-                    $"Cannot listen at the raft-address {address}: {reason}. The member named harmony.name must have an address of this machine."),
+                    $"Cannot listen at {address}: {reason}. The member named harmony.name must have an address of this machine, or harmony.peer.listen must name one."),
                 _ => new ConfigurationProblemException($"The ActorSystem cannot start: {reason}. Check the akka section."),
             };
         }

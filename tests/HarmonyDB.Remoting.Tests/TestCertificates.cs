@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -18,7 +19,9 @@ internal static class TestCertificates
     private static readonly X509Certificate2 Trusted = Authority("trusted");
     private static readonly X509Certificate2 Unknown = Authority("unknown");
 
-    static TestCertificates()
+    // Before any test, since each TLS handshake in this process makes .NET read the variables.
+    [ModuleInitializer]
+    internal static void TrustOwnAuthority()
     {
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Directory.Delete(Folder, recursive: true);
         var roots = Path.Combine(Folder, "roots.pem");

@@ -15,6 +15,9 @@ internal sealed class StartCommand : ICommand
     /// <summary>Name of the hidden option with which a parent process ties a node's life to its own.</summary>
     public const string StopOnStdinClose = "--stop-on-stdin-close";
 
+    // How long a start that is told to stop gets to end in an orderly way.
+    private static readonly TimeSpan MaxStartAfterStop = TimeSpan.FromSeconds(2);
+
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
     private readonly Option<string> _config = new("--config", "-c") { Description = "The node's HOCON file.", HelpName = "FILE", Required = true };
@@ -57,10 +60,6 @@ internal sealed class StartCommand : ICommand
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        // A node that did not stop in time is told of below; the process then ends without waiting for it once more.
-        var config = HarmonyConfig.Parse("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off")
-            .WithFallback(Load(arguments.GetRequiredValue(_config), arguments.GetValue(_set) ?? []));
-
         // Not disposed: the thread that may cancel it outlives this method.
         var inputClosed = new CancellationTokenSource();
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, inputClosed.Token);
@@ -71,7 +70,7 @@ internal sealed class StartCommand : ICommand
 
         try
         {
-            await using var node = await StartAsync(config, stopping.Token);
+            await using var node = await StartUnlessStoppedAsync(arguments, stopping.Token);
             Announce(node);
             return await RunUntilStoppedAsync(node, stopping.Token);
         }
@@ -84,6 +83,20 @@ internal sealed class StartCommand : ICommand
         {
             throw new CommandException(ExitCode.Failed, exception.Message, "looking at its disk; the next start recovers what is durable", exception);
         }
+    }
+
+    // Reading the configuration and recovering the data directory cannot be cancelled, and may take long or block.
+    // Both are safe to abandon: recovery survives a crash at any point.
+    private async Task<HarmonyNode> StartUnlessStoppedAsync(ParseResult arguments, CancellationToken stopping)
+    {
+        Task<HarmonyNode> starting = Task.Factory.StartNew(
+            () => StartAsync(Load(arguments.GetRequiredValue(_config), arguments.GetValue(_set) ?? []), stopping),
+            stopping,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default).Unwrap();
+        await ((Task)starting.WaitAsync(stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAny(starting, Task.Delay(MaxStartAfterStop, CancellationToken.None));
+        return starting.IsCompleted ? await starting : throw new OperationCanceledException(stopping);
     }
 
     private async Task<int> RunUntilStoppedAsync(HarmonyNode node, CancellationToken stopping)
@@ -111,7 +124,9 @@ internal sealed class StartCommand : ICommand
     {
         try
         {
-            return HarmonyConfig.LoadForNode(file, settings, text => _host.Terminal.WriteRemark($"warning: {text}"));
+            // This command stops the node; Akka.NET must not wait for it once more when the process ends.
+            return HarmonyConfig.Parse("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off").WithFallback(
+                HarmonyConfig.LoadForNode(file, settings, text => _host.Terminal.WriteRemark($"warning: {text}")));
         }
         catch (ConfigurationProblemException exception)
         {

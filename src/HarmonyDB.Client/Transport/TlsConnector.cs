@@ -2,6 +2,8 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using HarmonyDB.Tls;
 
 namespace HarmonyDB.Server.Client;
 
@@ -63,13 +65,29 @@ internal sealed class TlsConnector
 
     private static PemFile? FileOf(string option, string? path) => path is null ? null : new PemFile(option, path);
 
-    private SslClientAuthenticationOptions CreateOptions(string host, SslApplicationProtocol protocol) => new()
+    private SslClientAuthenticationOptions CreateOptions(string host, SslApplicationProtocol protocol)
     {
-        TargetHost = host,
-        ApplicationProtocols = [protocol],
-        EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-        CertificateChainPolicy = _authorities?.ParseAuthorities(_authorities.Read()),
-        ClientCertificateContext = _certificate?.ParseCertificate(_certificate.Read(), _key!, _key!.Read()),
-        RemoteCertificateValidationCallback = _skipsVerification ? (_, _, _, _) => true : null,
-    };
+        TrustAnchors? anchors = _authorities?.ParseAnchors(_authorities.Read());
+        return new SslClientAuthenticationOptions
+        {
+            TargetHost = host,
+            ApplicationProtocols = [protocol],
+            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+            CertificateChainPolicy = anchors?.CreatePolicy(TrustAnchors.ServerUsage),
+            ClientCertificateContext = _certificate?.ParseCertificate(_certificate.Read(), _key!, _key!.Read()),
+            RemoteCertificateValidationCallback = _skipsVerification ? (_, _, _, _) => true
+                : anchors is null ? null
+                : (_, _, chain, errors) => Validate(anchors, host, chain, errors),
+        };
+    }
+
+    // Throws, because after a plain false .NET would report only that a callback rejected the certificate.
+    private static bool Validate(TrustAnchors anchors, string host, X509Chain? chain, SslPolicyErrors errors)
+    {
+        string? problem = anchors.FindProblem(chain)
+            ?? (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
+                ? $"it is not for the host {host} (RemoteCertificateNameMismatch)"
+                : null);
+        return problem is null ? true : throw new AuthenticationException($"The remote certificate is invalid: {problem}.");
+    }
 }

@@ -1,9 +1,8 @@
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using HarmonyDB.Configuration;
-using HarmonyDB.Server.Client;
+using HarmonyDB.Tls;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -14,20 +13,12 @@ namespace HarmonyDB.Server.Connections;
 /// <remarks>Safe for use from any thread.</remarks>
 internal sealed partial class ServerCertificates : IDisposable
 {
-    // Certificates are replaced days before they end.
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
-
-    private const int ToldSubjectMax = 200;
-
-    private readonly PemFile _certificateFile;
-    private readonly PemFile _keyFile;
-    private readonly PemFile? _authoritiesFile;
+    private readonly CertificateFiles _files;
+    private readonly string _certificatePath;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly ITimer _timer;
-    private volatile Contents _contents;
-    private int _vainLooks;
-    private bool _isEndTold;
+    private DateTime _loggedEnd;
     private volatile bool _isRefusalTold;
 
     /// <param name="settings">The files.</param>
@@ -36,23 +27,27 @@ internal sealed partial class ServerCertificates : IDisposable
     /// <exception cref="ConfigurationProblemException">The files cannot be used.</exception>
     public ServerCertificates(ServerTlsSettings settings, TimeProvider time, ILogger logger)
     {
-        _certificateFile = new PemFile("harmony.server.tls.cert-file", settings.CertificateFile);
-        _keyFile = new PemFile("harmony.server.tls.key-file", settings.KeyFile);
-        _authoritiesFile = settings.TrustedCaFile is { } path ? new PemFile("harmony.server.tls.trusted-ca-file", path) : null;
+        _certificatePath = settings.CertificateFile;
         _time = time;
         _logger = logger;
         try
         {
-            _contents = Parse(ReadFiles());
+            _files = new CertificateFiles(
+                "harmony.server.tls", settings.CertificateFile, settings.KeyFile, settings.TrustedCaFile);
         }
         catch (PemFileException exception)
         {
             throw new ConfigurationProblemException(exception.Message);
         }
 
+        if (_files.TrustWarning is { } warning)
+        {
+            LogWideTrust(_logger, warning);
+        }
+
         TellIfEnded();
         _timer = time.CreateTimer(_ => Look(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _timer.Change(LookInterval, Timeout.InfiniteTimeSpan);
+        _timer.Change(CertificateFiles.ReloadInterval, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Finds out whether the files can be used.</summary>
@@ -62,82 +57,58 @@ internal sealed partial class ServerCertificates : IDisposable
     /// <summary>Says how a connection is to be secured.</summary>
     public ValueTask<SslServerAuthenticationOptions> OnConnection(TlsHandshakeCallbackContext handshake)
     {
-        var contents = _contents;
+        var contents = _files.Current;
         var caller = handshake.Connection.RemoteEndPoint;
         return ValueTask.FromResult(new SslServerAuthenticationOptions
         {
             ServerCertificateContext = contents.Certificate,
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-            ClientCertificateRequired = contents.Authorities is not null,
-            CertificateChainPolicy = contents.Authorities?.Clone(),
+            ClientCertificateRequired = contents.Anchors is not null,
+            CertificateChainPolicy = contents.Anchors?.CreatePolicy(TrustAnchors.ClientUsage),
 
             // A resumed session has the client's certificate without those of the CAs below the root, and would be refused for that.
-            AllowTlsResume = contents.Authorities is null,
-            RemoteCertificateValidationCallback = contents.Authorities is null ? null
-                : (_, certificate, chain, errors) => errors == SslPolicyErrors.None || Refuse(caller, certificate, chain),
+            AllowTlsResume = contents.Anchors is null,
+            RemoteCertificateValidationCallback = contents.Anchors is not { } anchors ? null
+                : (_, certificate, chain, _) => Admits(caller, anchors.FindProblem(certificate is null ? null : chain)),
         });
     }
 
     /// <summary>Looks at the files no more.</summary>
     public void Dispose() => _timer.Dispose();
 
-    private string[] ReadFiles() => [_certificateFile.Read(), _keyFile.Read(), _authoritiesFile?.Read() ?? ""];
-
-    private Contents Parse(string[] texts) => new(
-        texts, _certificateFile.ParseCertificate(texts[0], _keyFile, texts[1]), _authoritiesFile?.ParseAuthorities(texts[2]));
-
     private void Look()
     {
         _isRefusalTold = false;
-        try
+        if (_files.Reload() is { } problem)
         {
-            var texts = ReadFiles();
-            if (!texts.AsSpan().SequenceEqual(_contents.Texts))
-            {
-                _contents = Parse(texts);
-                _isEndTold = false;
-            }
-
-            _vainLooks = 0;
-        }
-        catch (PemFileException exception)
-        {
-            // While files are replaced one after the other they do not fit: told when they still do not the next time.
-            if (++_vainLooks == 2)
-            {
-                LogUnusable(_logger, exception.Message);
-            }
+            LogUnusable(_logger, problem);
         }
 
         TellIfEnded();
-        _timer.Change(LookInterval, Timeout.InfiniteTimeSpan);
+        _timer.Change(CertificateFiles.ReloadInterval, Timeout.InfiniteTimeSpan);
     }
 
     private void TellIfEnded()
     {
-        var end = _contents.Certificate.TargetCertificate.NotAfter.ToUniversalTime();
-        if (!_isEndTold && end < _time.GetUtcNow())
+        var end = _files.Current.Certificate.TargetCertificate.NotAfter.ToUniversalTime();
+        if (end != _loggedEnd && end < _time.GetUtcNow())
         {
-            _isEndTold = true;
-            LogEnded(_logger, _certificateFile.Path, end);
+            _loggedEnd = end;
+            LogEnded(_logger, _certificatePath, end);
         }
     }
 
-    private bool Refuse(EndPoint? caller, X509Certificate? certificate, X509Chain? chain)
+    private bool Admits(EndPoint? caller, string? problem)
     {
-        // One of them in each interval: whoever reaches the port can cause it.
-        if (!_isRefusalTold)
+        // One line in each interval: anyone who reaches the port can cause it.
+        if (problem is not null && !_isRefusalTold)
         {
             _isRefusalTold = true;
-            var reasons = string.Join(", ", (chain?.ChainStatus ?? []).Select(status => status.Status).Distinct());
-            LogRefusal(_logger, caller, certificate is null ? "it shows no certificate" : $"the certificate of {Printable(certificate.Subject)} does not count ({reasons})");
+            LogRefusal(_logger, caller, problem);
         }
 
-        return false;
+        return problem is null;
     }
-
-    // Strangers write it: it must neither look like lines of our own nor fill the log.
-    private static string Printable(string subject) => string.Concat(subject.Take(ToldSubjectMax).Select(character => char.IsControl(character) ? '?' : character));
 
     [LoggerMessage(EventId = 2, Level = LogLevel.Warning, Message = "The client at {Caller} is refused: {Reason}. Others may be, too; the next is told after ten seconds")]
     private static partial void LogRefusal(ILogger logger, EndPoint? caller, string reason);
@@ -148,5 +119,6 @@ internal sealed partial class ServerCertificates : IDisposable
     [LoggerMessage(EventId = 4, Level = LogLevel.Error, Message = "The certificate in '{Path}' ended at {End:u}: clients refuse it. Put a new one there; no restart is needed")]
     private static partial void LogEnded(ILogger logger, string path, DateTime end);
 
-    private sealed record Contents(string[] Texts, SslStreamCertificateContext Certificate, X509ChainPolicy? Authorities);
+    [LoggerMessage(EventId = 20, Level = LogLevel.Warning, Message = "{Text}")]
+    private static partial void LogWideTrust(ILogger logger, string text);
 }

@@ -136,9 +136,6 @@ public static class HarmonyConfig
         return problems.Count == 0 ? config : throw new ConfigurationProblemException(problems);
     }
 
-    /// <summary>Whether remoting uses TLS: if it is told so, or else if it has a certificate.</summary>
-    internal static bool UsesTls(Config config) => config.GetBoolean($"{Tcp}.enable-ssl", config.GetString($"{Tcp}.ssl.certificate.path", "").Length > 0);
-
     private static (Config Config, HoconDocument Document) ReadFile(string path, Action<string> warn)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);

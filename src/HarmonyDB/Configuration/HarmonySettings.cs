@@ -99,6 +99,12 @@ public sealed partial record HarmonySettings
     /// <summary><c>harmony.server</c>.</summary>
     public required ServerSettings Server { get; init; }
 
+    /// <summary><c>harmony.peer</c>.</summary>
+    public PeerSettings Peer { get; private init; } = new();
+
+    /// <summary>How long a starting node waits for its own host names to resolve.</summary>
+    public TimeSpan ResolveTimeout { get; private init; }
+
     /// <summary>Settings that were accepted but may be mistakes. A node logs them when it starts.</summary>
     public IReadOnlyList<string> Warnings { get; private init; } = [];
 
@@ -148,9 +154,10 @@ public sealed partial record HarmonySettings
             Limits = LimitSettings.From(reader),
             Watch = WatchSettings.From(reader),
             Server = ServerSettings.From(reader, self),
+            Peer = PeerSettings.From(reader, self, reader.Switch("harmony.server.insecure")),
+            ResolveTimeout = reader.Duration("harmony.resolve-timeout", Millisecond, TimeSpan.FromHours(24)),
         };
         settings.CheckTogether(reader.Problems);
-        settings.CheckPeers(reader);
         return reader.Problems.Count == 0
             ? settings with { Warnings = [.. reader.Warnings.Select(ConfigurationProblemException.Printable)] }
             : throw new ConfigurationProblemException([.. reader.Problems.Distinct()]);
@@ -283,20 +290,6 @@ public sealed partial record HarmonySettings
         if (LogSegmentBytes < Limits.RequestBytesMaximum + (64 << 10))
         {
             problems.Add("harmony.log.segment-bytes must hold harmony.limits.max-request-bytes and 64KiB more.");
-        }
-    }
-
-    private void CheckPeers(SettingsReader reader)
-    {
-        string raftHost = Self.RaftAddress[..Self.RaftAddress.LastIndexOf(':')];
-        string listens = reader.Text($"{HarmonyConfig.Tcp}.hostname");
-        bool isLocal = IsLoopback(raftHost) && (listens.Length == 0 || IsLoopback(listens));
-        if (!Server.Insecure && !isLocal && !reader.AuthenticatesPeers)
-        {
-            string open = IsLoopback(raftHost) ? $"{HarmonyConfig.Tcp}.hostname {listens}" : $"raft-address {Self.RaftAddress}";
-            reader.Problems.Add(
-                $"This member's {open} is not loopback, and its peers need no certificate. Anyone who reaches it can read and write everything: "
-                + $"name this node's certificate in {HarmonyConfig.Tcp}.ssl.certificate.path, or set harmony.server.insecure = on if the network is private.");
         }
     }
 }

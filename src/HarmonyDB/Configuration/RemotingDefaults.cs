@@ -1,15 +1,23 @@
+using System.Net;
 using Akka.Configuration;
+using HarmonyDB.Messages;
 
 namespace HarmonyDB.Configuration;
 
 /// <summary>The defaults that HarmonyDB puts under a configuration's <c>akka</c> section.</summary>
 internal static class RemotingDefaults
 {
+    public const string TlsTransport = "HarmonyDB.Remoting.TlsTransport";
+
     // The largest request that any member may allow, and room for its envelope.
     private const int FrameBytes = LimitSettings.RequestBytesLargest + (1 << 20);
 
-    /// <summary>What a node needs in any ActorSystem, an application's too.</summary>
-    public static string ForAnySystem(Config config) => $$"""
+    private static string Tls => $$"""
+
+        {{HarmonyConfig.Tcp}} { enable-ssl = on, transport-class = "{{TlsTransport}}, HarmonyDB" }
+        """;
+
+    private static string Common => $$"""
         # Longer than a node takes to stop: with Akka.NET's 5 s the system could end under it.
         akka.coordinated-shutdown.phases.before-actor-system-terminate.timeout = 15s
 
@@ -46,26 +54,36 @@ internal static class RemotingDefaults
             # Otherwise another node on this machine could listen at the same address, and peers would reach either.
             tcp-reuse-addr = off
 
-            enable-ssl = {{(HarmonyConfig.UsesTls(config) ? "on" : "off")}}
             ssl.validate-certificate-hostname = on
           }
         }
         """;
 
+    /// <summary>What a node needs in any ActorSystem, an application's too.</summary>
+    public static string ForAnySystem(Config config) =>
+        new SettingsReader(config).UsesPeerTls ? Common + Tls : Common;
+
     /// <summary>What a system gets that is made for the node: its provider, log and address.</summary>
     public static string ForOwnSystem(HarmonySettings settings)
     {
-        int colon = settings.Self.RaftAddress.LastIndexOf(':');
+        DnsEndPoint advertised = PeerAddress.Parse(settings.Self.RaftAddress)!;
+        DnsEndPoint listen = settings.Peer.Listen ?? advertised;
+        bool isIpv6 = advertised.Host.Contains(':');
         return $$"""
             akka {
               actor.provider = remote
               loglevel = INFO
               stdout-loglevel = WARNING
               log-dead-letters = off
-              remote.dot-netty.tcp {
-                hostname = "{{settings.Self.RaftAddress[..colon]}}"
-                port = {{settings.Self.RaftAddress[(colon + 1)..]}}
-              }
+            }
+            {{HarmonyConfig.Tcp}} {
+              hostname = "{{listen.Host}}"
+              port = {{listen.Port}}
+              public-hostname = "{{(settings.Peer.Listen is null ? "" : advertised.Host)}}"
+              public-port = {{(settings.Peer.Listen is null ? 0 : advertised.Port)}}
+
+              # Akka.Remote resolves names in one address family: that of this member's own address.
+              dns-use-ipv6 = {{(isIpv6 ? "on" : "off")}}
             }
             """;
     }

@@ -243,11 +243,11 @@ public sealed record ServerSettings
         DnsEndPoint? endpoint = null;
         if (listen.Length > 0)
         {
-            endpoint = reader.TryEndpoint("harmony.server.listen", listen, out DnsEndPoint given) ? given : null;
+            endpoint = reader.Endpoint("harmony.server.listen", listen);
         }
         else if (self.ClientUrls.Count > 0 && Uri.TryCreate(self.ClientUrls[0], UriKind.Absolute, out Uri? first))
         {
-            endpoint = new DnsEndPoint(first.Host, first.Port);
+            endpoint = new DnsEndPoint(first.DnsSafeHost, first.Port);
         }
 
         var settings = new ServerSettings

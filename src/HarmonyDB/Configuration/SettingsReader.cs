@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using HarmonyDB.Messages;
 
 namespace HarmonyDB.Configuration;
 
@@ -23,10 +24,18 @@ internal sealed class SettingsReader
     /// <summary>Values that are accepted, but may not mean what their author thinks.</summary>
     public List<string> Warnings { get; } = [];
 
-    /// <summary>Whether remoting encrypts, and talks to nobody without a certificate that it trusts.</summary>
-    public bool AuthenticatesPeers => Read($"{HarmonyConfig.Tcp}.enable-ssl", () => HarmonyConfig.UsesTls(_config), false)
-        && Switch($"{HarmonyConfig.Tcp}.ssl.require-mutual-authentication", otherwise: true)
-        && !Switch($"{HarmonyConfig.Tcp}.ssl.suppress-validation");
+    /// <summary>Whether remoting encrypts.</summary>
+    public bool UsesPeerTls => Switch(
+        $"{HarmonyConfig.Tcp}.enable-ssl",
+        otherwise: HasPeerPemFiles || Text($"{HarmonyConfig.Tcp}.ssl.certificate.path").Length > 0);
+
+    /// <summary>Whether remoting encrypts, and talks only to peers with a certificate that it trusts.</summary>
+    public bool AuthenticatesPeers => UsesPeerTls && (HasPeerPemFiles
+        || (Switch($"{HarmonyConfig.Tcp}.ssl.require-mutual-authentication", otherwise: true)
+            && !Switch($"{HarmonyConfig.Tcp}.ssl.suppress-validation")));
+
+    /// <summary>Whether peer TLS is configured in <c>harmony.peer.tls</c> rather than in Akka.NET's section.</summary>
+    public bool HasPeerPemFiles => Text("harmony.peer.tls.cert-file").Length > 0;
 
     /// <summary>The text of a single value; empty if it is missing or <c>null</c>.</summary>
     public string Text(string path) => TextOf(path) ?? "";
@@ -95,21 +104,20 @@ internal sealed class SettingsReader
     public TimeSpan? DurationOrOff(string path, TimeSpan minimum, TimeSpan maximum) =>
         IsOff(path) ? null : Duration(path, minimum, maximum);
 
-    /// <summary>A <c>host:port</c> pair, checked but not resolved.</summary>
-    public bool TryEndpoint(string path, string text, out DnsEndPoint endpoint)
+    /// <summary>A <c>host:port</c> pair, checked but not resolved; null if it is rejected.</summary>
+    public DnsEndPoint? Endpoint(string path, string text)
     {
-        int colon = text.LastIndexOf(':');
-        if (colon > 0 && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port)
-            && port is > 0 and <= ushort.MaxValue && Uri.CheckHostName(text[..colon].Trim('[', ']')) != UriHostNameType.Unknown)
+        DnsEndPoint? endpoint = PeerAddress.Parse(PeerAddress.Normalize(text));
+        if (endpoint is null)
         {
-            endpoint = new DnsEndPoint(text[..colon].Trim('[', ']'), port);
-            return true;
+            Problems.Add($"{path} is \"{text}\"; it must be host:port, such as \"127.0.0.1:4053\" or \"[::1]:4053\".");
         }
 
-        Problems.Add($"{path} is \"{text}\"; it must be host:port, such as \"127.0.0.1:4053\".");
-        endpoint = new DnsEndPoint("localhost", 1);
-        return false;
+        return endpoint;
     }
+
+    /// <summary>A list of texts; one text stands for a list of one.</summary>
+    public string[] Texts(string path) => Texts(path, _config.GetValue(path));
 
     /// <summary>The members of the configured list. What is wrong with one is a problem that names its place.</summary>
     public IReadOnlyList<MemberSettings> Members(string path)
@@ -137,13 +145,13 @@ internal sealed class SettingsReader
 
             string name = fields.GetValueOrDefault("name")?.GetString() ?? "";
             string address = fields.GetValueOrDefault("raft-address")?.GetString() ?? "";
-            string[] urls = ClientUrls(place, fields.GetValueOrDefault("client-urls"));
+            string[] urls = Texts($"{place}.client-urls", fields.GetValueOrDefault("client-urls"));
             if (Encoding.UTF8.GetByteCount(name) is 0 or > NameBytesMaximum || name.Any(char.IsControl))
             {
                 Problems.Add($"{place}.name is \"{name}\"; it must have 1 to {NameBytesMaximum} bytes of UTF-8 and no control characters.");
             }
 
-            if (TryEndpoint($"{place}.raft-address", address, out DnsEndPoint endpoint) && IsAnyAddress(endpoint.Host))
+            if (Endpoint($"{place}.raft-address", address) is not null && !PeerAddress.IsReachable(address))
             {
                 Problems.Add($"{place}.raft-address is \"{address}\"; it must be an address that peers can reach this member at.");
             }
@@ -156,41 +164,30 @@ internal sealed class SettingsReader
                 }
             }
 
-            // An IPv6 address needs its brackets before a port.
-            string host = endpoint.Host.Contains(':') ? $"[{endpoint.Host}]" : endpoint.Host;
-            members.Add(new MemberSettings(name, $"{host}:{endpoint.Port}", urls));
+            members.Add(new MemberSettings(name, PeerAddress.Normalize(address), urls));
         }
 
         return true;
     }
 
     /// <summary>Whether peers could reach a member at this <c>host:port</c>.</summary>
-    internal static bool IsPeerAddress(string text)
-    {
-        int colon = text.LastIndexOf(':');
-        return colon > 0 && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port) && port is > 0 and <= ushort.MaxValue
-            && Uri.CheckHostName(text[..colon].Trim('[', ']')) != UriHostNameType.Unknown && !IsAnyAddress(text[..colon].Trim('[', ']'));
-    }
+    internal static bool IsPeerAddress(string text) => PeerAddress.IsReachable(text);
 
     /// <summary>Whether clients could be told this URL.</summary>
     internal static bool IsClientUrl(string text) => Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https";
 
-    private static bool IsAnyAddress(string host) =>
-        IPAddress.TryParse(host, out IPAddress? address) && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
-
     private static bool IsList(HoconValue value) => value.Values.Exists(element => element.IsArray());
 
-    // One URL stands for a list of one.
-    private string[] ClientUrls(string member, HoconValue? value)
+    private string[] Texts(string path, HoconValue? value)
     {
         if (value?.IsObject() == true)
         {
-            Problems.Add($"{member}.client-urls must be a list of URLs, not a section.");
+            Problems.Add($"{path} must be a list, not a section.");
         }
 
         return value is null ? []
             : value.GetString() is { Length: > 0 } single ? [single]
-            : [.. value.GetArray().Select(url => url.GetString() ?? "")];
+            : [.. value.GetArray().Select(item => item.GetString() ?? "")];
     }
 
     // Null if it is missing, or is no single value.

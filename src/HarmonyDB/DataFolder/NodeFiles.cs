@@ -95,7 +95,7 @@ internal sealed class NodeFiles : IDisposable
         {
             FolderChecks.RefuseFile(disk, directory);
             disk.CreateDirectory(directory);
-            FolderChecks.RefuseOpenFolder(disk, directory);
+            FolderChecks.CheckAccess(disk, directory, tell);
             string lockPath = Path.Combine(directory, "lock");
             @lock = disk.Lock(lockPath);
             FolderChecks.RefuseUnreliableFileSystem(disk, directory, lockPath);

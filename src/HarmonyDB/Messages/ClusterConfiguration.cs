@@ -147,6 +147,13 @@ internal sealed class ClusterConfiguration
     /// <summary>The same with a member at another address. Learner or voter, it stays what it is (R10).</summary>
     public ClusterConfiguration WithAddress(MemberId id, string raftAddress) => With(id, member => member.RaftAddress = raftAddress);
 
+    /// <summary>The same with other client URLs for a member.</summary>
+    public ClusterConfiguration WithClientUrls(MemberId id, IReadOnlyList<string> urls) => With(id, member =>
+    {
+        member.ClientUrls.Clear();
+        member.ClientUrls.AddRange(urls);
+    });
+
     /// <summary>The same at another cluster version.</summary>
     public ClusterConfiguration WithVersion(int version) =>
         With(message => message.ClusterVersion = ClusterVersion.ToWire(version));
@@ -175,8 +182,8 @@ internal sealed record ClusterMember(
     /// <summary>Whether a folder has joined as this member.</summary>
     public bool IsBound => BirthId != default;
 
-    /// <summary>Whether it listens at an address. Names of hosts compare without regard to case: a request may bring one in other letters than the node's settings have.</summary>
-    public bool IsAt(string raftAddress) => string.Equals(RaftAddress, raftAddress, StringComparison.OrdinalIgnoreCase);
+    /// <summary>Whether it listens at an address, however that is spelled.</summary>
+    public bool IsAt(string raftAddress) => PeerAddress.AreSame(RaftAddress, raftAddress);
 }
 
 /// <summary>Tells Raft who votes, out of the payload of a configuration entry.</summary>

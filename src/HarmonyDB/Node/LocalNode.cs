@@ -11,6 +11,7 @@ using HarmonyDB.Keyspace;
 using HarmonyDB.Leases;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using HarmonyDB.Remoting;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Files;
@@ -111,6 +112,7 @@ internal sealed class LocalNode
         ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
         var log = new NodeLog(factory.CreateLogger(NodeLog.Category));
         NodeRequirements.Warn(system.Settings.Config, settings, log);
+        RetryGateGuard.Start(system, TimeProvider.System, log);
 
         string? peerProblem = NodeRequirements.PeerProblemOf(system, settings);
         (NodeFiles files, ReplicaRestore restore) = Open(settings, log, peerProblem);
@@ -347,7 +349,8 @@ internal sealed class LocalNode
 
         // akka.tcp, or akka.ssl.tcp with TLS.
         string protocol = _system.Provider.DefaultAddress.Protocol;
-        Func<string, ICanTell> Locator(string actor) => address => _system.ActorSelection($"{protocol}://{_system.Name}@{address}/user/harmony/{actor}");
+        Func<string, ICanTell> Locator(string actor) => address =>
+            _system.ActorSelection($"{protocol}://{_system.Name}@{PeerAddress.Normalize(address)}/user/harmony/{actor}");
         return new NodeParts(
             Log: () => LogActor.Props(files, Settings.LogStallThreshold),
             Storage: () => StorageActor.Props(files, Settings.Store, Settings.LogStallThreshold),

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
-using HarmonyDB.Configuration;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 
@@ -36,12 +35,18 @@ internal sealed class MemberAdministration
             UpdateMember update => (true, update.RaftAddress),
             _ => (false, null),
         };
-        if (hasAddress && (address is null || !SettingsReader.IsPeerAddress(address)))
+        if (hasAddress && (address is null || !PeerAddress.IsReachable(address)))
         {
             throw new MembershipException(
                 MembershipRefusal.BadAddress, $"\"{address}\" is not an address that peers can reach; it must be host:port, such as 10.0.0.4:4053.");
         }
 
+        change = change switch
+        {
+            AddMember add => add with { RaftAddress = PeerAddress.Normalize(add.RaftAddress) },
+            UpdateMember update => update with { RaftAddress = PeerAddress.Normalize(update.RaftAddress) },
+            _ => change,
+        };
         if (change is AddMember && _node.PeerProblem is { } problem)
         {
             throw new InvalidRequestException(InvalidRequestReason.Malformed, $"This node cannot have peers. {problem}");

@@ -2,6 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
+using HarmonyDB.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Telemetry;
 
@@ -61,6 +62,13 @@ internal static class NodeRequirements
             log.TrustsMany(authorities);
         }
 
+        if (new SettingsReader(config) is { UsesPeerTls: true } reader && !PeerTlsSettings.UsesOwnTransport(reader))
+        {
+            log.DoubtfulSetting(
+                "With Akka.Remote's own TLS transport, one failed handshake with a peer terminates this ActorSystem. "
+                + "Create it with HarmonyConfig.ForRemoting, which prevents that.");
+        }
+
         if (HasPeers(settings) && config.GetBoolean("akka.remote.use-passive-connections"))
         {
             log.PassiveConnections();
@@ -70,7 +78,7 @@ internal static class NodeRequirements
     /// <summary>How many authorities of this process can certify peers; 0 when no certificate makes a peer.</summary>
     public static int CountPeerAuthorities(Config config)
     {
-        if (!new SettingsReader(config).AuthenticatesPeers)
+        if (new SettingsReader(config) is not { AuthenticatesPeers: true, HasPeerPemFiles: false })
         {
             return 0;
         }
@@ -123,6 +131,5 @@ internal static class NodeRequirements
     }
 
     private static bool IsAt(string raftAddress, Address remoting) =>
-        raftAddress.Equals($"{remoting.Host}:{remoting.Port}", StringComparison.OrdinalIgnoreCase)
-        || raftAddress.Equals($"[{remoting.Host}]:{remoting.Port}", StringComparison.OrdinalIgnoreCase);
+        PeerAddress.AreSame(raftAddress, $"{remoting.Host}:{remoting.Port}");
 }

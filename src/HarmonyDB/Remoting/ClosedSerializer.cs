@@ -1,5 +1,6 @@
 using System.Runtime.Serialization;
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Serialization;
 
 namespace HarmonyDB.Remoting;
@@ -10,6 +11,12 @@ namespace HarmonyDB.Remoting;
 /// </summary>
 internal sealed class ClosedSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
+    /// <summary>Called by Akka.NET in place of a serializer that has settings.</summary>
+    public ClosedSerializer(ExtendedActorSystem system, Config settings)
+        : this(system)
+    {
+    }
+
     public override int Identifier => 4054;
 
     public override string Manifest(object o) => "";

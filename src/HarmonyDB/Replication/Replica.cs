@@ -28,6 +28,7 @@ internal sealed partial class Replica
     private readonly SnapshotReceiving _receiving;
     private readonly MemberChanges _changes;
     private readonly MemberVersions _versions;
+    private readonly ClientUrlPublisher _clientUrls;
     private readonly DiskSpace _space;
     private readonly Removal _removal;
     private readonly OwnAddress _address = new();
@@ -65,6 +66,7 @@ internal sealed partial class Replica
         _receiving = new SnapshotReceiving(Emit, Send);
         _space = new DiskSpace(Emit);
         _versions = new MemberVersions(Emit);
+        _clientUrls = new ClientUrlPublisher(Emit);
         _removal = new Removal(Emit);
         _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum, options.ReplacesEmptiedAfter);
         if (!restore.Identity.IsBlank)
@@ -185,6 +187,7 @@ internal sealed partial class Replica
             MemberChanges.Locate(_node, configuration, _identity.RaftAddress);
             MemberChanges.Promote(_node, configuration);
             _versions.Tick(_node, configuration, _identity, now);
+            _clientUrls.Tick(_node, configuration, _identity, now);
         }
 
         if (_address.Remind(_node, Configuration, _identity, now) is { } problem)
@@ -216,6 +219,7 @@ internal sealed partial class Replica
             case Hello greeting:
                 _versions.Heard(greeting.Sender, Configuration, _now);
                 Answer(greeting);
+                ClientUrlPublisher.Heard(greeting.Sender, _node, Configuration);
                 break;
             case HelloResponse answer:
                 _versions.Heard(answer.Sender, Configuration, _now);

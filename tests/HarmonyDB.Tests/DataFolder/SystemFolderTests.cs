@@ -52,7 +52,7 @@ public sealed class SystemFolderTests : IDisposable
     [InlineData(UnixFileMode.GroupRead)]
     [InlineData(UnixFileMode.GroupWrite)]
     [InlineData(UnixFileMode.GroupExecute)]
-    public void S17_Open_FolderThatOthersCanEnterOrChange_IsRefusedWithTheRemedy(UnixFileMode others)
+    public void S17_Open_FolderThatOthersCanEnterOrChange_OpensWithAWarning(UnixFileMode others)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -61,14 +61,14 @@ public sealed class SystemFolderTests : IDisposable
 
         Directory.CreateDirectory(Data, Owner);
         File.SetUnixFileMode(Data, Owner | others);
-        Assert.Contains($"chmod 700 '{Data}'", Assert.Throws<DataFolderException>(() => Open(Data)).Message, StringComparison.Ordinal);
-        Assert.Empty(Directory.GetFileSystemEntries(Data));
+        Assert.Contains($"chmod 700 '{Data}'", Assert.Single(WarningsOfOpening()), StringComparison.Ordinal);
+        Assert.Equal(Owner | others, File.GetUnixFileMode(Data));
         File.SetUnixFileMode(Data, Owner);
-        Open(Data).Dispose();
+        Assert.Empty(WarningsOfOpening());
     }
 
     [Fact]
-    public void Refusal34_Open_FolderOfAnotherUser_IsRefusedWithTheRemedy()
+    public void Refusal34_Open_FolderOfAnotherUser_IsRefusedUnlessShared()
     {
         // Only root can give a folder away.
         if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
@@ -86,6 +86,10 @@ public sealed class SystemFolderTests : IDisposable
         AssertRefused(Data, "belongs to user 12345, but this node runs as user 0");
         AssertRefused(Data, $"chown -R 0 '{Data}'");
         Assert.Empty(Directory.GetFileSystemEntries(Data));
+
+        // As Kubernetes' fsGroup leaves a volume.
+        File.SetUnixFileMode(Data, (UnixFileMode)Convert.ToInt32("2770", 8));
+        Assert.Contains("mode 2770", Assert.Single(WarningsOfOpening()), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -139,4 +143,12 @@ public sealed class SystemFolderTests : IDisposable
 
     private static void AssertRefused(string directory, string why) =>
         Assert.Contains(why, Assert.Throws<DataFolderException>(() => Open(directory)).Message, StringComparison.Ordinal);
+
+    private List<string> WarningsOfOpening()
+    {
+        var warnings = new List<string>();
+        FolderChecks.CheckAccess(new SystemDisk(), Data, warnings.Add);
+        Open(Data).Dispose();
+        return warnings;
+    }
 }

@@ -78,11 +78,16 @@ internal sealed class ReplicaCluster
     /// <summary>The process of a node that has applied its whole log ended, and was started again.</summary>
     /// <param name="name">The node.</param>
     /// <param name="raftAddress">The address that its settings have now, if it is another one.</param>
-    public void Restart(string name, string? raftAddress = null)
+    /// <param name="clientUrls">The client URLs that its settings have now, if they are other ones.</param>
+    public void Restart(string name, string? raftAddress = null, string[]? clientUrls = null)
     {
         Node former = _nodes[name];
         ReplicaView view = former.Replica.View;
-        NodeIdentity identity = view.Identity with { RaftAddress = raftAddress ?? view.Identity.RaftAddress };
+        NodeIdentity identity = view.Identity with
+        {
+            RaftAddress = raftAddress ?? view.Identity.RaftAddress,
+            ClientUrls = clientUrls ?? view.Identity.ClientUrls,
+        };
         LogIndex firstIndex = former.Log.Count > 0 ? former.Log[0].Index : view.LastIndex.Next;
         var restore = new ReplicaRestore(
             identity, view.Configuration, former.Replica.Node!.ConfigurationIndex, new HardState(view.Term, view.Leader, view.Commit), firstIndex, view.LastIndex,

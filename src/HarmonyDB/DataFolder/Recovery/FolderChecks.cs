@@ -48,8 +48,8 @@ internal static class FolderChecks
         }
     }
 
-    /// <summary>Refuses a folder of another user, or one that others can enter or change.</summary>
-    public static void RefuseOpenFolder(Disk disk, string directory)
+    /// <summary>Rejects another user's directory unless it is shared; warns if others have access.</summary>
+    public static void CheckAccess(Disk disk, string directory, Action<string> warn)
     {
         const UnixFileMode Others = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
             | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
@@ -58,16 +58,20 @@ internal static class FolderChecks
             return;
         }
 
-        if (SystemDisk.FindForeignOwner(directory) is (uint owner, uint self))
+        // A volume with Kubernetes' fsGroup belongs to root, and the node writes to it through its group.
+        UnixFileMode mode = File.GetUnixFileMode(directory);
+        bool isShared = (mode & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite)) != 0;
+        if (SystemDisk.FindForeignOwner(directory) is (uint owner, uint self) && !isShared)
         {
             throw new DataFolderException(
                 $"The data folder '{directory}' belongs to user {owner}, but this node runs as user {self}: one of them could lock the other out of it. "
                 + $"Run the node as user {owner}, or: chown -R {self} '{directory}'");
         }
 
-        if ((File.GetUnixFileMode(directory) & Others) != 0)
+        if ((mode & Others) != 0)
         {
-            throw new DataFolderException($"Other users can enter the data folder '{directory}'. Run: chmod 700 '{directory}'");
+            warn($"Other users have access to the data directory '{directory}' (mode {Convert.ToString((int)mode, 8)}). "
+                + $"If that is not intended, run: chmod 700 '{directory}'");
         }
     }
 

@@ -3,7 +3,7 @@ using System.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace HarmonyDB.Server.Client;
+namespace HarmonyDB.Tls;
 
 /// <summary>A file in PEM.</summary>
 /// <param name="Setting">What names it, for those who read of its faults.</param>
@@ -28,6 +28,11 @@ internal sealed record PemFile(string Setting, string Path)
     public SslStreamCertificateContext ParseCertificate(string text, PemFile keyFile, string key)
     {
         var chain = ParseCertificates(text);
+        if (UnsupportedKeyType(chain[0]) is { } type)
+        {
+            throw Fault($"has a key of the unsupported type {type}. Use a certificate with an RSA or ECDSA key.");
+        }
+
         if (key.Contains("ENCRYPTED", StringComparison.Ordinal))
         {
             throw keyFile.Fault("has a passphrase. Write it without one: openssl pkey -in KEY -out NEW_KEY.");
@@ -50,25 +55,20 @@ internal sealed record PemFile(string Setting, string Path)
         }
     }
 
-    /// <summary>What makes certificates count that come from the CAs in this file's text, and no others. Nothing is looked up elsewhere for it.</summary>
+    /// <summary>The certificates in this file's text, each of them a trust anchor.</summary>
     /// <exception cref="PemFileException">There is none.</exception>
-    public X509ChainPolicy ParseAuthorities(string text)
-    {
-        var authorities = ParseCertificates(text);
-        if (!authorities.Any(a => a.SubjectName.RawData.AsSpan().SequenceEqual(a.IssuerName.RawData)))
-        {
-            throw Fault("has no certificate of a root CA, only of ones below it. Add the root's.");
-        }
+    public TrustAnchors ParseAnchors(string text) => new(ParseCertificates(text));
 
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
-        policy.CustomTrustStore.AddRange(authorities);
-        return policy;
-    }
+    // .NET's TLS signs only with RSA and ECDSA keys.
+    private static string? UnsupportedKeyType(X509Certificate2 certificate) => certificate.PublicKey.Oid.Value switch
+    {
+        "1.2.840.113549.1.1.1" or "1.2.840.10045.2.1" => null,
+        "1.3.101.112" => "Ed25519",
+        "1.3.101.113" => "Ed448",
+        "1.2.840.113549.1.1.10" => "RSA-PSS",
+        "1.2.840.10040.4.1" => "DSA",
+        var oid => certificate.PublicKey.Oid.FriendlyName ?? oid,
+    };
 
     private X509Certificate2Collection ParseCertificates(string text)
     {

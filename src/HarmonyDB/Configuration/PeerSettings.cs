@@ -1,0 +1,114 @@
+using System.Net;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Configuration;
+
+/// <summary><c>harmony.peer</c>: the port that the other members connect to.</summary>
+public sealed record PeerSettings
+{
+    /// <summary>Where remoting listens; null for this member's <c>raft-address</c>.</summary>
+    public DnsEndPoint? Listen { get; init; }
+
+    /// <summary>TLS from PEM files; null if there is none, or it is configured in the <c>akka</c> section.</summary>
+    public PeerTlsSettings? Tls { get; init; }
+
+    internal static PeerSettings From(SettingsReader reader, MemberSettings self, bool isInsecure)
+    {
+        const string ListenPath = "harmony.peer.listen";
+        const string HostnamePath = $"{HarmonyConfig.Tcp}.hostname";
+        string listen = reader.Text(ListenPath);
+        var settings = new PeerSettings
+        {
+            Listen = listen.Length > 0 ? reader.Endpoint(ListenPath, listen) : null,
+            Tls = PeerTlsSettings.From(reader),
+        };
+
+        (string Setting, string? Host)[] hosts =
+        [
+            ($"raft-address {self.RaftAddress}", PeerAddress.Parse(self.RaftAddress)?.Host),
+            ($"{ListenPath} {listen}", settings.Listen?.Host),
+            ($"{HostnamePath} {reader.Text(HostnamePath)}", reader.Text(HostnamePath)),
+        ];
+        string? open = Array.Find(hosts, h => h.Host is { Length: > 0 } && !HarmonySettings.IsLoopback(h.Host)).Setting;
+        if (open is not null && !isInsecure && !reader.AuthenticatesPeers)
+        {
+            reader.Problems.Add(
+                $"This member's {open} is not loopback, and its peers need no certificate. Anyone who reaches it can "
+                + "read and write everything: set cert-file, key-file and trusted-ca-file in harmony.peer.tls, or "
+                + "harmony.server.insecure = on if the network is private.");
+        }
+
+        return settings;
+    }
+}
+
+/// <summary><c>harmony.peer.tls</c>: mutual TLS between the members. All files are PEM.</summary>
+public sealed record PeerTlsSettings
+{
+    internal const string Section = "harmony.peer.tls";
+
+    private PeerTlsSettings()
+    {
+    }
+
+    /// <summary>This node's certificate, for server and client authentication.</summary>
+    public required string CertificateFile { get; init; }
+
+    /// <summary>Its private key, without a passphrase.</summary>
+    public required string KeyFile { get; init; }
+
+    /// <summary>The certificates that peers' certificates must come from; each is a trust anchor.</summary>
+    public required string TrustedCaFile { get; init; }
+
+    /// <summary>A peer's certificate must have one of these names; empty allows any certificate of the CAs.</summary>
+    public required IReadOnlyList<string> AllowedNames { get; init; }
+
+    internal static PeerTlsSettings? From(SettingsReader reader)
+    {
+        var settings = new PeerTlsSettings
+        {
+            CertificateFile = reader.FilePath($"{Section}.cert-file"),
+            KeyFile = reader.FilePath($"{Section}.key-file"),
+            TrustedCaFile = reader.FilePath($"{Section}.trusted-ca-file"),
+            AllowedNames = reader.Texts($"{Section}.allowed-names"),
+        };
+        (string Name, bool IsSet)[] parts =
+        [
+            ("cert-file", settings.CertificateFile.Length > 0),
+            ("key-file", settings.KeyFile.Length > 0),
+            ("trusted-ca-file", settings.TrustedCaFile.Length > 0),
+            ("allowed-names", settings.AllowedNames.Count > 0),
+        ];
+        if (Array.Find(parts, part => part.IsSet).Name is not { } given)
+        {
+            return null;
+        }
+
+        string? problem =
+            !parts[..3].All(part => part.IsSet)
+                ? $"{given} is set, and peer TLS needs all of cert-file, key-file and trusted-ca-file"
+            : settings.AllowedNames.FirstOrDefault(name => !IsNamePattern(name)) is { } wrong
+                ? $"allowed-names has \"{wrong}\"; give a list of names, IP addresses or patterns like *.example.org"
+            : reader.Text($"{HarmonyConfig.Tcp}.ssl.certificate.path").Length > 0
+                ? $"cert-file is set, and so is {HarmonyConfig.Tcp}.ssl.certificate.path; remove one of them"
+            : !reader.UsesPeerTls || !UsesOwnTransport(reader)
+                ? "cert-file would be ignored. Create the ActorSystem with HarmonyConfig.ForRemoting, and leave "
+                    + $"enable-ssl and transport-class in {HarmonyConfig.Tcp} unset"
+            : null;
+        if (problem is not null)
+        {
+            reader.Problems.Add($"{Section}.{problem}.");
+        }
+
+        return settings;
+    }
+
+    /// <summary>Whether TLS goes through HarmonyDB's wrapper of the transport, or will by default.</summary>
+    internal static bool UsesOwnTransport(SettingsReader reader) =>
+        reader.Text($"{HarmonyConfig.Tcp}.transport-class") is var name
+        && (name.Length == 0 || name.Split(',')[0].Trim() == RemotingDefaults.TlsTransport);
+
+    private static bool IsNamePattern(string name) =>
+        name.Length > 0 && !name.Contains(',') && name.LastIndexOf('*') is var star
+        && (star < 0 || (star == 0 && name is ['*', '.', _, ..]));
+}

@@ -1,0 +1,57 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using HarmonyDB.Tls;
+
+namespace HarmonyDB.Remoting;
+
+/// <summary>Decides whether a certificate is a peer's, by <c>harmony.peer.tls</c> alone.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> allowedNames)
+{
+    /// <summary>Why a certificate is rejected; null if it is accepted.</summary>
+    /// <param name="certificate">The peer's certificate.</param>
+    /// <param name="presented">Other certificates that the peer sent.</param>
+    /// <param name="dialedHost">The host that this node connected to; null if the peer connected.</param>
+    public string? FindProblem(X509Certificate2 certificate, X509Certificate2Collection presented, string? dialedHost)
+    {
+        CertificateFiles.Contents contents = files.Current;
+        TrustAnchors anchors = contents.Anchors!;
+        using var chain = new X509Chain
+        {
+            ChainPolicy = anchors.CreatePolicy(dialedHost is null ? TrustAnchors.ClientUsage : TrustAnchors.ServerUsage),
+        };
+        chain.ChainPolicy.ExtraStore.AddRange(presented);
+
+        // Akka.Remote cannot send intermediates. Peers usually have the same ones as this node.
+        chain.ChainPolicy.ExtraStore.AddRange(contents.Certificate.IntermediateCertificates.ToArray());
+        _ = chain.Build(certificate);
+        string? problem = anchors.FindProblem(chain);
+        foreach (X509ChainElement element in chain.ChainElements)
+        {
+            element.Certificate.Dispose();
+        }
+
+        string subject = $"the certificate of {TrustAnchors.SubjectOf(certificate)}";
+        return problem
+            ?? (dialedHost is not null && !certificate.MatchesHostname(dialedHost)
+                ? $"{subject} is not for the host {dialedHost}"
+                : allowedNames.Count > 0 && !NamesOf(certificate).Any(name => allowedNames.Any(a => Matches(a, name)))
+                    ? $"{subject} has none of the names in harmony.peer.tls.allowed-names"
+                    : null);
+    }
+
+    private static IEnumerable<string> NamesOf(X509Certificate2 certificate) => certificate.Extensions
+        .OfType<X509SubjectAlternativeNameExtension>()
+        .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => ip.ToString())))
+        .Concat(
+            from part in certificate.SubjectName.EnumerateRelativeDistinguishedNames()
+            where !part.HasMultipleElements && part.GetSingleElementType().Value == "2.5.4.3"
+            select part.GetSingleElementValue() ?? "");
+
+    // A leading * stands for exactly one label.
+    private static bool Matches(string allowed, string name) =>
+        allowed.StartsWith('*')
+            ? name.IndexOf('.') is > 0 and var dot && name[dot..].Equals(allowed[1..], StringComparison.OrdinalIgnoreCase)
+            : name.Equals(allowed, StringComparison.OrdinalIgnoreCase)
+                || (allowed.Contains(':') && IPAddress.TryParse(allowed, out IPAddress? ip) && name == ip.ToString());
+}

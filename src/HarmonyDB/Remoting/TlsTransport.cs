@@ -1,0 +1,164 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.IO;
+using Akka.Remote.Transport;
+using Akka.Remote.Transport.DotNetty;
+using HarmonyDB.Configuration;
+using HarmonyDB.Tls;
+
+namespace HarmonyDB.Remoting;
+
+/// <summary>Akka.Remote's TCP transport with TLS, hosted in a small ActorSystem of its own.</summary>
+/// <remarks>
+/// When an outbound TLS handshake fails, the transport runs the coordinated shutdown of its ActorSystem. One peer with
+/// an expired certificate, or one that dies during a handshake, would stop every node that connects to it. Here that
+/// shutdown runs in a system where it does nothing. That system also carries the <see cref="DotNettySslSetup"/> for
+/// <c>harmony.peer.tls</c>, so configuration alone is enough to turn it on.
+/// </remarks>
+internal sealed class TlsTransport : Transport
+{
+    private const string TcpTransport = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote";
+
+    private const string HostDefaults = """
+        akka {
+          actor.provider = local
+          loggers = []
+          stdout-loglevel = OFF
+          log-dead-letters = off
+          scheduler.tick-duration = 100ms
+          coordinated-shutdown {
+            terminate-actor-system = off
+            run-by-actor-system-terminate = off
+            run-by-clr-shutdown-hook = off
+          }
+        }
+        """;
+
+    private readonly ActorSystem _host;
+    private readonly Transport _tcp;
+
+    /// <summary>Called by Akka.Remote, for <c>transport-class</c>.</summary>
+    /// <exception cref="ConfigurationProblemException">The files in <c>harmony.peer.tls</c> cannot be used.</exception>
+    public TlsTransport(ActorSystem system, Config config)
+    {
+        (System, Config) = (system, config);
+        ILoggingAdapter log = Logging.GetLogger(system, "HarmonyDB.Remoting");
+        ActorSystemSetup setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(
+            HarmonyConfig.Parse($"{HostDefaults}\nakka.loglevel = {system.Settings.LogLevel}")));
+        CertificateFiles? files = null;
+        if (PeerTlsSettings.From(new SettingsReader(system.Settings.Config)) is { } tls)
+        {
+            files = Open(tls);
+            setup = setup.WithSetup(CreateSslSetup(files, new PeerTrust(files, tls.AllowedNames)));
+        }
+        else if (system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } own)
+        {
+            setup = setup.WithSetup(own.Value);
+        }
+
+        _host = ActorSystem.Create(system.Name, setup);
+        system.WhenTerminated.ContinueWith(_ => _host.Terminate(), TaskScheduler.Default);
+        try
+        {
+            IActorRef forwarder = _host.ActorOf(Props.Create(() => new LogForwarder(system.EventStream)));
+            _host.EventStream.Subscribe(forwarder, typeof(LogEvent));
+            _tcp = (Transport)Activator.CreateInstance(Type.GetType(TcpTransport, throwOnError: true)!, _host, config)!;
+        }
+        catch
+        {
+            _host.Terminate();
+            throw;
+        }
+
+        if (files is not null)
+        {
+            Watch(files, log);
+        }
+    }
+
+    public override string SchemeIdentifier => _tcp.SchemeIdentifier;
+
+    public override long MaximumPayloadBytes => _tcp.MaximumPayloadBytes;
+
+    /// <exception cref="ConfigurationProblemException">The files cannot be used.</exception>
+    public static CertificateFiles Open(PeerTlsSettings tls)
+    {
+        try
+        {
+            return new CertificateFiles(PeerTlsSettings.Section, tls.CertificateFile, tls.KeyFile, tls.TrustedCaFile);
+        }
+        catch (PemFileException e)
+        {
+            throw new ConfigurationProblemException(e.Message);
+        }
+    }
+
+    public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen() => _tcp.Listen();
+
+    public override bool IsResponsibleFor(Address remote) => _tcp.IsResponsibleFor(remote);
+
+    public override Task<AssociationHandle> Associate(Address remoteAddress) => _tcp.Associate(remoteAddress);
+
+    public override Task<bool> Shutdown() => _tcp.Shutdown();
+
+    private static DotNettySslSetup CreateSslSetup(CertificateFiles files, PeerTrust trust)
+    {
+        return DotNettySslSetup.FromSource(
+            TlsCertificateSource.FromCallback(() => files.Current.Certificate.TargetCertificate),
+            suppressValidation: false,
+            requireMutualAuthentication: true,
+            validateCertificateHostname: true,
+            Validate);
+
+        // The errors are those of the process-wide trust store, which does not count here.
+        bool Validate(X509Certificate2? certificate, X509Chain? chain, string peer, SslPolicyErrors _, ILoggingAdapter log)
+        {
+            // An outbound connection names its peer by an Akka address, an inbound one by its socket's endpoint.
+            string? dialedHost = peer.Contains("://", StringComparison.Ordinal) ? new Uri(peer).DnsSafeHost : null;
+            string? problem = certificate is null
+                ? "it shows no certificate"
+                : trust.FindProblem(certificate, chain?.ChainPolicy.ExtraStore ?? [], dialedHost);
+            if (problem is not null)
+            {
+                log.Error("The peer at {0} is rejected: {1}.", peer, problem);
+            }
+
+            return problem is null;
+        }
+    }
+
+    private void Watch(CertificateFiles files, ILoggingAdapter log)
+    {
+        if (files.TrustWarning is { } warning)
+        {
+            log.Warning("{0}.", warning);
+        }
+
+        _host.Scheduler.Advanced.ScheduleRepeatedly(CertificateFiles.ReloadInterval, CertificateFiles.ReloadInterval, () =>
+        {
+            if (files.Reload() is { } problem)
+            {
+                log.Error("The new files for peer TLS cannot be used, so the old ones stay in use: {0}", problem);
+            }
+        });
+    }
+
+    private sealed class LogForwarder : ReceiveActor
+    {
+        public LogForwarder(EventStream target)
+        {
+            Receive<LogEvent>(logEvent =>
+            {
+                // It would announce a shutdown that does not happen.
+                if (logEvent.LogClass != typeof(CoordinatedShutdown))
+                {
+                    target.Publish(logEvent);
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using Akka.Actor;
+using Akka.TestKit;
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+using HarmonyDB.Server;
+using Xunit;
+
+namespace HarmonyDB.Remoting.Tests;
+
+/// <summary>What the peer port of a node takes from an ordinary ActorSystem.</summary>
+public sealed class PeerPortTests : NodeSystems
+{
+    private static int _jsonObjects;
+    private static int _deployedActors;
+
+    public PeerPortTests() => (_jsonObjects, _deployedActors) = (0, 0);
+
+    [Fact]
+    public async Task OwnSystem_TakesTheProtocolAndNothingElse()
+    {
+        string address = $"127.0.0.1:{FreePort()}";
+        await using HarmonyNode node =
+            await HarmonyNode.StartAsync(NodeConfig($"harmony.server.listen = \"127.0.0.1:{FreePort()}\"", address));
+        await node.Database.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+        ActorSystem other = Create(NodeConfig());
+        TestProbe responses = CreateTestProbe();
+        other.ActorOf(Props.Create(() => new Forwarder(responses.Ref, "raft")), "harmony");
+
+        ActorSelection raft = SendOtherMessages(other, address);
+        raft.Tell(PoisonPill.Instance, ActorRefs.NoSender);
+        raft.Tell(new Identify(1), other.ActorOf(Props.Create(() => new Forwarder(responses.Ref, null))));
+
+        // Messages are processed in order, so the response to this one comes after any effect of the others.
+        var self = new NodeIdentity("n2", $"127.0.0.1:{RemoteSystem.AddressOf(other).Port}", [], Guid.NewGuid(), 0, 0);
+        raft.Tell(new Hello(self, []), ActorRefs.NoSender);
+
+        Assert.Equal("n1", (await responses.ExpectMsgAsync<HelloResponse>()).Sender.Name);
+        await node.Database.PutAsync("a"u8.ToArray(), "2"u8.ToArray());
+        Assert.Equal((0, 0), (_jsonObjects, _deployedActors));
+    }
+
+    [Fact]
+    public async Task ApplicationsSystem_KeepsJsonAndRemoteDeployment()
+    {
+        string address = $"127.0.0.1:{FreePort()}";
+        Create(NodeConfig(raftAddress: address));
+
+        SendOtherMessages(Create(NodeConfig()), address);
+
+        await AwaitConditionAsync(() => (_jsonObjects, _deployedActors) == (1, 1));
+    }
+
+    private static ActorSelection SendOtherMessages(ActorSystem from, string address)
+    {
+        Address target = Address.Parse($"akka.tcp://harmony@{address}");
+        ActorSelection raft = from.ActorSelection($"{target}/user/harmony/raft");
+        from.ActorOf(Props.Create<Deployed>().WithDeploy(Deploy.None.WithScope(new RemoteScope(target))));
+        raft.Tell(new JsonObject(), ActorRefs.NoSender);
+        return raft;
+    }
+
+    public sealed class JsonObject
+    {
+        // Only deserialization sets it.
+        public int Value
+        {
+            get => 1;
+            set => Interlocked.Add(ref _jsonObjects, value);
+        }
+    }
+
+    public sealed class Deployed : ReceiveActor
+    {
+        public Deployed() => Interlocked.Increment(ref _deployedActors);
+    }
+}
