@@ -95,7 +95,7 @@ internal static class SettingNames
         }
 
         string suffix = $".{leaf}";
-        return Array.Find(settings, setting => setting.EndsWith(suffix, StringComparison.Ordinal));
+        return Array.FindLast(settings, setting => setting.EndsWith(suffix, StringComparison.Ordinal));
     }
 
     private static string CommonPrefix(IEnumerable<string> paths) => string.Join('.', paths

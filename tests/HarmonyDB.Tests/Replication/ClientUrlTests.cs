@@ -1,4 +1,5 @@
 using HarmonyDB.Messages;
+using HarmonyDB.Raft;
 using Xunit;
 
 namespace HarmonyDB.Tests.Replication;
@@ -9,20 +10,28 @@ public sealed class ClientUrlTests
     private static readonly TimeSpan AWhile = TimeSpan.FromSeconds(5);
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    public void Restart_WithOtherUrls_PublishesThemOnce(int members)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Restart_WithOtherUrls_PublishesThemOnce(bool becomesLeader)
     {
-        string[] names = [.. Enumerable.Range(1, members).Select(i => $"n{i}")];
+        string[] names = ["n1", "n2", "n3"];
         var cluster = new ReplicaCluster(names);
         cluster.Run(AWhile);
-        string name = members == 1 ? "n1" : ReplicaCluster.Follower(cluster);
+        string name = ReplicaCluster.Follower(cluster);
 
         // The first announcements are lost.
         cluster.Loses = (_, _, message) => message is Hello;
         cluster.Restart(name, clientUrls: Urls);
         cluster.Run(AWhile);
-        cluster.Loses = (_, _, _) => false;
+        if (becomesLeader)
+        {
+            cluster.Transfer(new MemberId(cluster[name].Replica.View.Identity.MemberId));
+        }
+        else
+        {
+            cluster.Loses = (_, _, _) => false;
+        }
+
         cluster.Run(AWhile);
         int entries = cluster.Leader.Log.Count;
         cluster.Run(AWhile);
