@@ -1,7 +1,9 @@
+using System.Text.RegularExpressions;
+
 namespace HarmonyDB.Telemetry;
 
 /// <summary>Lets what remoting repeats word for word through once a minute, and all else always. For one thread.</summary>
-internal sealed class RemotingRepeats
+internal sealed partial class RemotingRepeats
 {
     /// <summary>Most lines that are known at a time. More different ones in a minute are let through again sooner.</summary>
     public const int LinesMaximum = 1000;
@@ -16,11 +18,15 @@ internal sealed class RemotingRepeats
     /// <param name="at">When it came, on a monotonic clock.</param>
     public bool IsDue(string source, string text, TimeSpan at)
     {
-        bool isRemoting = source.StartsWith("remoting", StringComparison.Ordinal) || source.Contains("/system/endpointManager/", StringComparison.Ordinal);
-        if (!isRemoting)
+        bool isTransport = source.StartsWith("Tcp", StringComparison.Ordinal);
+        if (!isTransport && !source.StartsWith("remoting", StringComparison.Ordinal)
+            && !source.Contains("/system/endpointManager/", StringComparison.Ordinal))
         {
             return true;
         }
+
+        // The transport's lines, such as those of failed TLS handshakes, differ in each connection's port and id.
+        text = isTransport ? ConnectionDetails().Replace(text, "") : text;
 
         if (_last.TryGetValue(text, out TimeSpan last) && at - last < Interval)
         {
@@ -35,4 +41,7 @@ internal sealed class RemotingRepeats
         _last[text] = at;
         return true;
     }
+
+    [GeneratedRegex(@":[0-9]{5}\b|\(Id=\w+\)")]
+    private static partial Regex ConnectionDetails();
 }

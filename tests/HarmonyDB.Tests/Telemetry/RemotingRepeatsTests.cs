@@ -25,6 +25,16 @@ public sealed class RemotingRepeatsTests
     }
 
     [Fact]
+    public void FailedHandshakes_WithOnePeer_AreLoggedOnce()
+    {
+        const string Source = "TcpServerHandler (akka://harmony)";
+
+        Assert.True(_repeats.IsDue(Source, "Failed on [10.0.0.1:4053->10.0.0.2:50001](Id=0a1b2c3d)", _now));
+        Assert.False(_repeats.IsDue(Source, "Failed on [10.0.0.1:4053->10.0.0.2:50002](Id=4e5f6a7b)", _now));
+        Assert.True(_repeats.IsDue(Source, "Failed on [10.0.0.1:4053->10.0.0.3:50003](Id=8c9d0e1f)", _now));
+    }
+
+    [Fact]
     public void OtherLines_AreAllWritten()
     {
         Assert.True(_repeats.IsDue(Writer, "Connection refused", _now));
