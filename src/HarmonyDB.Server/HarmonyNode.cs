@@ -112,7 +112,8 @@ public sealed class HarmonyNode : IAsyncDisposable
         {
             return await NodeActorSystem.CreateAsync(config, Warn, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is not (OutOfMemoryException or ConfigurationProblemException or OperationCanceledException))
+        catch (Exception e)
+            when (e is not (OutOfMemoryException or ConfigurationProblemException or OperationCanceledException))
         {
             // The innermost exception says why. An AggregateException gives the first that is none itself, and remoting has the one of the socket inside that.
             Exception cause = e.GetBaseException().GetBaseException();
@@ -123,9 +124,12 @@ public sealed class HarmonyNode : IAsyncDisposable
             throw cause switch
             {
                 SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse } => new ListenException(
-                    $"Cannot listen at {address}: another program has the port. Stop it (another node, perhaps), or choose another port.", e),
+                    $"Cannot listen at {address}: another program has the port. "
+                    + "Stop it (another node, perhaps), or choose another port.",
+                    e),
                 SocketException => new ConfigurationProblemException(
-                    $"Cannot listen at {address}: {reason}. The member named harmony.name must have an address of this machine, or harmony.peer.listen must name one."),
+                    $"Cannot listen at {address}: {reason}. The member named harmony.name must have an address of "
+                    + "this machine, or harmony.peer.listen must name one."),
                 _ => new ConfigurationProblemException($"The ActorSystem cannot start: {reason}. Check the akka section."),
             };
         }

@@ -98,8 +98,8 @@ public sealed class PeerTlsTests : NodeSystems
         Config config = HarmonyConfig.Parse($"akka.remote.dot-netty.tcp {{ {tcp} }}")
             .WithFallback(Tls(Ours.Issue("n1"), Ours.Pem, tls));
 
-        ConfigurationProblemException rejected =
-            await Assert.ThrowsAsync<ConfigurationProblemException>(() => NodeActorSystem.CreateAsync(config, Assert.Fail));
+        ConfigurationProblemException rejected = await Assert.ThrowsAsync<ConfigurationProblemException>(
+            () => NodeActorSystem.CreateAsync(config, Assert.Fail));
 
         Assert.Contains(problem, rejected.Message, StringComparison.Ordinal);
     }

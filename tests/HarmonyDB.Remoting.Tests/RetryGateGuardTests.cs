@@ -17,7 +17,8 @@ public sealed class RetryGateGuardTests : NodeSystems
     {
         var time = new SteppedTime();
         string address = $"127.0.0.1:{FreePort()}";
-        ActorSystem local = Create(NodeConfig($"akka.remote.retry-gate-closed-for = 1h\n{NodeDispatchers.Definitions}"));
+        ActorSystem local =
+            Create(NodeConfig($"akka.remote.retry-gate-closed-for = 1h\n{NodeDispatchers.Definitions}"));
         RetryGateGuard.Start((ExtendedActorSystem)local, time, new NodeLog(NullLogger.Instance));
         TestProbe disassociations = Events<DisassociatedEvent>(local);
         ActorSelection absent = local.ActorSelection($"akka.tcp://harmony@{address}/user/any");

@@ -83,7 +83,10 @@ public sealed class ServerCertificatesTests : IDisposable
         await AssertRefusedAsync(right with { CertificateFile = _authority.PathOf("empty.pem") }, "harmony.server.tls.cert-file", "has no certificate");
         await AssertRefusedAsync(right with { KeyFile = _authority.KeyFile("other") }, "harmony.server.tls.key-file", "is not the private key");
         await AssertRefusedAsync(right with { KeyFile = _authority.KeyFile("locked") }, "harmony.server.tls.key-file", "openssl pkey");
-        await AssertRefusedAsync(right with { TrustedCaFile = _authority.PathOf("empty.pem") }, "harmony.server.tls.trusted-ca-file", "has no certificate");
+        await AssertRefusedAsync(
+            right with { TrustedCaFile = _authority.PathOf("empty.pem") },
+            "harmony.server.tls.trusted-ca-file",
+            "has no certificate");
 
         var ed25519 = new PublicKey(new Oid("1.3.101.112"), null, new AsnEncodedData(new byte[32]));
         using var unsupported = new CertificateRequest(certificate.SubjectName, ed25519, HashAlgorithmName.SHA256).Create(

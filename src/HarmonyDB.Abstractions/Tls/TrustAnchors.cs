@@ -32,7 +32,7 @@ internal sealed class TrustAnchors(X509Certificate2Collection anchors)
     public string? WiderAnchor => anchors.FirstOrDefault(
         upper => anchors.Any(lower => !IsSelfIssued(lower) && IsSame(lower.IssuerName, upper.SubjectName)))?.Subject;
 
-    /// <summary>A certificate's subject for a log. Strangers write it, so it is cut short and kept on one line.</summary>
+    /// <summary>A certificate's subject for a log. Strangers write it, so it is cut to one short line.</summary>
     public static string SubjectOf(X509Certificate certificate) =>
         string.Concat(certificate.Subject.Take(MaxLoggedSubjectLength).Select(c => char.IsControl(c) ? '?' : c));
 

@@ -88,6 +88,8 @@ internal sealed class TlsConnector
             ?? (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
                 ? $"it is not for the host {host} (RemoteCertificateNameMismatch)"
                 : null);
-        return problem is null ? true : throw new AuthenticationException($"The remote certificate is invalid: {problem}.");
+        return problem is null
+            ? true
+            : throw new AuthenticationException($"The remote certificate is invalid: {problem}.");
     }
 }

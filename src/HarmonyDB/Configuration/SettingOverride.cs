@@ -5,7 +5,7 @@ namespace HarmonyDB.Configuration;
 /// <summary>A setting given as <c>path=value</c>, as on a command line.</summary>
 internal static partial class SettingOverride
 {
-    /// <summary>Translates it into HOCON. The value is quoted unless it is a list, an object or quoted already.</summary>
+    /// <summary>Translates it into HOCON. The value is quoted unless it is a list, an object or quoted.</summary>
     /// <exception cref="ConfigurationProblemException">It has no path or no equals sign.</exception>
     public static string ToHocon(string setting)
     {

@@ -111,7 +111,8 @@ internal static partial class SettingValues
                 return thousands;
             }
 
-            if (unit == letter || unit == letter + "i" || unit == letter + "ib" || unit == binary || unit == binary + "s")
+            if (unit == letter || unit == letter + "i" || unit == letter + "ib"
+                || unit == binary || unit == binary + "s")
             {
                 return kibis;
             }

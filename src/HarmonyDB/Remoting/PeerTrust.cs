@@ -16,10 +16,8 @@ internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> al
     {
         CertificateFiles.Contents contents = files.Current;
         TrustAnchors anchors = contents.Anchors!;
-        using var chain = new X509Chain
-        {
-            ChainPolicy = anchors.CreatePolicy(dialedHost is null ? TrustAnchors.ClientUsage : TrustAnchors.ServerUsage),
-        };
+        string usage = dialedHost is null ? TrustAnchors.ClientUsage : TrustAnchors.ServerUsage;
+        using var chain = new X509Chain { ChainPolicy = anchors.CreatePolicy(usage) };
         chain.ChainPolicy.ExtraStore.AddRange(presented);
 
         // Akka.Remote cannot send intermediates. Peers usually have the same ones as this node.
@@ -51,7 +49,8 @@ internal sealed class PeerTrust(CertificateFiles files, IReadOnlyList<string> al
     // A leading * stands for exactly one label.
     private static bool Matches(string allowed, string name) =>
         allowed.StartsWith('*')
-            ? name.IndexOf('.') is > 0 and var dot && name[dot..].Equals(allowed[1..], StringComparison.OrdinalIgnoreCase)
+            ? name.IndexOf('.') is > 0 and var dot
+                && name[dot..].Equals(allowed[1..], StringComparison.OrdinalIgnoreCase)
             : name.Equals(allowed, StringComparison.OrdinalIgnoreCase)
                 || (allowed.Contains(':') && IPAddress.TryParse(allowed, out IPAddress? ip) && name == ip.ToString());
 }

@@ -115,7 +115,8 @@ internal sealed class TlsTransport : Transport
             Validate);
 
         // The errors are those of the process-wide trust store, which does not count here.
-        bool Validate(X509Certificate2? certificate, X509Chain? chain, string peer, SslPolicyErrors _, ILoggingAdapter log)
+        bool Validate(
+            X509Certificate2? certificate, X509Chain? chain, string peer, SslPolicyErrors _, ILoggingAdapter log)
         {
             // An outbound connection names its peer by an Akka address, an inbound one by its socket's endpoint.
             string? dialedHost = peer.Contains("://", StringComparison.Ordinal) ? new Uri(peer).DnsSafeHost : null;
@@ -138,7 +139,8 @@ internal sealed class TlsTransport : Transport
             log.Warning("{0}.", warning);
         }
 
-        _host.Scheduler.Advanced.ScheduleRepeatedly(CertificateFiles.ReloadInterval, CertificateFiles.ReloadInterval, () =>
+        TimeSpan interval = CertificateFiles.ReloadInterval;
+        _host.Scheduler.Advanced.ScheduleRepeatedly(interval, interval, () =>
         {
             if (files.Reload() is { } problem)
             {

@@ -12,7 +12,8 @@ internal sealed class NodeLogger : DefaultLogger
     /// <inheritdoc/>
     protected override void Print(LogEvent logEvent)
     {
-        if (_repeats.IsDue(logEvent.LogSource, logEvent.Message.ToString() ?? "", Context.System.Scheduler.MonotonicClock))
+        TimeSpan now = Context.System.Scheduler.MonotonicClock;
+        if (_repeats.IsDue(logEvent.LogSource, logEvent.Message.ToString() ?? "", now))
         {
             base.Print(logEvent);
         }

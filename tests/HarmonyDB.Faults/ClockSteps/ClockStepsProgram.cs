@@ -58,7 +58,8 @@ internal static class ClockStepsProgram
                 var healed = Stopwatch.StartNew();
                 await cluster.LeaderAsync(cluster.Nodes, deadline.Token);
                 recoveries.Add(healed.Elapsed);
-                Console.WriteLine($"  step of {step.TotalSeconds:+0;-0} s: a leader after {healed.Elapsed.TotalSeconds:F2} s");
+                Console.WriteLine(
+                    $"  step of {step.TotalSeconds:+0;-0} s: a leader after {healed.Elapsed.TotalSeconds:F2} s");
                 await Progress.WaitAsync(cluster.Nodes, history, WriterCount, deadline.Token);
             }
 

@@ -70,7 +70,8 @@ internal static class FolderChecks
 
         if ((mode & Others) != 0)
         {
-            warn($"Other users have access to the data directory '{directory}' (mode {Convert.ToString((int)mode, 8)}). "
+            string octal = Convert.ToString((int)mode, 8);
+            warn($"Other users have access to the data directory '{directory}' (mode {octal}). "
                 + $"If that is not intended, run: chmod 700 '{directory}'");
         }
     }
