@@ -19,7 +19,12 @@ internal static class ClusterVersion
     public const int MaxV1KeyBytes = 1 << 10;
 
     /// <summary>The oldest version whose members all apply this command alike.</summary>
-    public static int RequiredBy(Command command) => command.OperationCase <= Command.OperationOneofCase.Alarm && !PutsLongKey(command.Put, command.Txn) ? V1 : V2;
+    public static int RequiredBy(Command command) =>
+        command.OperationCase > Command.OperationOneofCase.Alarm
+        || PutsLongKey(command.Put, command.Txn)
+        || (command.Txn is { } txn && TxnWrites.AnyTwice(txn, V1) && !TxnWrites.AnyTwice(txn, V2))
+            ? V2
+            : V1;
 
     /// <summary>Reads a version field. It is absent, and so 0, in what release 0.1.0 writes.</summary>
     public static int FromWire(uint field) => (int)Math.Clamp(field, V1, int.MaxValue);

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using HarmonyDB.Client;
-using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Tests.Keyspace;
@@ -93,7 +92,7 @@ internal sealed class CommandGenerator(int seed)
 
             Fill(txn.Success, revision, depth);
             Fill(txn.Failure, revision, depth);
-            if (!TxnWrites.AnyTwice(txn))
+            if (!TxnWrites.AnyTwice(txn, ClusterVersion.V1))
             {
                 return txn;
             }

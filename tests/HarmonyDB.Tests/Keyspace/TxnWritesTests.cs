@@ -22,7 +22,6 @@ public sealed class TxnWritesTests
         Assert.True(AnyTwice(Inner([Put("a")], []), Put("a")));
         Assert.True(AnyTwice(Inner([Put("a")], []), Inner([], [Put("a")])));
         Assert.True(AnyTwice(Inner([Put("a"), Put("a")], [])));
-        Assert.True(AnyTwice(Delete("a", "\0"), Put("b")));
         Assert.True(TxnWrites.AnyTwice(new TxnCommand { Failure = { Put("a"), Put("a") } }));
 
         Assert.False(TxnWrites.AnyTwice(new TxnCommand { Success = { Put("a") }, Failure = { Put("a") } }));
@@ -106,6 +105,50 @@ public sealed class TxnWritesTests
         Assert.Equal(["6 put 61 6 1 0 YWdhaW4= new"], HistoryAssert.Events(keyspace, 6));
     }
 
+    [Fact]
+    public void Txn_PutAndDeleteFromKey_NeedsClusterVersion2()
+    {
+        var command = new Command { Txn = new TxnCommand { Success = { Put("b"), Delete("a", "\0") } } };
+        var apart = new Command { Txn = new TxnCommand { Success = { Put("a"), Delete("b", "\0") } } };
+        using var keyspace = new KeyspaceFixture();
+
+        Assert.Equal(ClusterVersion.V2, ClusterVersion.RequiredBy(command));
+        Assert.Equal(ClusterVersion.V1, ClusterVersion.RequiredBy(apart));
+        Assert.Throws<KeyspaceCorruptException>(() => keyspace.Apply(command));
+    }
+
+    [Theory]
+    [InlineData("pd", "")]
+    [InlineData("dp", "new")]
+    [InlineData("dpd", "")]
+    public void Txn_PutAndDeleteFromKey_RunsInOrderInOneRevision(string operations, string left)
+    {
+        using var keyspace = new KeyspaceFixture();
+        keyspace.RaiseClusterVersion();
+        keyspace.Put("a", "old");
+        var txn = new TxnCommand { Success = { operations.Select(op => op == 'p' ? Put("a") : Delete("0", "\0")) } };
+
+        Assert.Equal(3, keyspace.Apply(new Command { Txn = txn }).Revision);
+
+        Assert.Equal(operations, string.Concat(HistoryAssert.Events(keyspace, 3).Select(line => line[2])));
+        Assert.Equal(["old"], ValuesOf(keyspace, 2));
+        Assert.Equal(left, string.Concat(ValuesOf(keyspace, 3)));
+        Assert.All(keyspace.Everything().KeyValues, key => Assert.Equal((3, 1), (key.CreateRevision, key.Version)));
+        keyspace.Put("z", "1");
+        keyspace.Put("a", "again");
+        for (var oldest = 3; oldest <= 4; oldest++)
+        {
+            keyspace.Compact(oldest);
+            Assert.Equal(left, string.Concat(ValuesOf(keyspace, oldest)));
+            HistoryAssert.IsWhole(0, keyspace);
+        }
+
+        keyspace.Compact(5);
+        HistoryAssert.IsWhole(0, keyspace);
+        using var read = keyspace.Store.BeginRead();
+        Assert.Equal(KeyspaceReader.ComputeHash(read), KeyspaceReader.Hash(read));
+    }
+
     private static string[] ValuesOf(KeyspaceFixture keyspace, long revision)
     {
         var one = keyspace.Range(new RangeRequest("a"u8.ToArray()) { Revision = revision });
@@ -114,7 +157,7 @@ public sealed class TxnWritesTests
         return [.. one.KeyValues.Concat(scanned.KeyValues).Select(k => System.Text.Encoding.UTF8.GetString(k.Value.Span)).Distinct()];
     }
 
-    // Etcd's checkIntervals, step by step; only that "\0" as the end of a range is to the last key, as everywhere else.
+    // Etcd's checkIntervals, step by step.
     private static bool TryCollect(RepeatedField<OperationCommand> operations, out HashSet<ByteString> puts, out List<DeleteRangeCommand> deletes)
     {
         deletes = [.. operations.Where(o => o.DeleteRange is not null).Select(o => o.DeleteRange)];
@@ -147,7 +190,8 @@ public sealed class TxnWritesTests
         return true;
     }
 
-    private static bool Covers(DeleteRangeCommand delete, ByteString key) => RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span).Contains(key.Span);
+    private static bool Covers(DeleteRangeCommand delete, ByteString key) => RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span) is { IsUnbounded: false } range
+        && range.Contains(key.Span);
 
     private static void Fill(TxnCommand txn, Random random, int depth)
     {

@@ -1,12 +1,12 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using HarmonyDB.Messages;
 
-namespace HarmonyDB.Keyspace;
+namespace HarmonyDB.Messages;
 
 /// <summary>
 /// Finds a key that a transaction, with those inside it, would write twice. As in etcd (checkIntervals) a key is put once on one way through the branches and not deleted beside that, except
-/// that a transaction inside may delete what an earlier one beside it puts.
+/// that a transaction inside may delete what an earlier one beside it puts. A delete of all keys from one on conflicts
+/// with no put in etcd, nor here from cluster version 2 on.
 /// </summary>
 /// <remarks>
 /// Goes once through all puts and deletes in the order of their keys: its time grows little faster than the request, whatever is in it. Every member spends it while it applies.
@@ -14,13 +14,12 @@ namespace HarmonyDB.Keyspace;
 internal sealed class TxnWrites
 {
     private readonly List<Mark> _marks = [];
+    private readonly int _clusterVersion;
     private int _deletes;
     private int _puts;
     private int _txns;
 
-    private TxnWrites()
-    {
-    }
+    private TxnWrites(int clusterVersion) => _clusterVersion = clusterVersion;
 
     // In the order in which those of one key are gone through.
     private enum MarkKind
@@ -32,9 +31,9 @@ internal sealed class TxnWrites
     }
 
     /// <summary>Whether there is such a key.</summary>
-    public static bool AnyTwice(TxnCommand txn)
+    public static bool AnyTwice(TxnCommand txn, int clusterVersion = ClusterVersion.Newest)
     {
-        var writes = new TxnWrites();
+        var writes = new TxnWrites(clusterVersion);
         writes.Collect(txn, around: null);
         return writes.AnyTwice();
     }
@@ -79,16 +78,18 @@ internal sealed class TxnWrites
 
     private void Collect(DeleteRangeCommand delete)
     {
-        var range = RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span);
-        if (range.IsEmpty)
+        var (isSingleKey, isUnbounded) = (delete.RangeEnd.IsEmpty, delete.RangeEnd.Span is [0]);
+        if (isUnbounded
+            ? _clusterVersion >= ClusterVersion.V2
+            : !isSingleKey && delete.RangeEnd.Span.SequenceCompareTo(delete.Key.Span) <= 0)
         {
             return;
         }
 
         _marks.Add(new Mark(delete.Key, MarkKind.Begin, _deletes, null));
-        if (!range.IsUnbounded)
+        if (!isUnbounded)
         {
-            _marks.Add(range.IsSingleKey
+            _marks.Add(isSingleKey
                 ? new Mark(delete.Key, MarkKind.EndAfterKey, _deletes, null)
                 : new Mark(delete.RangeEnd, MarkKind.EndBeforeKey, _deletes, null));
         }
