@@ -46,6 +46,7 @@ public sealed class EtcdClient : IDisposable
         _current = new StrongBox<int>();
         _timeout = options.RequestTimeout;
         _http = new HttpClient(handler ?? CreateHandler(options)) { Timeout = Timeout.InfiniteTimeSpan };
+        _http.DefaultRequestHeaders.Add(EtcdMethods.FailFastHeader, "true");
         _transport = new GrpcTransport(_http, options.MaxResponseBytes, _disposed.Token);
         _watches = new WatchCaller(_transport, Endpoints, options.RequestTimeout);
     }

@@ -62,7 +62,9 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(database);
         ArgumentNullException.ThrowIfNull(options);
-        return StartAsync(database, EtcdApi.CreateMethods(database, new AnswerBudget(options.MaxAnswerBytes), options.SendTimeout), options, cancellationToken);
+        var methods = EtcdApi.CreateMethods(
+            database, new AnswerBudget(options.MaxAnswerBytes), options.SendTimeout, options.MaxWatches);
+        return StartAsync(database, methods, options, cancellationToken);
     }
 
     /// <summary>Starts listening with methods other than those of the etcd API's services.</summary>
@@ -100,6 +102,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         }
         catch (Exception exception)
         {
+            await stopping.CancelAsync();
             await services.DisposeAsync();
             stopping.Dispose();
             pacer.Dispose();
@@ -177,6 +180,13 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     private static RequestApplication CreateApplication(
         IHarmonyDb database, RpcMethodTable methods, HarmonyServerOptions options, RequestPacer pacer, ILoggerFactory loggers, CancellationToken stopping)
     {
+        StartupGate? startup = null;
+        if (database is HarmonyDb node)
+        {
+            startup = new StartupGate(node.Settings.Limits.RequestTimeout, options.MaxPendingRequests);
+            _ = startup.OpenWhenStartedAsync(node, stopping);
+        }
+
         var invoker = new RpcInvoker(
             methods,
             EtcdErrors.ToStatus,
@@ -184,7 +194,10 @@ public sealed partial class HarmonyServer : IAsyncDisposable
             pacer,
             new LeaderRequirement(database, options.NoLeaderTimeout, TimeProvider.System),
             stopping,
-            loggers.CreateLogger<HarmonyServer>());
+            loggers.CreateLogger<HarmonyServer>())
+        {
+            Startup = startup,
+        };
         return new RequestApplication(invoker, new HttpEndpoints(database, options.HealthTimeout));
     }
 

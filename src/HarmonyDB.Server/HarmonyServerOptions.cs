@@ -34,8 +34,14 @@ public sealed record HarmonyServerOptions
     /// <summary>Most bytes of messages that have come only in part, on all connections together; beyond it their calls are refused. 1 MiB to 16 GiB. Default: 256 MiB.</summary>
     public long MaxPendingBytes { get; init; } = 256L << 20;
 
-    /// <summary>Most streaming calls at a time, such as watches; beyond it they are refused at once. 1 to 1,000,000. Default: 10,000.</summary>
-    public int MaxStreams { get; init; } = 10_000;
+    /// <summary>Most streaming calls at a time, such as watches; beyond it they are refused at once. 1 to 1,000,000. Default: 110,000.</summary>
+    public int MaxStreams { get; init; } = 110_000;
+
+    /// <summary>
+    /// Most watches of all streams together; further ones are canceled as too many requests. A watch counts once more
+    /// for each KiB of its request. 1 to 10,000,000. Default: 200,000.
+    /// </summary>
+    public int MaxWatches { get; init; } = 200_000;
 
     /// <summary>
     /// Most memory that answers to reads may take together, until they are sent; a read that would take more is refused as too many requests. 1 MiB to 1 TiB. Default: 128 MiB.
@@ -48,8 +54,11 @@ public sealed record HarmonyServerOptions
     /// </summary>
     public int MaxConnections { get; init; } = 2_000;
 
-    /// <summary>Most concurrent streams in one HTTP/2 connection. 1 to 10,000. Default: 1,000.</summary>
-    public int MaxStreamsPerConnection { get; init; } = 1_000;
+    /// <summary>
+    /// Most concurrent streams in one HTTP/2 connection. A client's further calls wait without an error, so the default
+    /// leaves room for <see cref="MaxStreams"/> and <see cref="MaxPendingRequests"/>. 1 to 1,000,000. Default: 120,000.
+    /// </summary>
+    public int MaxStreamsPerConnection { get; init; } = 120_000;
 
     /// <summary>
     /// From how many calls that are worked on, streaming ones not counted, connections that have much to say take turns to be read as calls end: the rest waits in the callers. For as long as that
@@ -124,7 +133,8 @@ public sealed record HarmonyServerOptions
         ThrowUnless(MaxStreams is >= 1 and <= 1_000_000, nameof(MaxStreams), "1 to 1,000,000");
         ThrowUnless(MaxAnswerBytes is >= 1L << 20 and <= 1L << 40, nameof(MaxAnswerBytes), "1 MiB to 1 TiB");
         ThrowUnless(MaxConnections is >= 1 and <= 100_000, nameof(MaxConnections), "1 to 100,000");
-        ThrowUnless(MaxStreamsPerConnection is >= 1 and <= 10_000, nameof(MaxStreamsPerConnection), "1 to 10,000");
+        ThrowUnless(MaxStreamsPerConnection is >= 1 and <= 1_000_000, nameof(MaxStreamsPerConnection), "1 to 1,000,000");
+        ThrowUnless(MaxWatches is >= 1 and <= 10_000_000, nameof(MaxWatches), "1 to 10,000,000");
         ThrowUnless(MaxUnpacedCalls is >= 1 and <= 1_000_000, nameof(MaxUnpacedCalls), "1 to 1,000,000");
         ThrowUnless(IsWithin(RequestHeadersTimeout, TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(10)), nameof(RequestHeadersTimeout), "10 ms to 10 min");
         ThrowUnless(IsWithin(HealthTimeout, TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(1)), nameof(HealthTimeout), "10 ms to 1 min");

@@ -80,6 +80,8 @@ internal sealed class KestrelSetup(
             {
                 listen.Use(new ProbeConnectionReserve(options.MaxConnections, loggers.CreateLogger<HarmonyServer>()).Keep);
             }
+
+            listen.Use(OrderlyClose.Wrap);
         });
     }
 

@@ -73,7 +73,7 @@ public abstract class ServerFixture : IAsyncLifetime
     /// <summary>The status in the trailers of a response that was read to its end.</summary>
     internal static GrpcStatus StatusOf(HttpResponseMessage response)
     {
-        var trailers = response.TrailingHeaders;
+        HttpHeaders trailers = response.TrailingHeaders.Any() ? response.TrailingHeaders : response.Headers;
         var code = Enum.Parse<GrpcStatusCode>(trailers.GetValues(GrpcStatus.CodeHeader).Single());
         var text = trailers.TryGetValues(GrpcStatus.MessageHeader, out var values) ? values.Single() : "";
         return new GrpcStatus(code, Uri.UnescapeDataString(text));

@@ -176,7 +176,8 @@ public sealed class WatchStreamTests : ServerFixture
         var watch = new StreamingMethod<Wire.WatchRequest, Wire.WatchResponse>(EtcdMethods.Watch, Wire.WatchRequest.Parser, async stream =>
         {
             await using var caller = new StreamCaller(() => { });
-            using var watches = new WatchStream(Database, stream, new WholeRevisions(Patience), new LargeResponses(0, TimeSpan.FromDays(1)), caller);
+            var large = new LargeResponses(0, TimeSpan.FromDays(1));
+            using var watches = new WatchStream(Database, stream, new WholeRevisions(Patience), large, new(1), caller);
             await watches.RunAsync();
         });
         var methods = new RpcMethodTable(Wire.RpcReflection.Descriptor.Services, [watch]);

@@ -1,8 +1,10 @@
 using System.Buffers;
 using System.Globalization;
 using Google.Protobuf;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Rpc;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace HarmonyDB.Server.Grpc;
 
@@ -73,14 +75,24 @@ internal sealed class GrpcCall : RpcCall
             Http.Response.Headers["grpc-accept-encoding"] = "identity";
         }
 
-        Http.Response.AppendTrailer(GrpcStatus.CodeHeader, ((int)status.Code).ToString(CultureInfo.InvariantCulture));
+        // gRPC's retry policies act only on a status in the headers (Trailers-Only). A write that may have happened
+        // must not be repeated, so its status follows the headers.
+        var isTrailersOnly = !Http.Response.HasStarted && UnsentBytes == 0 && !MayHaveWritten(status);
+        var fields = isTrailersOnly
+            ? Http.Response.Headers
+            : Http.Features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers;
+        fields[GrpcStatus.CodeHeader] = ((int)status.Code).ToString(CultureInfo.InvariantCulture);
         if (status.Message.Length > 0)
         {
-            Http.Response.AppendTrailer(GrpcStatus.MessageHeader, PercentEncoding.Encode(status.Message));
+            fields[GrpcStatus.MessageHeader] = PercentEncoding.Encode(status.Message);
         }
 
         return ValueTask.CompletedTask;
     }
 
     public override void Abort() => Http.Abort();
+
+    private static bool MayHaveWritten(GrpcStatus status) =>
+        status.Code is GrpcStatusCode.Ok or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Internal
+        || status == EtcdErrors.OutcomeUnknown;
 }

@@ -90,29 +90,16 @@ internal sealed class JsonCall : RpcCall
             Http.Response.ContentType = JsonGateway.ContentType;
         }
 
-        var body = Http.Response.BodyWriter;
-        using (var json = new Utf8JsonWriter(body, ProtoJson.WriterOptions))
-        {
-            if (_isStreaming)
-            {
-                json.WriteStartObject();
-                json.WritePropertyName("result");
-            }
-
-            ProtoJson.Write(json, message);
-            if (_isStreaming)
-            {
-                json.WriteEndObject();
-            }
-
-            json.Flush();
-            UnsentBytes += json.BytesCommitted;
-        }
-
         if (_isStreaming)
         {
-            body.Write("\n"u8);
+            UnsentBytes += JsonGateway.WriteLine(Http, "result", json => ProtoJson.Write(json, message));
+            return;
         }
+
+        using var json = new Utf8JsonWriter(Http.Response.BodyWriter, ProtoJson.WriterOptions);
+        ProtoJson.Write(json, message);
+        json.Flush();
+        UnsentBytes += json.BytesCommitted;
     }
 
     public override async ValueTask FlushAsync()

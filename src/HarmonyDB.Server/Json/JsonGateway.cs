@@ -78,6 +78,26 @@ internal sealed class JsonGateway
         }
     }
 
+    /// <summary>Writes a line of a stream, an object with one property, as one HTTP/1.1 chunk.</summary>
+    /// <remarks>Clients such as etcd3gw parse each chunk by itself. Kestrel makes a chunk of each buffer.</remarks>
+    /// <returns>The length of the line, in bytes.</returns>
+    public static int WriteLine(HttpContext http, string name, Action<Utf8JsonWriter> writeValue)
+    {
+        var line = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(line, ProtoJson.WriterOptions))
+        {
+            json.WriteStartObject();
+            json.WritePropertyName(name);
+            writeValue(json);
+            json.WriteEndObject();
+        }
+
+        line.Write("\n"u8);
+        line.WrittenSpan.CopyTo(http.Response.BodyWriter.GetSpan(line.WrittenCount));
+        http.Response.BodyWriter.Advance(line.WrittenCount);
+        return line.WrittenCount;
+    }
+
     // Bytes are a third longer in base64, and every name and number has its text.
     private long BodyBytesMax => 2 * _invoker.MessageBytesMax;
 
@@ -120,19 +140,15 @@ internal sealed class JsonGateway
     private static async Task EndStreamAsync(HttpContext http, GrpcStatus status)
     {
         var httpStatus = HttpStatusOf(status.Code);
-        using (var json = new Utf8JsonWriter(http.Response.BodyWriter, ProtoJson.WriterOptions))
+        WriteLine(http, "error", json =>
         {
             json.WriteStartObject();
-            json.WriteStartObject("error");
             json.WriteNumber("grpc_code", (int)status.Code);
             json.WriteNumber("http_code", httpStatus);
             json.WriteString("message", status.Message);
             json.WriteString("http_status", ReasonPhrases.GetReasonPhrase(httpStatus));
             json.WriteEndObject();
-            json.WriteEndObject();
-        }
-
-        http.Response.BodyWriter.Write("\n"u8);
+        });
         await http.Response.BodyWriter.FlushAsync(http.RequestAborted);
     }
 }

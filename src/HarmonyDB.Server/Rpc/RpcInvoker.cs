@@ -46,6 +46,9 @@ internal sealed partial class RpcInvoker
     /// <summary>The methods served.</summary>
     public RpcMethodTable Methods { get; }
 
+    /// <summary>Holds calls back while the node starts; null if none have to wait.</summary>
+    public StartupGate? Startup { get; init; }
+
     /// <summary>Longest message of a caller, in bytes.</summary>
     public long MessageBytesMax => _limits.MessageBytesMax;
 
@@ -73,6 +76,11 @@ internal sealed partial class RpcInvoker
             call.Pacer = _pacer;
             var method = Methods.Find(path);
             var isRequired = _requirement.IsAskedFor(call);
+            if (Startup is { IsOpen: false })
+            {
+                await Startup.WaitAsync(call, method, isRequired);
+            }
+
             if (isRequired)
             {
                 await _requirement.ThrowIfUnmetAsync(method.IsLongLived, call.Cancellation);

@@ -47,7 +47,6 @@ internal sealed class ServerStreamingMethod<TRequest, TResponse> : RpcMethod
     public override async Task InvokeAsync(RpcCall call)
     {
         var request = await call.ReadOnlyMessageAsync(_parser);
-        await call.StartAsync();
         using var stream = new RpcStream<TRequest, TResponse>(call, _parser);
         await _handler(request, stream);
     }

@@ -12,7 +12,9 @@ internal static class EtcdApi
     /// <param name="database">What is served.</param>
     /// <param name="answers">What the memory of answers to reads counts in.</param>
     /// <param name="sendTimeout">How long a caller may take nothing of such an answer, of a snapshot or of a large revision before it is cut off.</param>
-    public static RpcMethodTable CreateMethods(IHarmonyDb database, AnswerBudget answers, TimeSpan sendTimeout)
+    /// <param name="maxWatches">The most watches of all streams together.</param>
+    public static RpcMethodTable CreateMethods(
+        IHarmonyDb database, AnswerBudget answers, TimeSpan sendTimeout, int maxWatches = int.MaxValue)
     {
         // The node repeats what is written to the queue when a leader falls. All else is its caller's to repeat: an unlock that comes late would take the lock from whoever has it by then.
         var turns = new WaiterQueue(database);
@@ -22,7 +24,7 @@ internal static class EtcdApi
         var elections = new ElectionService(database, turns);
         var kv = new KvService(database, answers, sendTimeout);
         var lease = new LeaseService(database);
-        var watch = new WatchService(database, sendTimeout);
+        var watch = new WatchService(database, sendTimeout, maxWatches);
         var cluster = new ClusterService(database);
         var maintenance = new MaintenanceService(database, sendTimeout);
         var auth = new AuthService(database);

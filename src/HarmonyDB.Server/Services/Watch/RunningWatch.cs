@@ -23,8 +23,6 @@ internal sealed class RunningWatch
     /// <summary>Done when the caller was told that the watch is created, or will not be told.</summary>
     public TaskCompletionSource Answered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public bool IsProgressAwaited { get; set; }
-
     /// <summary>Up to where the caller was told everything.</summary>
     public long Revision { get; set; }
 

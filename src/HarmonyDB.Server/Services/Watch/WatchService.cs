@@ -10,11 +10,14 @@ internal sealed class WatchService
     private readonly Db.IHarmonyDb _database;
     private readonly WholeRevisions _wholes;
     private readonly LargeResponses _large = new();
+    private readonly WatchCapacity _capacity;
 
     /// <param name="database">What it serves.</param>
     /// <param name="sendTimeout">How long a caller may take nothing of a revision that others wait for before it is cut off.</param>
-    public WatchService(Db.IHarmonyDb database, TimeSpan sendTimeout)
+    /// <param name="maxWatches">The most watches of all streams together.</param>
+    public WatchService(Db.IHarmonyDb database, TimeSpan sendTimeout, int maxWatches)
     {
+        _capacity = new WatchCapacity(maxWatches);
         _database = database;
         _wholes = new WholeRevisions(sendTimeout);
     }
@@ -23,7 +26,7 @@ internal sealed class WatchService
     public async Task WatchAsync(RpcStream<WatchRequest, WatchResponse> stream)
     {
         await using var caller = new StreamCaller(stream.Abort);
-        using var watches = new WatchStream(_database, stream, _wholes, _large, caller);
+        using var watches = new WatchStream(_database, stream, _wholes, _large, _capacity, caller);
         await watches.RunAsync();
     }
 }

@@ -14,13 +14,13 @@ internal sealed class WatchStream : IDisposable
     /// <summary>Stands for no watch, or for all of the stream.</summary>
     private const long NoWatch = -1;
 
-    // A stream is one caller's; what is beyond this is a defect of the caller.
-    private const int WatchesMax = 10_000;
+    private const int MaxCompactedIds = 10_000;
 
     private readonly Db.IHarmonyDb _database;
     private readonly RpcStream<WatchRequest, WatchResponse> _stream;
     private readonly WholeRevisions _wholes;
     private readonly LargeResponses _large;
+    private readonly WatchCapacity _capacity;
     private readonly StreamCaller _caller;
     private readonly CancellationTokenSource _end;
     private readonly Db.WatchProgress _progress = new();
@@ -28,6 +28,9 @@ internal sealed class WatchStream : IDisposable
     private readonly SemaphoreSlim _turn = new(1, 1);
     private readonly Dictionary<long, RunningWatch> _watches = [];
     private readonly HashSet<RunningWatch> _ending = [];
+
+    // The watches that the answer to a request for progress waits for.
+    private readonly HashSet<RunningWatch> _progressAwaited = [];
 
     // As in etcd a watch that a compaction ended keeps its id until the caller cancels it, which is answered.
     private readonly HashSet<long> _compacted = [];
@@ -43,8 +46,15 @@ internal sealed class WatchStream : IDisposable
     // The watch that keeps the turn between its fragments.
     private RunningWatch? _speaker;
 
-    public WatchStream(Db.IHarmonyDb database, RpcStream<WatchRequest, WatchResponse> stream, WholeRevisions wholes, LargeResponses large, StreamCaller caller)
+    public WatchStream(
+        Db.IHarmonyDb database,
+        RpcStream<WatchRequest, WatchResponse> stream,
+        WholeRevisions wholes,
+        LargeResponses large,
+        WatchCapacity capacity,
+        StreamCaller caller)
     {
+        _capacity = capacity;
         _database = database;
         _stream = stream;
         _wholes = wholes;
@@ -125,16 +135,17 @@ internal sealed class WatchStream : IDisposable
         }
 
         var watch = new RunningWatch(id, request, CancellationTokenSource.CreateLinkedTokenSource(_end.Token));
+        bool isAwaited;
         lock (_gate)
         {
             _watches.Add(id, watch);
 
             // A progress notice is for all watches of the stream, so it waits for those that are created meanwhile.
-            watch.IsProgressAwaited = _isProgressAsked;
+            isAwaited = _isProgressAsked && _progressAwaited.Add(watch);
         }
 
         watch.Completion = ServeAsync(watch);
-        if (watch.IsProgressAwaited)
+        if (isAwaited)
         {
             _progress.Request();
         }
@@ -143,6 +154,7 @@ internal sealed class WatchStream : IDisposable
         await watch.Answered.Task;
     }
 
+    // Takes the capacity for a watch that is not rejected.
     private string? Refusal(WatchCreateRequest request)
     {
         var rangeEnd = request.RangeEnd.Span;
@@ -151,7 +163,7 @@ internal sealed class WatchStream : IDisposable
             return !rangeEnd.IsEmpty && !rangeEnd.SequenceEqual((byte[])[0]) && KeyOf(request).Span.SequenceCompareTo(rangeEnd) >= 0
                     ? "mvcc: watcher range is empty"
                 : request.WatchId != 0 && IsTaken(request.WatchId) ? "mvcc: duplicate watch ID provided on the WatchStream"
-                : _watches.Count >= WatchesMax ? EtcdErrors.TooManyRequests.Message
+                : !_capacity.TryTake(request) ? EtcdErrors.TooManyRequests.Message
                 : null;
         }
     }
@@ -208,11 +220,7 @@ internal sealed class WatchStream : IDisposable
     private void BeginProgress()
     {
         (_progressFrom, _isProgressAsked) = (_progressNext, true);
-        foreach (var watch in _watches.Values)
-        {
-            watch.IsProgressAwaited = true;
-        }
-
+        _progressAwaited.UnionWith(_watches.Values);
         _progress.Request();
     }
 
@@ -244,7 +252,7 @@ internal sealed class WatchStream : IDisposable
             lock (_gate)
             {
                 // Not all callers cancel such a watch. Beyond this its id is free at once.
-                if (_compacted.Count < WatchesMax)
+                if (_compacted.Count < MaxCompactedIds)
                 {
                     _compacted.Add(watch.Id);
                 }
@@ -271,11 +279,13 @@ internal sealed class WatchStream : IDisposable
             lock (_gate)
             {
                 _watches.Remove(watch.Id);
+                _progressAwaited.Remove(watch);
                 _ending.Add(watch);
                 progress = TakeProgress();
             }
 
             watch.Cancellation.Dispose();
+            _capacity.Return(watch.Request);
             if (progress is not null)
             {
                 await TryAsync(() => AnswerProgressAsync(progress));
@@ -291,7 +301,7 @@ internal sealed class WatchStream : IDisposable
     /// <summary>What the answer to a request for progress says, if all watches have had their say; under the lock.</summary>
     private ResponseHeader? TakeProgress()
     {
-        if (_watches.Values.Any(watch => watch.IsProgressAwaited))
+        if (_progressAwaited.Count > 0)
         {
             return null;
         }
@@ -456,10 +466,9 @@ internal sealed class WatchStream : IDisposable
         bool isAwaited;
         lock (_gate)
         {
-            isAwaited = watch.IsProgressAwaited && header.Revision >= _progressFrom;
+            isAwaited = header.Revision >= _progressFrom && _progressAwaited.Remove(watch);
             if (isAwaited)
             {
-                watch.IsProgressAwaited = false;
                 watch.Revision = header.Revision;
                 _progressHeader = header.ToWire();
                 ofAll = TakeProgress();
