@@ -172,7 +172,7 @@ public sealed class CompactedRevisionException : HarmonyException
     }
 
     /// <summary>The oldest revision that can be asked for; 0 when that is not known.</summary>
-    public long OldestRevision { get; }
+    public long OldestRevision { get; internal init; }
 }
 
 /// <summary>A read or a compaction asked for a revision that is still to come. Nothing happened.</summary>
@@ -197,7 +197,7 @@ public sealed class FutureRevisionException : HarmonyException
     }
 
     /// <summary>The newest revision there was; 0 when that is not known.</summary>
-    public long NewestRevision { get; }
+    public long NewestRevision { get; internal init; }
 }
 
 /// <summary>This node has stopped or is stopping; the reason is in the message and in its log. Ask another node.</summary>

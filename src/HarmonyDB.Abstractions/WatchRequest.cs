@@ -24,6 +24,23 @@ public sealed record WatchRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
 
     /// <summary>By which the watch can be asked how far it is; null when nobody will ask.</summary>
     public WatchProgress? Progress { get; init; }
+
+    /// <exception cref="InvalidRequestException">The key is empty, or the start revision is negative.</exception>
+    internal void ThrowIfInvalid()
+    {
+        if (Key.IsEmpty)
+        {
+            throw new InvalidRequestException(
+                InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
+        }
+
+        if (StartRevision < 0)
+        {
+            throw new InvalidRequestException(
+                InvalidRequestReason.Malformed,
+                $"The start revision is {StartRevision}; it must be 0, for now, or more.");
+        }
+    }
 }
 
 /// <summary>Asks watches how far they are. Give the same one to several watches to ask them all.</summary>

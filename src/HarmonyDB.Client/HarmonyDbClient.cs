@@ -66,45 +66,23 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    public async ValueTask<TResult> ReadAsync<TState, TResult>(
+    public ValueTask<TResult> ReadAsync<TState, TResult>(
         ReadOnlyMemory<byte> key,
         TState state,
         KeyReader<TState, TResult> read,
         ReadConsistency consistency = ReadConsistency.Linearizable,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(read);
-        var request = new RangeRequest(key) { Serializable = consistency == ReadConsistency.Serializable };
-        var result = await RangeAsync(request, cancellationToken).ConfigureAwait(false);
-        return read(new KeyEntry(result.KeyValues.Count == 0 ? null : result.KeyValues[0], result.Header.Revision), state);
-    }
+        CancellationToken cancellationToken = default) =>
+        CopyingReads.ReadAsync(this, key, state, read, consistency, cancellationToken);
 
     /// <inheritdoc/>
-    public async ValueTask<long> ReadRangeAsync<TState>(
+    public ValueTask<long> ReadRangeAsync<TState>(
         ReadOnlyMemory<byte> key,
         ReadOnlyMemory<byte> rangeEnd,
         TState state,
         KeyReader<TState, bool> read,
         ReadConsistency consistency = ReadConsistency.Linearizable,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(read);
-        long revision = 0;
-        await foreach (var page in ScanPagesAsync(new ScanRequest(key, rangeEnd) { Consistency = consistency }, cancellationToken).ConfigureAwait(false))
-        {
-            revision = page.Header.Revision;
-            foreach (var keyValue in page.KeyValues)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                if (!read(new KeyEntry(keyValue, revision), state))
-                {
-                    return revision;
-                }
-            }
-        }
-
-        return revision;
-    }
+        CancellationToken cancellationToken = default) =>
+        CopyingReads.ReadRangeAsync(this, key, rangeEnd, state, read, consistency, cancellationToken);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<ScanPage> ScanPagesAsync(ScanRequest request, CancellationToken cancellationToken = default)
@@ -161,15 +139,8 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        if (request.Key.IsEmpty)
-        {
-            // In etcd's API it would be the smallest key.
-            throw new InvalidRequestException(InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
-        }
-
-        return request.StartRevision >= 0
-            ? WatchAsync(request.ToWire(), request.Progress, cancellationToken)
-            : throw new InvalidRequestException(InvalidRequestReason.Malformed, $"The start revision is {request.StartRevision}; it must be 0, for now, or more.");
+        request.ThrowIfInvalid();
+        return WatchAsync(request.ToWire(), request.Progress, cancellationToken);
     }
 
     /// <inheritdoc/>

@@ -2,6 +2,7 @@ using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Dataless;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Node;
@@ -9,6 +10,8 @@ using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
+using HarmonyDB.Streams;
+using HarmonyDB.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB;
@@ -18,7 +21,7 @@ namespace HarmonyDB;
 /// of the system's configuration; it stops with the system, through coordinated shutdown, or when a part of it failed for good.
 /// </summary>
 /// <remarks>Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.</remarks>
-public sealed class HarmonyDb : IExtension, IHarmonyDb
+public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
@@ -31,7 +34,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     private readonly NodeReads _reads;
     private readonly RequestOptions _options;
     private readonly AlarmAdministration _alarms;
-    private readonly Func<CommandResult, PutResult> _toPutResult;
+    private readonly DatabaseWrites _writes;
 
     internal HarmonyDb(LocalNode node)
         : this(node, new RequestOptions(node.Settings.Limits.RequestTimeout, UsesSession: true), null)
@@ -44,8 +47,11 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
         _options = options;
         _limits = node.Settings.Limits;
         _watches = other?._watches ?? new NodeWatches(
-            node.Settings.Watch.ToLimits(), node.Read, node.Header, message => node.Incarnation.TellWatch(message), () => node.ServingIncarnation);
-        _toPutResult = ToPutResult;
+            node.Settings.Watch.ToLimits(), node.Read, node.Header, message => node.Incarnation.TellWatch(message), () => node.ServingIncarnation)
+        {
+            Metrics = NodeMetrics.For(node.Settings.DatabaseName),
+        };
+        _writes = new DatabaseWrites(node.Gateway, node.Settings, options, node.Header);
         _alarms = new AlarmAdministration(node, options with { UsesSession = false });
         _members = new MemberAdministration(node, options.Timeout);
         _leases = new LeaseAdministration(node, options);
@@ -70,6 +76,12 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     /// </summary>
     public ILoggerFactory LoggerFactory => _node.Loggers;
 
+    /// <inheritdoc/>
+    StreamTransport IMemberDatabase.StreamTransport => new(
+        _limits.RequestBytesMaximum,
+        _writes.WriteAsync,
+        (query, cancellationToken) => NodeStreams.ReadAsync(_node, query, _options.Timeout, cancellationToken));
+
     /// <summary>The node of an ActorSystem; the first call starts it.</summary>
     /// <remarks>An ActorSystem remembers a failure: further calls throw it again, whatever was corrected meanwhile. The next attempt needs a new ActorSystem.</remarks>
     /// <param name="system">The ActorSystem.</param>
@@ -81,77 +93,59 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     /// <exception cref="Storage.Files.FileLockedException">Another process has the data folder.</exception>
     public static HarmonyDb Get(ActorSystem system, ILoggerFactory? loggers = null) => new HarmonyDbProvider(loggers).Apply(system);
 
+    /// <summary>
+    /// The node of a named database, whose settings are under <c>harmony.databases.NAME</c>; the first call starts it.
+    /// Each database is a Raft group of its own, with its own data directory.
+    /// </summary>
+    /// <param name="system">The ActorSystem.</param>
+    /// <param name="database">1 to 32 letters, digits, '-' and '_'.</param>
+    /// <param name="loggers">As for <see cref="Get"/>. The first database of a system decides it for all.</param>
+    /// <inheritdoc cref="Get" path="/exception"/>
+    public static HarmonyDb GetNamed(ActorSystem system, string database, ILoggerFactory? loggers = null) =>
+        DatabaseRegistry.OpenMember(system, database ?? throw new ArgumentNullException(nameof(database)), loggers);
+
+    /// <summary>
+    /// A database of an ActorSystem, on any node; the first call starts it. On a node that holds data this is the
+    /// <see cref="HarmonyDb"/>. Any other node finds the members by itself and uses them over Akka.Remote, with the
+    /// same guarantees: writes are applied exactly once, and watches and scans continue after a failover.
+    /// </summary>
+    /// <remarks>
+    /// If <c>harmony.name</c> is not set, a node holds data if <c>harmony.cluster.members</c> lists its address; without
+    /// a list, if it has the Akka.Cluster role <c>harmony.cluster.role</c>, or is in no Akka.Cluster.
+    /// </remarks>
+    /// <param name="system">The ActorSystem. The database stops in its coordinated shutdown.</param>
+    /// <param name="database">As for <see cref="GetNamed"/>; null for the unnamed database.</param>
+    /// <param name="loggers">As for <see cref="GetNamed"/>.</param>
+    /// <inheritdoc cref="Get" path="/exception"/>
+    public static IHarmonyDb Connect(ActorSystem system, string? database = null, ILoggerFactory? loggers = null) =>
+        DatabaseRegistry.Open(system, database, loggers);
+
     /// <summary>Stops the node: what waits is answered, the store is made durable, the data folder is free afterwards.</summary>
     /// <exception cref="TimeoutException">It has not stopped within 10 s, as when its disk stands still.</exception>
     public Task<NodeStopReason> StopAsync() => _node.StopAsync(StopTimeout);
 
     /// <inheritdoc/>
-    public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        return _node.Gateway.WriteAsync(new Command { Put = request.ToCommand() }, _options, _toPutResult, cancellationToken);
-    }
+    public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default) =>
+        _writes.PutAsync(request, cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<DeleteRangeResult> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        CommandResult result = await _node.Gateway.WriteAsync(new Command { DeleteRange = request.ToCommand() }, _options, cancellationToken).ConfigureAwait(false);
-        return new DeleteRangeResult(_node.Header(result.Revision), result.Deleted, [.. result.Previous.Select(CommandConversions.ToKeyValue)]);
-    }
+    public Task<DeleteRangeResult> DeleteRangeAsync(
+        DeleteRangeRequest request, CancellationToken cancellationToken = default) =>
+        _writes.DeleteRangeAsync(request, cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        ThrowIfStopped();
-        TxnCommand txn = request.ToCommand();
-        var command = new Command { Txn = txn };
-        CommandResult result;
-        if (TxnRules.Writes(txn))
-        {
-            result = await _node.Gateway.WriteAsync(command, _options, cancellationToken).ConfigureAwait(false);
-        }
-        else if (CommandLimits.Problem(command, _limits) is { } problem)
-        {
-            throw problem;
-        }
-        else
-        {
-            result = await NodeActivities.TraceAsync(
+    public Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default) =>
+        _writes.TxnAsync(
+            request,
+            (txn, consistency) => NodeActivities.TraceAsync(
                 "Txn",
-                (Node: this, txn, request.Share, Consistency: ConsistencyOf(request), cancellationToken),
-                static call => call.Node.ReadAsync(call.txn, call.Share, call.Consistency, call.cancellationToken)).ConfigureAwait(false);
-        }
-
-        CommandRefusals.ThrowIfRefused(result, TxnRules.RefusedRevision(txn, result.Refusal));
-        return result.Txn.ToResult(_node.Header(result.Revision));
-    }
+                (Node: this, txn, request.Share, consistency, cancellationToken),
+                static call => call.Node.ReadAsync(call.txn, call.Share, call.consistency, call.cancellationToken)),
+            cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        var command = new Command { Compact = new CompactCommand { Revision = request.Revision } };
-        CommandResult result = await _node.Gateway.WriteAsync(command, _options, cancellationToken).ConfigureAwait(false);
-        CommandRefusals.ThrowIfRefused(result, request.Revision);
-
-        try
-        {
-            // A step for each answer: other writes go between, and whatever ends this loop, they do the rest of the work.
-            while (request.Physical && result.SweepUnfinished)
-            {
-                result = await _node.Gateway.WriteAsync(new Command { Compact = new CompactCommand { SweepOnly = true } }, _options, cancellationToken).ConfigureAwait(false);
-            }
-        }
-        catch (HarmonyException e)
-        {
-            throw new OutcomeUnknownException(
-                $"Revision {request.Revision} is compacted, and need not be again. Not all that nothing needs any more is taken out of the store yet; later writes do the rest.", e);
-        }
-
-        return new CompactResult(_node.Header(result.Revision));
-    }
+    public Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default) =>
+        _writes.CompactAsync(request, cancellationToken);
 
     /// <inheritdoc/>
     public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
@@ -221,25 +215,19 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     {
         ArgumentNullException.ThrowIfNull(request);
         ThrowIfStopped();
-        if (request.Key.IsEmpty)
-        {
-            throw new InvalidRequestException(InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
-        }
-
-        return request.StartRevision >= 0
-            ? _watches.WatchAsync(request, cancellationToken)
-            : throw new InvalidRequestException(InvalidRequestReason.Malformed, $"The start revision is {request.StartRevision}; it must be 0, for now, or more.");
+        request.ThrowIfInvalid();
+        return _watches.WatchAsync(request, cancellationToken);
     }
 
     /// <inheritdoc/>
     public Task<LeaseResult> GrantLeaseAsync(GrantLeaseRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _leases.GrantAsync(request, cancellationToken);
+        return _writes.GrantLeaseAsync(request, cancellationToken);
     }
 
     /// <inheritdoc/>
-    public Task<RevokeLeaseResult> RevokeLeaseAsync(long id, CancellationToken cancellationToken = default) => _leases.RevokeAsync(id, cancellationToken);
+    public Task<RevokeLeaseResult> RevokeLeaseAsync(long id, CancellationToken cancellationToken = default) => _writes.RevokeLeaseAsync(id, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
@@ -359,26 +347,26 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb
     public Task<int> FinalizeUpgradeAsync(CancellationToken cancellationToken = default) =>
         _members.FinalizeUpgradeAsync(cancellationToken);
 
-    // As in etcd: reads that all do without a quorum do so together, too.
-    private static ReadConsistency ConsistencyOf(TxnRequest request)
-    {
-        ReadConsistency[] all = [.. request.Success.Concat(request.Failure).Select(o => (o as RangeRequest)?.Consistency ?? ReadConsistency.Linearizable).Distinct()];
-        return all.Length == 0 || all.Contains(ReadConsistency.Linearizable) ? ReadConsistency.Linearizable
-            : all.Contains(ReadConsistency.Lease) ? ReadConsistency.Lease
-            : ReadConsistency.Serializable;
-    }
+    /// <inheritdoc/>
+    public IEventStreams Streams(string journal = "") =>
+        new EventStreams(((IMemberDatabase)this).StreamTransport, journal);
+
+    /// <inheritdoc/>
+    Task<CommandResult> IMemberDatabase.ReadAsync(
+        TxnCommand txn, ReadConsistency consistency, CancellationToken cancellationToken) =>
+        CommandLimits.Problem(new Command { Txn = txn }, _limits) is { } problem ? throw problem
+        : TxnRules.Writes(txn) ? throw new InvalidRequestException(InvalidRequestReason.Malformed, "The read writes.")
+        : ReadAsync(txn, share: null, consistency, cancellationToken);
+
+    /// <inheritdoc/>
+    Task IMemberDatabase.RequireVersionAsync(int version, CancellationToken cancellationToken) =>
+        _node.Versions.RequireAsync(version, _options.Timeout, cancellationToken);
 
     private async Task<MemberChangeResult> ChangeAsync(MemberChange change, CancellationToken cancellationToken)
     {
         ThrowIfStopped();
         return await NodeActivities.TraceAsync(
             "MemberChange", (Members: _members, change, cancellationToken), static call => call.Members.ChangeAsync(call.change, call.cancellationToken)).ConfigureAwait(false);
-    }
-
-    private PutResult ToPutResult(CommandResult result)
-    {
-        CommandRefusals.ThrowIfRefused(result, default);
-        return new PutResult(_node.Header(result.Revision), result.Previous.Count == 0 ? null : result.Previous[0].ToKeyValue());
     }
 
     private async Task<RangeResult> ReadAsync(RangeRequest request, CancellationToken cancellationToken)

@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using Akka.Actor;
-using HarmonyDB.Node;
 using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB;
@@ -22,19 +21,6 @@ public sealed class HarmonyDbProvider : ExtensionIdProvider<HarmonyDb>
     }
 
     /// <inheritdoc/>
-    public override HarmonyDb CreateExtension(ExtendedActorSystem system)
-    {
-        ArgumentNullException.ThrowIfNull(system);
-        var node = LocalNode.Start(system, _loggers);
-
-        // Late, so that the application's own tasks of the phases before can still read and write.
-        var shutdown = CoordinatedShutdown.Get(system);
-        shutdown.AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "harmony-stop", async () =>
-        {
-            node.IsDowned = shutdown.ShutdownReason is CoordinatedShutdown.ClusterDowningReason or CoordinatedShutdown.ClusterJoinUnsuccessfulReason;
-            await node.StopAsync(TimeSpan.FromSeconds(10)).ConfigureAwait(false);
-            return Akka.Done.Instance;
-        });
-        return new HarmonyDb(node);
-    }
+    public override HarmonyDb CreateExtension(ExtendedActorSystem system) =>
+        DatabaseRegistry.OpenMember(system, null, _loggers);
 }

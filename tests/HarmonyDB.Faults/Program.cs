@@ -1,5 +1,6 @@
 using HarmonyDB.Faults.BitFlips;
 using HarmonyDB.Faults.CrashImages;
+using HarmonyDB.Faults.Dataless;
 using HarmonyDB.Faults.DiskFull;
 using HarmonyDB.Faults.DiskStall;
 using HarmonyDB.Faults.FlushOrder;
@@ -46,6 +47,8 @@ const string Usage = """
       unreadable-sectors  a device cannot read a part of a store any more: that is refused, the rest read and salvaged (needs root)
       membership    members join, vote, lead, leave and are replaced while clients write; no acknowledged write may be lost
                     --rounds N (10)  --writers N (8)
+      dataless      a node without data works on while the leader is killed or stopped; no caller may see an error
+                    --rounds N (50)
       upgrade       replaces three nodes of release 0.1.0 one by one under clients, with leader kills and a rollback
                     --seed N (random)
       system-calls  holds the system calls of log and store against what the simulated disk records (needs strace)
@@ -116,6 +119,8 @@ try
                 TimeSpan.FromMinutes(arguments.Number("--minutes", 10, 1, 600)), arguments.Number("--writers", 64, 1, 1_000), stopping.Token);
         case "membership":
             return await MembershipProgram.RunAsync(arguments.Number("--rounds", 10, 1, 100), arguments.Number("--writers", 8, 1, 1_000), stopping.Token);
+        case "dataless":
+            return await DatalessRun.RunAsync(arguments.Number("--rounds", 50, 1, 10_000), stopping.Token);
         case "upgrade":
             return await UpgradeRun.RunAsync(seed, stopping.Token);
         case "unreadable-sectors":

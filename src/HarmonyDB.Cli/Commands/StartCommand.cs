@@ -126,7 +126,8 @@ internal sealed class StartCommand : ICommand
         {
             // This command stops the node; Akka.NET must not wait for it once more when the process ends.
             return HarmonyConfig.Parse("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off").WithFallback(
-                HarmonyConfig.LoadForNode(file, settings, text => _host.Terminal.WriteRemark($"warning: {text}")));
+                HarmonyConfig.LoadForNode(file, settings, text => _host.Terminal.WriteRemark($"warning: {text}")))
+                .WithFallback(HarmonyConfig.Parse("harmony.min-pool-threads = off"));
         }
         catch (ConfigurationProblemException exception)
         {

@@ -125,7 +125,7 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         {
             var names = path.Split('/');
             var responses = new Marshaller<TResponse>(
-                (_, _) => throw new NotSupportedException(),
+                (_, _) => throw new InvalidOperationException("A client sends no responses."),
                 context => method.Parser.ParseFrom(context.PayloadAsReadOnlySequence()));
             return new Method<OutgoingMessage, TResponse>(
                 method.Type, names[1], names[2], OutgoingMessage.Marshaller, responses);

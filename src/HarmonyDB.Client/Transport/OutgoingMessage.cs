@@ -11,7 +11,9 @@ namespace HarmonyDB.Server.Client;
 internal sealed class OutgoingMessage(IMessage message)
 {
     public static readonly Marshaller<OutgoingMessage> Marshaller =
-        new((outgoing, context) => outgoing.Serialize(context), _ => throw new NotSupportedException());
+        new(
+            (outgoing, context) => outgoing.Serialize(context),
+            _ => throw new InvalidOperationException("A client receives no requests."));
 
     private Progress _progress;
 

@@ -40,7 +40,7 @@ internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSp
         }
         else
         {
-            PinnedThread.Current?.CancelAlarm();
+            PinnedThread.Current?.CancelAlarm(this);
         }
     }
 

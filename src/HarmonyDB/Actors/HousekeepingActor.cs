@@ -29,6 +29,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     private readonly IActorRef _client;
     private readonly AutoCompaction _compaction;
     private readonly SessionExpiry _sessions;
+    private readonly StreamUpkeep _streams;
     private readonly HashComparison _comparison = new();
     private readonly OwnAlarms _alarms = new();
     private readonly NodeLog _log = NodeLog.Of(Context);
@@ -51,6 +52,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         _client = client;
         _compaction = new AutoCompaction(settings.Compaction);
         _sessions = new SessionExpiry(settings.SessionsExpireAfter);
+        _streams = new StreamUpkeep(settings.UploadTimeout);
         _checkedAt = _scannedAt = settings.Clock();
 
         Receive<LeaderKnown>(leader =>
@@ -96,9 +98,11 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         ulong applied;
         KeyspaceState state;
         AlarmSet alarms;
+        List<Command> streamCommands;
         using (ReadTransaction read = _settings.BeginRead())
         {
             (applied, state, alarms) = (read.Mark, KeyspaceReader.State(read), AlarmSet.Read(read));
+            streamCommands = _streams.Due(now, read);
         }
 
         foreach (AlarmCommand change in _alarms.Due(now, _settings.Members().Self, _settings.Health(), alarms, _leader is { IsSelf: true }))
@@ -109,17 +113,17 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         _compaction.Observe(now, state.Revision);
         _sessions.Observe(now, applied);
         Scan(now);
-        if (_leader is { IsSelf: true } && !_isProposing && Due(now, state) is { Commands.Count: > 0 } batch)
+        if (_leader is { IsSelf: true } && !_isProposing && Due(now, state, streamCommands) is { Commands.Count: > 0 } batch)
         {
             Propose(batch);
         }
     }
 
-    private CommandBatch Due(TimeSpan now, KeyspaceState state)
+    private CommandBatch Due(TimeSpan now, KeyspaceState state, List<Command> streamCommands)
     {
         // First, as no reader of the store may be free: then nothing of the rest may count as proposed.
         ulong? unusedSince = _sessions.Due(now, ReadSessions);
-        var batch = new CommandBatch();
+        var batch = new CommandBatch { Commands = { streamCommands } };
         if (_compaction.Due(now, state.Revision, state.CompactedRevision) is { } revision)
         {
             _compaction.Proposed(now);
@@ -174,9 +178,20 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
             _checked = null;
         }
 
-        if (_leader is { IsSelf: true } && answer.Outcome == BatchOutcome.Applied && answer.Results.Any(r => r.SweepUnfinished))
+        var next = new CommandBatch();
+        if (answer.Results.Any(r => r.SweepUnfinished))
         {
-            Propose(new CommandBatch { Commands = { new Command { Compact = new CompactCommand { SweepOnly = true } } } });
+            next.Commands.Add(new Command { Compact = new CompactCommand { SweepOnly = true } });
+        }
+
+        if (answer.Results.Any(r => r.Stream?.Outcome == StreamResult.Types.Outcome.Unfinished))
+        {
+            next.Commands.Add(StreamUpkeep.Sweep);
+        }
+
+        if (_leader is { IsSelf: true } && next.Commands.Count > 0)
+        {
+            Propose(next);
         }
     }
 
@@ -301,6 +316,9 @@ internal sealed record HousekeepingSettings(
 
     /// <summary>Cancelled when the node is to stop: ends the reading of the whole store.</summary>
     public CancellationToken Stopping { get; init; }
+
+    /// <summary>How long an upload to a stream may be without a new chunk.</summary>
+    public TimeSpan UploadTimeout { get; init; } = TimeSpan.FromSeconds(30);
 }
 
 /// <summary>From a reader of the whole store: what its content hashes to, and what its record says.</summary>

@@ -120,7 +120,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         if (isFull != _toldFull && !_raft.IsNobody())
         {
             _toldFull = isFull;
-            NodeMetrics.DiskFull(DiskPart.Log, isFull);
+            NodeMetrics.For(DatabaseScope.Of(Context)).DiskFull(DiskPart.Log, isFull);
             _raft.Tell(new DiskSpaceChanged(DiskPart.Log, isFull));
         }
     }

@@ -16,7 +16,7 @@ namespace HarmonyDB.Actors;
 /// Runs on its own thread and never waits for a disk. Any exception stops the node, because a restarted actor would
 /// have forgotten its vote (A17).
 /// </remarks>
-internal sealed class RaftActor : ReceiveActor, IWithTimers
+internal sealed class RaftActor : ReceiveActor
 {
     private readonly RaftActorSettings _settings;
     private readonly PartRefs _parts;
@@ -24,6 +24,7 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
     private readonly PeerRoutes _peers;
     private readonly Replica _replica;
     private readonly TickMeter _meter;
+    private readonly ActorTimer _timer = new(Context, ClockTick.Instance);
 
     private Behaviour? _behaviour;
     private Action<ReplicaView>? _onExit;
@@ -51,9 +52,6 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
         Leader,
     }
 
-    /// <inheritdoc/>
-    public ITimerScheduler Timers { get; set; } = null!;
-
     /// <summary>Props with the dispatcher this actor needs.</summary>
     public static Props Props(RaftActorSettings settings) =>
         Akka.Actor.Props.Create(() => new RaftActor(settings)).WithDispatcher(NodeDispatchers.Raft);
@@ -61,11 +59,14 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
     /// <summary>The first tick starts the bootstrap handshake, or applies what is committed already.</summary>
     protected override void PreStart() => Self.Tell(ClockTick.Instance);
 
+    /// <inheritdoc/>
+    protected override void PostStop() => _timer.Cancel();
+
     /// <summary>Not a member yet: runs the bootstrap handshake until the data directory belongs to a cluster.</summary>
     private void Blank()
     {
         TimeSpan enteredAt = _settings.Clock();
-        _onExit = _ => NodeMetrics.Bootstrapped(_settings.Clock() - enteredAt);
+        _onExit = _ => _log.Metrics.Bootstrapped(_settings.Clock() - enteredAt);
 
         On<ListMembers>(list => _replica.ListMembers(list.Members, list.Joins));
         AcceptHandshakeTimeAndLog();
@@ -90,8 +91,8 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
     private void Candidate()
     {
         TimeSpan enteredAt = _settings.Clock();
-        _onExit = view => NodeMetrics.CampaignEnded(_settings.Clock() - enteredAt, won: view.IsLeader);
-        NodeMetrics.CampaignStarted();
+        _onExit = view => _log.Metrics.CampaignEnded(_settings.Clock() - enteredAt, won: view.IsLeader);
+        _log.Metrics.CampaignStarted();
 
         AcceptMemberEvents();
 
@@ -235,7 +236,7 @@ internal sealed class RaftActor : ReceiveActor, IWithTimers
             _tickAt = next;
             TimeSpan now = _settings.Clock();
             _firesAt = next - now > _settings.TickIntervalMinimum ? next : now + _settings.TickIntervalMinimum;
-            Timers.StartSingleTimer("tick", ClockTick.Instance, _firesAt - now);
+            _timer.Set(_firesAt - now);
         }
     }
 

@@ -26,6 +26,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     private readonly StoreSettings _settings;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly DiskStallMeter _meter;
+    private readonly NodeMetrics _metrics = NodeMetrics.For(DatabaseScope.Of(Context));
     private readonly ulong _replaysFrom;
     private readonly ulong _replaysTo;
     private EntryApplier _applier;
@@ -52,7 +53,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         _replaysFrom = files.Keyspace.AppliedIndex + 1;
         _replaysTo = files.Log.LastIndex;
         _progress = _replaysTo < _replaysFrom ? null : new RecoveryProgress(text => log.Recovery(LogLevel.Information, text), time);
-        _applier = new EntryApplier(files.Keyspace, files.KeepUnreadHistory);
+        _applier = NewApplier();
         _settings = settings;
         Receive<ApplyEffect>(Enqueue);
         Receive<Gathered>(_ => ApplyGathered());
@@ -121,6 +122,9 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     /// <inheritdoc/>
     protected override void PostStop() => _meter.Dispose();
 
+    private EntryApplier NewApplier() =>
+        new(_files.Keyspace, _files.KeepUnreadHistory) { Signals = _files.StreamSignals };
+
     private void Enqueue(ApplyEffect apply)
     {
         _raft = Sender;
@@ -143,7 +147,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
             applied = _applier.ApplyWaiting(out bytes);
             if (began != 0 && applied.Count > 0)
             {
-                NodeMetrics.Applied(Stopwatch.GetElapsedTime(began));
+                _metrics.Applied(Stopwatch.GetElapsedTime(began));
             }
         }
         catch (DiskFullException)
@@ -205,7 +209,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         if (!_isFull)
         {
             _isFull = true;
-            NodeMetrics.DiskFull(DiskPart.Store, true);
+            _metrics.DiskFull(DiskPart.Store, true);
             _raft.Tell(new DiskSpaceChanged(DiskPart.Store, true));
         }
     }
@@ -275,7 +279,8 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
 
             _swap = null;
             ReportSpace();
-            _applier = new EntryApplier(_files.Keyspace, _files.KeepUnreadHistory);
+            _applier = NewApplier();
+            _files.StreamSignals.RaiseAll();
             _progress = null;
             _raft.Tell(StoreSwapped.Instance);
             _observer.Tell(RevisionApplied.Instance);

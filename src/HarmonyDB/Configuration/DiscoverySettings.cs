@@ -1,3 +1,6 @@
+using System.IO.Hashing;
+using System.Text;
+
 namespace HarmonyDB.Configuration;
 
 /// <summary>Whether and how the members follow Akka.Cluster: <c>harmony.cluster.members-from-akka-cluster</c> and what belongs to it.</summary>
@@ -51,6 +54,11 @@ public sealed record DiscoverySettings
         }
 
         string address = members[0].RaftAddress.ToLowerInvariant();
-        return (address, [members[0] with { Name = address, RaftAddress = address }]);
+        return (NameOf(address), [members[0] with { Name = NameOf(address), RaftAddress = address }]);
     }
+
+    /// <summary>The name of the member at an address: the address, shortened by a hash if it is too long.</summary>
+    internal static string NameOf(string address) => SettingsReader.FitsAsName(address)
+        ? address
+        : $"{address[..40]}~{XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(address.ToLowerInvariant())):x16}";
 }

@@ -37,6 +37,8 @@ public static class HarmonyConfig
             "HarmonyDB.Messages.ForwardedChangeAnswer, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.LeaseQuestions, HarmonyDB" = harmony-peers
             "HarmonyDB.Messages.LeaseAnswers, HarmonyDB" = harmony-peers
+            "HarmonyDB.Messages.ClientFrames, HarmonyDB" = harmony-peers
+            "HarmonyDB.Messages.MemberFrames, HarmonyDB" = harmony-peers
           }
           serialization-identifiers."HarmonyDB.Messages.PeerSerializer, HarmonyDB" = 4053
         }

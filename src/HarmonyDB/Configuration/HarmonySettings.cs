@@ -105,6 +105,15 @@ public sealed partial record HarmonySettings
     /// <summary>How long a starting node waits for its own host names to resolve.</summary>
     public TimeSpan ResolveTimeout { get; private init; }
 
+    /// <summary>The database's name under <c>harmony.databases</c>; null for the unnamed database.</summary>
+    public string? DatabaseName { get; internal init; }
+
+    /// <summary>The thread pool's minimum is raised to this many threads; 0 leaves it alone.</summary>
+    public int MinPoolThreads { get; private init; }
+
+    /// <summary>How long a large write to an event stream may stall before its chunks are dropped.</summary>
+    public TimeSpan UploadTimeout { get; private init; }
+
     /// <summary>Settings that were accepted but may be mistakes. A node logs them when it starts.</summary>
     public IReadOnlyList<string> Warnings { get; private init; } = [];
 
@@ -116,6 +125,15 @@ public sealed partial record HarmonySettings
         ArgumentNullException.ThrowIfNull(config);
         var reader = new SettingsReader(config.WithFallback(HarmonyConfig.Reference));
         SettingNames.Check(config, reader.Problems);
+        HarmonySettings settings = Read(reader);
+        return reader.Problems.Count == 0
+            ? settings
+            : throw new ConfigurationProblemException([.. reader.Problems.Distinct()]);
+    }
+
+    /// <summary>Reads the settings, with stand-ins for those that the reader notes as problems.</summary>
+    internal static HarmonySettings Read(SettingsReader reader)
+    {
         string name = reader.Text("harmony.name");
         IReadOnlyList<MemberSettings> members = reader.Members("harmony.cluster.members");
         var discovery = DiscoverySettings.From(reader);
@@ -124,6 +142,8 @@ public sealed partial record HarmonySettings
             (name, members) = discovery.NameByAddress(reader.Problems, name, members);
         }
 
+        string[] clientUrls = reader.ClientUrls("harmony.server.client-urls");
+        members = [.. members.Select(m => m.Name == name && m.ClientUrls.Count == 0 ? m with { ClientUrls = clientUrls } : m)];
         MemberSettings self = CheckMembers(reader, name, members);
         var settings = new HarmonySettings
         {
@@ -155,12 +175,12 @@ public sealed partial record HarmonySettings
             Watch = WatchSettings.From(reader),
             Server = ServerSettings.From(reader, self),
             Peer = PeerSettings.From(reader, self, reader.Switch("harmony.server.insecure")),
+            MinPoolThreads = reader.IsOff("harmony.min-pool-threads") ? 0 : reader.Number("harmony.min-pool-threads", 1, 4096),
+            UploadTimeout = reader.Duration("harmony.streams.upload-timeout", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             ResolveTimeout = reader.Duration("harmony.resolve-timeout", Millisecond, TimeSpan.FromHours(24)),
         };
         settings.CheckTogether(reader.Problems);
-        return reader.Problems.Count == 0
-            ? settings with { Warnings = [.. reader.Warnings.Select(ConfigurationProblemException.Printable)] }
-            : throw new ConfigurationProblemException([.. reader.Problems.Distinct()]);
+        return settings with { Warnings = [.. reader.Warnings.Select(ConfigurationProblemException.Printable)] };
     }
 
     /// <summary>Whether a host can be reached from this machine alone.</summary>

@@ -32,7 +32,7 @@ public sealed record PeerSettings
         string? open = Array.Find(hosts, h => h.Host is { Length: > 0 } && !HarmonySettings.IsLoopback(h.Host)).Setting;
         if (open is not null && !isInsecure && !reader.AuthenticatesPeers)
         {
-            reader.Problems.Add(
+            (reader.IsAutomatic ? reader.Warnings : reader.Problems).Add(
                 $"This member's {open} is not loopback, and its peers need no certificate. Anyone who reaches it can "
                 + "read and write everything: set cert-file, key-file and trusted-ca-file in harmony.peer.tls, or "
                 + "harmony.server.insecure = on if the network is private.");

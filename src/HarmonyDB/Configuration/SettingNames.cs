@@ -111,8 +111,9 @@ internal static class SettingNames
             {
                 problems.Add($"{path}.{key} is not a setting. {Suggestion(path, key, names.Keys)}");
             }
-            else if (reference.IsObject())
+            else if (reference.IsObject() && $"{path}.{key}" != DatabaseSetup.Databases)
             {
+                // A named database is checked when it is opened.
                 if (value.IsObject())
                 {
                     Check($"{path}.{key}", value, reference, problems);

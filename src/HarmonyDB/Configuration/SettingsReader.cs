@@ -24,6 +24,9 @@ internal sealed class SettingsReader
     /// <summary>Values that are accepted, but may not mean what their author thinks.</summary>
     public List<string> Warnings { get; } = [];
 
+    /// <summary>Whether the node takes its address from an application's remoting, whose security is the application's.</summary>
+    public bool IsAutomatic { get; init; }
+
     /// <summary>Whether remoting encrypts.</summary>
     public bool UsesPeerTls => Switch(
         $"{HarmonyConfig.Tcp}.enable-ssl",
@@ -36,6 +39,9 @@ internal sealed class SettingsReader
 
     /// <summary>Whether peer TLS is configured in <c>harmony.peer.tls</c> rather than in Akka.NET's section.</summary>
     public bool HasPeerPemFiles => Text("harmony.peer.tls.cert-file").Length > 0;
+
+    /// <summary>Whether a name fits a data directory's identity file.</summary>
+    public static bool FitsAsName(string name) => Encoding.UTF8.GetByteCount(name) <= NameBytesMaximum;
 
     /// <summary>The text of a single value; empty if it is missing or <c>null</c>.</summary>
     public string Text(string path) => TextOf(path) ?? "";
@@ -119,6 +125,9 @@ internal sealed class SettingsReader
     /// <summary>A list of texts; one text stands for a list of one.</summary>
     public string[] Texts(string path) => Texts(path, _config.GetValue(path));
 
+    /// <summary>A list of URLs for clients.</summary>
+    public string[] ClientUrls(string path) => ClientUrls(path, _config.GetValue(path));
+
     /// <summary>The members of the configured list. What is wrong with one is a problem that names its place.</summary>
     public IReadOnlyList<MemberSettings> Members(string path)
     {
@@ -145,7 +154,7 @@ internal sealed class SettingsReader
 
             string name = fields.GetValueOrDefault("name")?.GetString() ?? "";
             string address = fields.GetValueOrDefault("raft-address")?.GetString() ?? "";
-            string[] urls = Texts($"{place}.client-urls", fields.GetValueOrDefault("client-urls"));
+            string[] urls = ClientUrls($"{place}.client-urls", fields.GetValueOrDefault("client-urls"));
             if (Encoding.UTF8.GetByteCount(name) is 0 or > NameBytesMaximum || name.Any(char.IsControl))
             {
                 Problems.Add($"{place}.name is \"{name}\"; it must have 1 to {NameBytesMaximum} bytes of UTF-8 and no control characters.");
@@ -154,14 +163,6 @@ internal sealed class SettingsReader
             if (Endpoint($"{place}.raft-address", address) is not null && !PeerAddress.IsReachable(address))
             {
                 Problems.Add($"{place}.raft-address is \"{address}\"; it must be an address that peers can reach this member at.");
-            }
-
-            foreach (string url in urls)
-            {
-                if (!IsClientUrl(url))
-                {
-                    Problems.Add($"{place}.client-urls has \"{url}\"; it must be a URL such as \"http://127.0.0.1:2379\".");
-                }
             }
 
             members.Add(new MemberSettings(name, PeerAddress.Normalize(address), urls));
@@ -177,6 +178,14 @@ internal sealed class SettingsReader
     internal static bool IsClientUrl(string text) => Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https";
 
     private static bool IsList(HoconValue value) => value.Values.Exists(element => element.IsArray());
+
+    private string[] ClientUrls(string path, HoconValue? value)
+    {
+        string[] urls = Texts(path, value);
+        Problems.AddRange(urls.Where(url => !IsClientUrl(url))
+            .Select(url => $"{path} has \"{url}\"; it must be a URL such as \"http://127.0.0.1:2379\"."));
+        return urls;
+    }
 
     private string[] Texts(string path, HoconValue? value)
     {

@@ -2,6 +2,7 @@ using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
+using HarmonyDB.Watches;
 
 namespace HarmonyDB.DataFolder;
 
@@ -33,6 +34,9 @@ internal sealed class EntryApplier
 
     /// <summary>Whether entries wait to be applied.</summary>
     public bool AnyWaiting => _waiting.Count > 0;
+
+    /// <summary>Is told what is new in the event streams, after each commit.</summary>
+    public StreamSignals? Signals { get; init; }
 
     /// <summary>Adds entries, in the order of the log.</summary>
     public void Add(ApplyEffect apply)
@@ -84,6 +88,10 @@ internal sealed class EntryApplier
         }
 
         batch.Commit();
+        if (batch.StreamTopics is { } topics)
+        {
+            Signals?.Raise(topics);
+        }
         for (int i = 0; i < applied.Count; i++)
         {
             _waiting.Dequeue();

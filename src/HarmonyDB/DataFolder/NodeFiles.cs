@@ -52,6 +52,9 @@ internal sealed class NodeFiles : IDisposable
     /// <summary>What compactions took out of the store and watchers have still to be told.</summary>
     public UnreadHistory UnreadHistory { get; } = new();
 
+    /// <summary>Wakes the live queries of the event streams.</summary>
+    public StreamSignals StreamSignals { get; } = new();
+
     /// <summary>The store. Another one once a snapshot has taken its place; for reads use <see cref="BeginRead"/>.</summary>
     public Store Store => Volatile.Read(ref _open).Store;
 

@@ -24,6 +24,9 @@ internal static class NodeDispatchers
     /// <summary>For WatchActor.</summary>
     public const string Watch = "harmony-dispatchers.watch";
 
+    /// <summary>For the two ends of the channels between members and nodes without data.</summary>
+    public const string Remote = "harmony-dispatchers.remote";
+
     /// <summary>The mailbox of actors without a dispatcher of their own.</summary>
     internal const string Mailbox = "harmony-mailbox";
 
@@ -38,6 +41,7 @@ internal static class NodeDispatchers
           leases { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
           client { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
           watch { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
+          remote { type = {{Pinned}}, throughput = 64, mailbox-type = {{Unbounded}} }
         }
         """;
 

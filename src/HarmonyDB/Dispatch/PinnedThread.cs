@@ -17,28 +17,39 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
     private bool _isIdle;
     private bool _isShutDown;
 
-    // These are the thread's own.
-    private IRunnable? _alarm;
-    private long _alarmAt;
+    // Used by this thread alone. There are two at most.
+    private readonly List<(IRunnable Run, long At)> _alarms = [];
 
     /// <summary>The one that the caller runs on; null on any other thread.</summary>
     public static PinnedThread? Current => _current;
 
     /// <summary>
-    /// Runs something here after a delay, unless it is called off; only the thread itself may say so. It has one alarm, and one that is set stays as it is. For what is too short for
-    /// Akka.NET's scheduler, which looks at the clock every 10 ms, and is mostly called off: that wakes nobody.
+    /// Runs something here after a delay, unless it has an alarm already. Only the thread itself may call this. Unlike
+    /// Akka.NET's scheduler, an alarm is finer than 10 ms, needs no pool thread, and wakes nothing if it is cancelled.
     /// </summary>
     public void SetAlarm(TimeSpan delay, IRunnable run)
     {
-        if (_alarm is null)
+        if (IndexOf(run) < 0)
         {
-            _alarm = run;
-            _alarmAt = Stopwatch.GetTimestamp() + (long)(delay.TotalSeconds * Stopwatch.Frequency);
+            long at = Stopwatch.GetTimestamp() + (long)(delay.TotalSeconds * Stopwatch.Frequency);
+            int index = 0;
+            while (index < _alarms.Count && _alarms[index].At <= at)
+            {
+                index++;
+            }
+
+            _alarms.Insert(index, (run, at));
         }
     }
 
-    /// <summary>Calls the alarm off, if it is set.</summary>
-    public void CancelAlarm() => _alarm = null;
+    /// <summary>Cancels an alarm, if it is set.</summary>
+    public void CancelAlarm(IRunnable run)
+    {
+        if (IndexOf(run) is >= 0 and var index)
+        {
+            _alarms.RemoveAt(index);
+        }
+    }
 
     public override void Execute(IRunnable run)
     {
@@ -86,6 +97,17 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
         _wakeUp.One();
     }
 
+    private int IndexOf(IRunnable run)
+    {
+        int index = _alarms.Count - 1;
+        while (index >= 0 && _alarms[index].Run != run)
+        {
+            index--;
+        }
+
+        return index;
+    }
+
     private void Work()
     {
         _current = this;
@@ -107,10 +129,11 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
     {
         while (true)
         {
-            TimeSpan? untilAlarm = _alarm is null ? null : Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _alarmAt);
+            TimeSpan? untilAlarm = _alarms.Count == 0 ? null : Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _alarms[0].At);
             if (untilAlarm <= TimeSpan.Zero)
             {
-                (run, _alarm) = (_alarm!, null);
+                run = _alarms[0].Run;
+                _alarms.RemoveAt(0);
                 return true;
             }
 

@@ -49,6 +49,9 @@ internal sealed class ApplyBatch : IDisposable
     /// <summary>What the entries so far did to leases, in order.</summary>
     public List<LeaseChange> LeaseChanges => _writer.LeaseChanges;
 
+    /// <summary>The topics of the event streams that the entries so far have added to; null for none.</summary>
+    public HashSet<ulong>? StreamTopics => _writer.Streams?.Topics;
+
     /// <summary>What the entries so far say of what the state hashes to on this node and on others, in order.</summary>
     public List<StateHashReport> HashReports { get; } = [];
 
@@ -264,6 +267,7 @@ internal sealed class ApplyBatch : IDisposable
     private void EndEntry(ulong index, int commandCount)
     {
         _writer.Sessions.EndEntry(index);
+        _writer.Streams?.EndEntry();
 
         // After the entry, not after the batch: how far a compaction is must not depend on how entries are grouped.
         _writer.Sweep(SweptPerEntry + (SweptPerCommand * commandCount));
@@ -336,6 +340,9 @@ internal sealed class ApplyBatch : IDisposable
                 break;
             case Command.OperationOneofCase.SessionExpire:
                 _writer.Sessions.Expire(command.SessionExpire.UnusedSince, index);
+                break;
+            case Command.OperationOneofCase.Stream:
+                result.Stream = (_writer.Streams ??= new EventStreamWriter(_transaction)).Apply(command.Stream);
                 break;
             case Command.OperationOneofCase.HashCheck:
                 _checksHash = true;

@@ -81,6 +81,8 @@ internal static class CommandBatchDecoder
             case Command.OperationOneofCase.SessionRegister or Command.OperationOneofCase.SessionExpire:
             case Command.OperationOneofCase.HashCheck or Command.OperationOneofCase.HashReport:
                 return null;
+            case Command.OperationOneofCase.Stream:
+                return StreamLayout.Problem(command.Stream) is { } wrong ? $"with {wrong}" : null;
             case Command.OperationOneofCase.Alarm:
                 return Enum.IsDefined((AlarmKind)command.Alarm.Kind) ? null : $"with alarm {command.Alarm.Kind}";
             default:

@@ -47,7 +47,11 @@ internal static class KeyspaceReader
 
         LeaseReader.AddTo(ref hash, transaction);
         SessionReader.AddTo(ref hash, transaction);
-        hash.AddTree(transaction, AlarmSet.Tree, AlarmSet.HashPart);
+        hash.AddTree(transaction, AlarmSet.Tree, AlarmSet.HashPart, cancellationToken);
+        foreach (StreamTree tree in Enum.GetValues<StreamTree>())
+        {
+            hash.AddTree(transaction, StreamLayout.NameOf(tree), (ulong)tree, cancellationToken);
+        }
         return hash;
     }
 

@@ -32,13 +32,18 @@ internal sealed class KeyspaceWriter
     /// <summary>The alarms; null where there are none to change.</summary>
     public AlarmWriter? Alarms { get; init; }
 
+    /// <summary>The event streams; null until a command needs them.</summary>
+    public EventStreamWriter? Streams { get; set; }
+
     /// <summary>What there is room for in the answer to the command.</summary>
     public ResultBudget Answer { get; } = new();
 
     /// <summary>What the keyspace says of itself as it is now.</summary>
     public KeyspaceState State => new(
         Revision,
-        new StateHash(unchecked(_stateHash.Value + _leases.HashDifference + _sessions.HashDifference + (Alarms?.HashDifference ?? 0))),
+        new StateHash(unchecked(
+            _stateHash.Value + _leases.HashDifference + _sessions.HashDifference + (Alarms?.HashDifference ?? 0)
+            + (Streams?.HashDifference ?? 0))),
         _history.CompactedRevision,
         _history.Swept)
     {

@@ -24,6 +24,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     private const string ForwardedChangeAnswerManifest = "change-answer1";
     private const string LeaseQuestionsManifest = "lease1";
     private const string LeaseAnswersManifest = "lease-answer1";
+    private const string ClientFramesManifest = "calls1";
+    private const string MemberFramesManifest = "responses1";
 
     /// <summary>All that travels.</summary>
     internal static IReadOnlyList<Type> Types { get; } =
@@ -31,6 +33,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         typeof(PeerFrame), typeof(Hello), typeof(HelloResponse), typeof(ForwardedBatch), typeof(ForwardedBatchAnswer),
         typeof(SnapshotChunk), typeof(SnapshotAnswer), typeof(ForwardedChange), typeof(ForwardedChangeAnswer),
         typeof(LeaseQuestions), typeof(LeaseAnswers),
+        typeof(ClientFrames), typeof(MemberFrames),
     ];
 
     /// <summary>Creates the serializer of a system.</summary>
@@ -56,6 +59,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         ForwardedChangeAnswer => ForwardedChangeAnswerManifest,
         LeaseQuestions => LeaseQuestionsManifest,
         LeaseAnswers => LeaseAnswersManifest,
+        ClientFrames => ClientFramesManifest,
+        MemberFrames => MemberFramesManifest,
         _ => throw new ArgumentException($"{o.GetType().Name} does not travel between nodes.", nameof(o)),
     };
 
@@ -84,6 +89,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         ForwardedChangeAnswer answer => MemberChangeCodec.ToWire(answer),
         LeaseQuestions questions => LeaseCodec.ToWire(questions),
         LeaseAnswers answers => LeaseCodec.ToWire(answers),
+        ClientFrames or MemberFrames => (IMessage)obj,
         _ => throw new ArgumentException($"{obj.GetType().Name} does not travel between nodes.", nameof(obj)),
     });
 
@@ -102,6 +108,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         ForwardedChangeAnswerManifest => MemberChangeCodec.FromWire(WireParser.Parse(ForwardedChangeAnswerMessage.Parser, bytes)),
         LeaseQuestionsManifest => LeaseCodec.FromWire(WireParser.Parse(LeaseQuestionsMessage.Parser, bytes)),
         LeaseAnswersManifest => LeaseCodec.FromWire(WireParser.Parse(LeaseAnswersMessage.Parser, bytes)),
+        ClientFramesManifest => WireParser.Parse(ClientFrames.Parser, bytes),
+        MemberFramesManifest => WireParser.Parse(MemberFrames.Parser, bytes),
         _ => throw new MalformedMessageException($"A peer sent a message of an unknown kind \"{manifest}\"; it may be of a newer version."),
     };
 

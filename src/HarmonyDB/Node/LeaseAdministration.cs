@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
 using Akka.Actor;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
@@ -9,7 +7,7 @@ using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Leases as a caller asks for them: what can be decided here, such as an id, and outcomes turned into results and exceptions.</summary>
+/// <summary>Renews leases and asks about them. Granting and revoking are writes.</summary>
 internal sealed class LeaseAdministration
 {
     private static readonly TimeSpan AnswerSlack = TimeSpan.FromSeconds(2);
@@ -24,48 +22,6 @@ internal sealed class LeaseAdministration
     {
         _node = node;
         _options = options;
-    }
-
-    // As in etcd: a holder must be able to renew it although the leader falls in between.
-    private long TimeToLiveMinimum => (long)Math.Ceiling(1.5 * _node.Settings.Raft.ElectionTimeoutMaximum.TotalSeconds);
-
-    /// <summary>Creates a lease.</summary>
-    public async Task<LeaseResult> GrantAsync(GrantLeaseRequest request, CancellationToken cancellationToken)
-    {
-        double seconds = Math.Ceiling(request.TimeToLive.TotalSeconds);
-        if (seconds > KeyspaceLayout.LeaseSecondsMax)
-        {
-            throw new LeaseException(
-                LeaseRefusal.TimeToLiveTooLong, $"A lease can live {KeyspaceLayout.LeaseSecondsMax} s at most, not {seconds} s.");
-        }
-
-        long timeToLive = Math.Max((long)seconds, TimeToLiveMinimum);
-        while (true)
-        {
-            long id = request.Id != 0 ? request.Id : RandomId();
-            try
-            {
-                var grant = new Command { LeaseGrant = new LeaseGrantCommand { Id = id, TimeToLive = timeToLive } };
-                CommandResult result = await _node.Gateway.WriteAsync(grant, _options, cancellationToken).ConfigureAwait(false);
-                return new LeaseResult(_node.Header(result.Revision), id, TimeSpan.FromSeconds(timeToLive));
-            }
-            catch (LeaseException e) when (request.Id == 0 && e.Reason == LeaseRefusal.AlreadyExists)
-            {
-                // One in 2^63 for each lease there is; another will do.
-            }
-        }
-    }
-
-    /// <summary>Ends a lease.</summary>
-    public async Task<RevokeLeaseResult> RevokeAsync(long id, CancellationToken cancellationToken)
-    {
-        if (id == 0)
-        {
-            throw CommandRefusals.LeaseNotFound(id);
-        }
-
-        CommandResult result = await _node.Gateway.WriteAsync(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = id } }, _options, cancellationToken).ConfigureAwait(false);
-        return new RevokeLeaseResult(_node.Header(result.Revision), result.Deleted);
     }
 
     /// <summary>Renews a lease.</summary>
@@ -97,13 +53,6 @@ internal sealed class LeaseAdministration
     {
         await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken).ConfigureAwait(false);
         return _node.Read(read => new LeasesResult(_node.Header(KeyspaceReader.Revision(read)), [.. LeaseReader.All(read).Select(l => l.Id)]));
-    }
-
-    private static long RandomId()
-    {
-        // Positive, as etcd's are; 0 means none.
-        long id = BinaryPrimitives.ReadInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue;
-        return id == 0 ? 1 : id;
     }
 
     private ResponseHeader Here() => _node.Header(_node.Files.Keyspace.Revision);

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Akka.Actor;
-using Akka.Configuration;
 using HarmonyDB.Actors;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
@@ -11,7 +10,6 @@ using HarmonyDB.Keyspace;
 using HarmonyDB.Leases;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
-using HarmonyDB.Remoting;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Files;
@@ -30,7 +28,7 @@ internal sealed class LocalNode
 
     private readonly TaskCompletionSource<NodeStopReason> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly long _started = TimeProvider.System.GetTimestamp();
-    private readonly ExtendedActorSystem _system;
+    private readonly ActorPaths _paths;
     private readonly NodeLog _log;
     private readonly NodeGauges _gauges;
     private IActorRef _supervisor = ActorRefs.Nobody;
@@ -45,7 +43,7 @@ internal sealed class LocalNode
 
     private LocalNode(ExtendedActorSystem system, HarmonySettings settings, NodeFiles files, ReplicaRestore restore, ILoggerFactory loggers, NodeLog log)
     {
-        _system = system;
+        _paths = new ActorPaths(system, settings.DatabaseName);
         _log = log;
         Settings = settings;
         Loggers = loggers;
@@ -54,8 +52,11 @@ internal sealed class LocalNode
         _incarnation = new NodeIncarnation(Settings.Limits.PendingRequestsMaximum);
         _incarnation.Opened(files, LacksData(Settings, files, restore));
         _view = ViewOf(restore);
-        _gauges = new NodeGauges(settings.Name, () => View, () => Incarnation.OpenFiles);
+        _gauges = new NodeGauges(settings.Name, () => View, () => Incarnation.OpenFiles, log.Metrics);
     }
+
+    /// <summary>Raised on RaftActor's thread when the node learns of another leader, or loses its leader.</summary>
+    public event Action? LeaderChanged;
 
     /// <summary>The settings.</summary>
     public HarmonySettings Settings { get; }
@@ -100,26 +101,19 @@ internal sealed class LocalNode
     /// <summary>Starts a node with the system's configuration.</summary>
     /// <param name="system">Where its actors run.</param>
     /// <param name="loggers">Where it logs; null for the system's own log.</param>
-    public static LocalNode Start(ExtendedActorSystem system, ILoggerFactory? loggers)
+    /// <param name="setup">The database's setup; null for that of the unnamed one.</param>
+    public static LocalNode Start(ExtendedActorSystem system, ILoggerFactory? loggers, DatabaseSetup? setup = null)
     {
-        HarmonySettings settings = HarmonySettings.From(system.Settings.Config);
-        NodeRequirements.Require(system, settings);
-        system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(NodeDispatchers.Definitions));
-
-        // In the configuration: Akka.NET forgets serializers added in code when another extension, such as Sharding, brings its defaults.
-        system.Settings.InjectTopLevelFallback(HarmonyConfig.Akka);
-
-        ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
-        var log = new NodeLog(factory.CreateLogger(NodeLog.Category));
-        NodeRequirements.Warn(system.Settings.Config, settings, log);
-        RetryGateGuard.Start(system, TimeProvider.System, log);
-
+        setup ??= DatabaseSetup.From(system, null);
+        NodeLog log = NodeRequirements.Prepare(system, setup, loggers);
+        (HarmonySettings settings, ILoggerFactory factory) = (setup.Settings, NodeLogging.Register(system, loggers).Factory);
         string? peerProblem = NodeRequirements.PeerProblemOf(system, settings);
         (NodeFiles files, ReplicaRestore restore) = Open(settings, log, peerProblem);
         try
         {
             var node = new LocalNode(system, settings, files, restore, factory, log) { PeerProblem = peerProblem };
-            node._supervisor = system.ActorOf(Props.Create(() => new HarmonySupervisor(node.Parts(node.Incarnation, restore))).WithMailbox(NodeDispatchers.Mailbox), "harmony");
+            Props supervisor = Props.Create(() => new HarmonySupervisor(node.Parts(node.Incarnation, restore)));
+            node._supervisor = system.ActorOf(supervisor.WithMailbox(NodeDispatchers.Mailbox), node._paths.RootName);
             node.CatchUp(node.Incarnation);
             return node;
         }
@@ -186,6 +180,22 @@ internal sealed class LocalNode
         {
             // It stops all the same: the others elect a leader once they miss this one.
         }
+    }
+
+    /// <summary>What nodes without data need to know of this member.</summary>
+    public MemberState Describe()
+    {
+        (ReplicaView view, NodeIncarnation incarnation) = (View, Incarnation);
+        return new MemberState
+        {
+            ClusterId = view.Identity.ClusterId,
+            ClusterVersion = (uint)Versions.KnownVersion,
+            Term = view.Term.Value,
+            Leader = view.Leader.Value,
+            LeaderAddress = view.LeaderAddress ?? "",
+            IsServing = !view.Identity.IsBlank && incarnation.IsServing && !incarnation.Stopping.IsCancellationRequested,
+            MemberAddresses = { view.Configuration?.Members.Select(member => member.RaftAddress) ?? [] },
+        };
     }
 
     /// <summary>The header of an answer at a revision.</summary>
@@ -300,6 +310,10 @@ internal sealed class LocalNode
         }
 
         Volatile.Write(ref _view, view);
+        if (view.Leader != before.Leader || (view.Term != before.Term && !view.Leader.IsNone))
+        {
+            LeaderChanged?.Invoke();
+        }
     }
 
     // On the thread pool, because the caller may be the actor that has to respond.
@@ -347,22 +361,18 @@ internal sealed class LocalNode
         var random = new SeededRandomSource(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)));
         var tick = TimeSpan.FromMilliseconds(1);
 
-        // akka.tcp, or akka.ssl.tcp with TLS.
-        string protocol = _system.Provider.DefaultAddress.Protocol;
-        Func<string, ICanTell> Locator(string actor) => address =>
-            _system.ActorSelection($"{protocol}://{_system.Name}@{PeerAddress.Normalize(address)}/user/harmony/{actor}");
         return new NodeParts(
             Log: () => LogActor.Props(files, Settings.LogStallThreshold),
             Storage: () => StorageActor.Props(files, Settings.Store, Settings.LogStallThreshold),
             Snapshots: () => SnapshotActor.Props(files, incarnation.Stopping),
-            Members: () => MembershipActor.Props(() => View.Identity.ClusterId, Clock, Locator("members")),
-            Client: () => ClientActor.Props(Settings, () => View.Identity.ClusterId, Clock, Locator("client"),
+            Members: () => MembershipActor.Props(() => View.Identity.ClusterId, Clock, _paths.Part("members")),
+            Client: () => ClientActor.Props(Settings, () => View.Identity.ClusterId, Clock, _paths.Part("client"),
                 () => incarnation.FoundCorrupt.IsCancellationRequested,
                 () => View.Configuration?.Version ?? ClusterVersion.V1),
             Leases: client => LeaseActor.Props(
                 new LeaseActorSettings(
                     new LessorOptions(Settings.LeaseCheckpointInterval, raft.ElectionTimeoutMaximum),
-                    Settings.Limits, () => View.Identity.ClusterId, Clock, Locator("leases"), () => ReadLeases(files))
+                    Settings.Limits, () => View.Identity.ClusterId, Clock, _paths.Part("leases"), () => ReadLeases(files))
                 {
                     WasFoundCorrupt = () => incarnation.FoundCorrupt.IsCancellationRequested,
                 },
@@ -371,6 +381,7 @@ internal sealed class LocalNode
                 new HousekeepingSettings(Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, Clock, files.BeginRead, Voters)
                 {
                     Health = () => Health(incarnation),
+                    UploadTimeout = Settings.UploadTimeout,
                     StopServing = () =>
                     {
                         Gateway.Suspend();
@@ -380,7 +391,7 @@ internal sealed class LocalNode
                 },
                 client),
             Raft: parts => RaftActor.Props(new RaftActorSettings(
-                now => new Replica(options, restore, random, now), Clock, tick, Locator("raft"), parts, view => Publish(incarnation, view))
+                now => new Replica(options, restore, random, now), Clock, tick, _paths.Part("raft"), parts, view => Publish(incarnation, view))
             {
                 LateTickThreshold = raft.ElectionTimeoutMinimum / 2,
                 CommitNoticeDelay = Settings.Raft.CommitNoticeDelay,

@@ -11,28 +11,31 @@ namespace HarmonyDB.Node;
 internal sealed class NodeGauges : IDisposable
 {
     private readonly Meter _meter;
+    private readonly IReadOnlyList<KeyValuePair<string, object?>> _tags;
     private long _leaderChanges;
 
     /// <summary>Creates the instruments of a node.</summary>
     /// <param name="name">The node's name.</param>
     /// <param name="view">What its replica shows.</param>
     /// <param name="files">Its store; null while none is open.</param>
-    public NodeGauges(string name, Func<ReplicaView> view, Func<NodeFiles?> files)
+    /// <param name="metrics">Has the database's tag.</param>
+    public NodeGauges(string name, Func<ReplicaView> view, Func<NodeFiles?> files, NodeMetrics metrics)
     {
+        _tags = metrics.Tags;
         _meter = new Meter(NodeMetrics.MeterName, null, [new KeyValuePair<string, object?>("node", name)]);
-        _meter.CreateObservableGauge("harmonydb.raft.is_leader", () => view().IsLeader ? 1 : 0, null, "1 while this node leads.");
-        _meter.CreateObservableGauge("harmonydb.raft.has_leader", () => view().Leader.IsNone ? 0 : 1, null, "1 while this node knows a leader.");
-        _meter.CreateObservableGauge("harmonydb.raft.term", () => (long)view().Term.Value, null, "The term of this node.");
-        _meter.CreateObservableCounter("harmonydb.raft.leader.changes", () => Interlocked.Read(ref _leaderChanges), "{change}", "Leaders this node has come to know, one after the other.");
-        _meter.CreateObservableGauge("harmonydb.raft.proposals.committed", () => (long)view().Commit.Value, null, "Index of the last log entry known to be committed.");
-        _meter.CreateObservableGauge("harmonydb.raft.proposals.applied", () => (long)view().Applied.Value, null, "Index of the last log entry applied.");
-        _meter.CreateObservableGauge(
+        Gauge("harmonydb.raft.is_leader", () => view().IsLeader ? 1 : 0, null, "1 while this node leads.");
+        Gauge("harmonydb.raft.has_leader", () => view().Leader.IsNone ? 0 : 1, null, "1 while this node knows a leader.");
+        Gauge("harmonydb.raft.term", () => (long)view().Term.Value, null, "The term of this node.");
+        _meter.CreateObservableCounter("harmonydb.raft.leader.changes", () => new Measurement<long>(Interlocked.Read(ref _leaderChanges), _tags), "{change}", "Leaders this node has come to know, one after the other.");
+        Gauge("harmonydb.raft.proposals.committed", () => (long)view().Commit.Value, null, "Index of the last log entry known to be committed.");
+        Gauge("harmonydb.raft.proposals.applied", () => (long)view().Applied.Value, null, "Index of the last log entry applied.");
+        Gauge(
             "harmonydb.raft.proposals.pending", () => Pending(view()), "{entry}", "Log entries of this node that are not known to be committed.");
-        _meter.CreateObservableGauge(
+        Gauge(
             "harmonydb.cluster.version", () => files()?.Keyspace.ClusterVersion ?? 0, null, "The cluster version.");
-        _meter.CreateObservableGauge("harmonydb.revision", () => files()?.Keyspace.Revision ?? 0, null, "The revision that this node has applied.");
-        _meter.CreateObservableGauge("harmonydb.store.size", () => Store(files(), s => s.FileBytes), "By", "Length of the store's file.");
-        _meter.CreateObservableGauge(
+        Gauge("harmonydb.revision", () => files()?.Keyspace.Revision ?? 0, null, "The revision that this node has applied.");
+        Gauge("harmonydb.store.size", () => Store(files(), s => s.FileBytes), "By", "Length of the store's file.");
+        Gauge(
             "harmonydb.store.size.in_use", () => Store(files(), s => (s.PageCount - s.FreePageCount) * s.PageSizeBytes), "By", "The part of the store's file that holds live pages.");
     }
 
@@ -47,6 +50,9 @@ internal sealed class NodeGauges : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _meter.Dispose();
+
+    private void Gauge(string name, Func<long> read, string? unit, string description) =>
+        _meter.CreateObservableGauge(name, () => new Measurement<long>(read(), _tags), unit, description);
 
     private static long Pending(ReplicaView view) => (long)(view.LastIndex.Value - Math.Min(view.LastIndex.Value, view.Commit.Value));
 

@@ -138,6 +138,7 @@ internal sealed class NodeIncarnation
         }
 
         _ended.Cancel();
+        OpenFiles?.StreamSignals.RaiseAll();
         lock (_untold)
         {
             _untold.Clear();

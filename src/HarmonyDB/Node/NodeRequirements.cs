@@ -2,9 +2,12 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Configuration;
+using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
+using HarmonyDB.Remoting;
 using HarmonyDB.Replication;
 using HarmonyDB.Telemetry;
+using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Node;
 
@@ -16,37 +19,40 @@ internal static class NodeRequirements
     // Authorities that a cluster may have of its own, old and new ones. An operating system brings more than a hundred.
     private const int OwnAuthoritiesMaximum = 4;
 
-    /// <exception cref="ConfigurationProblemException">The system is not as the settings say.</exception>
-    public static void Require(ExtendedActorSystem system, HarmonySettings settings)
+    private static readonly Config Dispatchers = ConfigurationFactory.ParseString(NodeDispatchers.Definitions);
+
+    /// <summary>Checks a database's setup against its system, and prepares the system and the process for it.</summary>
+    /// <param name="system">The system.</param>
+    /// <param name="setup">The setup.</param>
+    /// <param name="loggers">Where the node logs; null for the system's own log.</param>
+    /// <returns>The node's log.</returns>
+    /// <exception cref="ConfigurationProblemException">With every problem. Nothing was changed.</exception>
+    public static NodeLog Prepare(ExtendedActorSystem system, DatabaseSetup setup, ILoggerFactory? loggers)
     {
-        if (system.Name != settings.ActorSystemName)
+        HarmonySettings settings = setup.Settings;
+        bool hasPeers = HasPeers(settings) || setup.WhyDataless is not null;
+        string[] problems = [.. setup.Problems.Concat(ProblemsOf(system, setup, hasPeers)).Distinct()];
+        if (problems.Length > 0)
         {
-            throw new ConfigurationProblemException(
-                $"This ActorSystem is \"{system.Name}\", but harmony.cluster.actor-system is \"{settings.ActorSystemName}\": peers would not find it. Make them equal on every node.");
+            throw new ConfigurationProblemException([.. problems.Select(setup.WithOwnPaths)]);
         }
 
-        if (settings.Discovery.IsOn)
+        // Not in code: Akka.NET forgets serializers that were added there when another extension brings its defaults.
+        system.Settings.InjectTopLevelFallback(Dispatchers);
+        system.Settings.InjectTopLevelFallback(HarmonyConfig.Akka);
+
+        // Sockets complete on the thread pool, which adds threads beyond its minimum only about once a second.
+        ThreadPool.GetMinThreads(out int workers, out int completionPorts);
+        if ((hasPeers || settings.Joins) && workers < settings.MinPoolThreads)
         {
-            RequireCluster(system, settings);
+            ThreadPool.SetMinThreads(settings.MinPoolThreads, completionPorts);
         }
 
-        if (HasPeers(settings) && PeerProblemOf(system, settings) is { } problem)
-        {
-            throw new ConfigurationProblemException(problem);
-        }
-
-        Address own = system.Provider.DefaultAddress;
-        if (settings.Members.Count > 1 && own.Host is null)
-        {
-            throw new ConfigurationProblemException(NoRemoting);
-        }
-
-        if (settings.Members.Count > 1 && !IsAt(settings.Self.RaftAddress, own))
-        {
-            throw new ConfigurationProblemException(
-                $"This member's raft-address is {settings.Self.RaftAddress}, but its Akka.Remote is at {own.Host}:{own.Port}: no other member would reach it. Make both the same on this node, "
-                + "and in harmony.cluster.members on all (akka.remote.dot-netty.tcp.hostname or public-hostname, and port).");
-        }
+        ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
+        var log = new NodeLog(factory.CreateLogger(DatabaseScope.CategoryOf(settings.DatabaseName)), settings.DatabaseName);
+        Warn(system.Settings.Config, settings, log);
+        RetryGateGuard.Start(system, TimeProvider.System, log);
+        return log;
     }
 
     /// <summary>Tells of the system's settings that a node runs with, but should not.</summary>
@@ -104,29 +110,41 @@ internal static class NodeRequirements
 
     private static bool HasPeers(HarmonySettings settings) => settings.Members.Count > 1 || settings.Discovery.IsOn;
 
-    private static void RequireCluster(ExtendedActorSystem system, HarmonySettings settings)
+    private static IEnumerable<string> ProblemsOf(ExtendedActorSystem system, DatabaseSetup setup, bool hasPeers)
     {
-        Akka.Cluster.Cluster cluster;
-        try
+        HarmonySettings settings = setup.Settings;
+        if (system.Name != settings.ActorSystemName)
         {
-            cluster = Akka.Cluster.Cluster.Get(system);
-        }
-        catch (ConfigurationException e)
-        {
-            throw new ConfigurationProblemException(
-                $"harmony.cluster.members-from-akka-cluster is on, but this ActorSystem is in no Akka.Cluster ({e.Message}). Set akka.actor.provider = cluster, and akka.cluster.seed-nodes.");
+            yield return $"This ActorSystem is \"{system.Name}\", but harmony.cluster.actor-system is "
+                + $"\"{settings.ActorSystemName}\": peers would not find it. Make them equal on every node.";
         }
 
-        if (!cluster.SelfRoles.Contains(settings.Discovery.Role))
+        if (settings.Discovery.IsOn && !system.Settings.HasCluster)
         {
-            throw new ConfigurationProblemException(
-                $"harmony.cluster.role is \"{settings.Discovery.Role}\", which is not among this node's akka.cluster.roles. Add it: nodes without it are no members.");
+            yield return "harmony.cluster.members-from-akka-cluster is on, but this ActorSystem is in no Akka.Cluster. "
+                + "Set akka.actor.provider = cluster, and akka.cluster.seed-nodes.";
+            yield break;
         }
 
-        if (!IsAt(settings.Self.RaftAddress, cluster.SelfAddress))
+        if (settings.Discovery.IsOn && setup.WhyDataless is null
+            && !Akka.Cluster.Cluster.Get(system).SelfRoles.Contains(settings.Discovery.Role))
         {
-            throw new ConfigurationProblemException(
-                $"This member's raft-address is {settings.Self.RaftAddress}, but its Akka.Remote is at {cluster.SelfAddress.Host}:{cluster.SelfAddress.Port}: with members-from-akka-cluster both must be the same.");
+            yield return $"harmony.cluster.role is \"{settings.Discovery.Role}\", which is not among this node's "
+                + "akka.cluster.roles. Add it: nodes without it are no members.";
+        }
+
+        Address own = system.Provider.DefaultAddress;
+        if (hasPeers && (PeerProblemOf(system, settings) ?? (own.Host is null ? NoRemoting : null)) is { } problem)
+        {
+            yield return problem;
+        }
+
+        // A member that the list does not have has a stand-in for its address.
+        if (hasPeers && own.Host is not null && settings.Members.Contains(settings.Self) && !IsAt(settings.Self.RaftAddress, own))
+        {
+            yield return $"This member's raft-address is {settings.Self.RaftAddress}, but its Akka.Remote is at "
+                + $"{own.Host}:{own.Port}: no other member would reach it. Make both the same on this node, and in "
+                + "harmony.cluster.members on all (akka.remote.dot-netty.tcp.hostname or public-hostname, and port).";
         }
     }
 

@@ -46,6 +46,9 @@ internal sealed class NodeWatches : IDisposable
         PartsBudget = new WatchBudget(limits.TotalBytesMaximum / 4);
     }
 
+    /// <summary>Counts the watches.</summary>
+    public NodeMetrics Metrics { get; init; } = NodeMetrics.For(null);
+
     /// <summary>What waits in all buffers.</summary>
     public WatchBudget Budget { get; }
 
@@ -75,7 +78,7 @@ internal sealed class NodeWatches : IDisposable
 
         try
         {
-            NodeMetrics.WatchersChanged(1);
+            Metrics.WatchersChanged(1);
 
             // Nothing ever happened at the first revision; a keyspace begins with it.
             var position = request.StartRevision == 0 ? 0 : Math.Max(request.StartRevision, KeyspaceLayout.FirstRevision + 1);
@@ -138,7 +141,7 @@ internal sealed class NodeWatches : IDisposable
             progress.Requested -= askProgress;
         }
 
-        NodeMetrics.WatchersChanged(-1);
+        Metrics.WatchersChanged(-1);
         watcher.Close();
         _tellHub(new LeaveWatch(watcher));
     }

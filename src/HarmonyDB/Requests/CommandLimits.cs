@@ -69,6 +69,9 @@ internal static class CommandLimits
             Command.OperationOneofCase.Put => KeyProblem(command.Put.Key, isPut: true, limits) ?? RuleProblem(TxnRules.Problem(command.Put)),
             Command.OperationOneofCase.DeleteRange => KeyProblem(command.DeleteRange.Key, isPut: false, limits),
             Command.OperationOneofCase.Txn => TxnProblem(command.Txn, limits),
+            Command.OperationOneofCase.Stream => StreamLayout.Problem(command.Stream) is { } wrong
+                ? new InvalidRequestException(InvalidRequestReason.Malformed, $"The request has {wrong}.")
+                : null,
             _ => new InvalidRequestException(InvalidRequestReason.Malformed, "The command has no operation."),
         };
     }

@@ -100,7 +100,7 @@ internal sealed class SlowOperations
 
     private void Add(TimeSpan took, Action<int> tell, TimeSpan now)
     {
-        NodeMetrics.SlowOperation();
+        _log.Metrics.SlowOperation();
         _count++;
         if (took > _slowest)
         {

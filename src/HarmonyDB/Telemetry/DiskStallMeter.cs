@@ -39,7 +39,7 @@ internal sealed class DiskStallMeter : IDisposable
     public void Time(string what, Action work) => Measure(what, work);
 
     /// <summary>The same for a flush, whose duration is a metric of its own.</summary>
-    public void TimeFlush(string what, Action flush) => NodeMetrics.Flushed(Measure(what, flush));
+    public void TimeFlush(string what, Action flush) => _log.Metrics.Flushed(Measure(what, flush));
 
     /// <summary>Waits, to leave the disk to others. For the work that is being timed, of which the rest is no part.</summary>
     public void Rest(TimeSpan duration)
@@ -69,7 +69,7 @@ internal sealed class DiskStallMeter : IDisposable
         TimeSpan took = _time.GetElapsedTime(_began);
         if (took >= _threshold)
         {
-            NodeMetrics.Stalled(_part, took);
+            _log.Metrics.Stalled(_part, took);
             _log.DiskStalled(what, took.TotalSeconds, _part == DiskPart.Log ? "A leader whose disk stands still hands over." : "The log was not shortened meanwhile.");
         }
 

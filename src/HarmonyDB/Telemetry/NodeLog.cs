@@ -22,14 +22,23 @@ internal sealed partial class NodeLog
 
     /// <summary>Creates it.</summary>
     /// <param name="logger">Takes the events.</param>
-    public NodeLog(ILogger logger)
+    /// <param name="database">The database's name; null for the unnamed one.</param>
+    public NodeLog(ILogger logger, string? database = null)
     {
+        Metrics = NodeMetrics.For(database);
         _logger = new ForgivingLogger(logger);
     }
 
+    /// <summary>The metrics of the same database.</summary>
+    public NodeMetrics Metrics { get; }
+
     /// <summary>The log for an actor: the loggers that the node was given, or else Akka's log with the actor as source.</summary>
-    public static NodeLog Of(IActorContext context) => new(
-        context.System.GetExtension<NodeLogging>()?.Given?.CreateLogger(Category) ?? new AkkaLogger(context.GetLogger()));
+    public static NodeLog Of(IActorContext context)
+    {
+        string? database = DatabaseScope.Of(context);
+        ILogger? given = context.System.GetExtension<NodeLogging>()?.Given?.CreateLogger(DatabaseScope.CategoryOf(database));
+        return new NodeLog(given ?? new AkkaLogger(context.GetLogger()), database);
+    }
 
     /// <summary>The replica has something to tell.</summary>
     public void Notice(NoticeEffect notice)
@@ -115,6 +124,13 @@ internal sealed partial class NodeLog
     /// <summary>A blank node heard from Akka.Cluster whom to be born with, or to join.</summary>
     [LoggerMessage(EventId = 9, Level = LogLevel.Information, Message = "Without a cluster; {Intention} {Members}")]
     public partial void MembersFound(string intention, string members);
+
+    /// <summary>A node without data has started.</summary>
+    [LoggerMessage(
+        EventId = 27,
+        Level = LogLevel.Information,
+        Message = "This node holds no data, because {Reason}. It uses the members over Akka.Remote")]
+    public partial void HoldsNoData(string reason);
 
     /// <summary>The leader proposes a compaction by itself.</summary>
     [LoggerMessage(EventId = 10, Level = LogLevel.Information, Message = "Compacting the history before revision {Revision}")]

@@ -1,10 +1,11 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using HarmonyDB.Replication;
 
 namespace HarmonyDB.Telemetry;
 
 /// <summary>The instruments of the meter <c>HarmonyDB</c> (System.Diagnostics.Metrics); docs/operations.md lists them. Safe for use from any thread.</summary>
-internal static class NodeMetrics
+internal sealed class NodeMetrics
 {
     /// <summary>Name of the meter.</summary>
     public const string MeterName = "HarmonyDB";
@@ -29,68 +30,95 @@ internal static class NodeMetrics
     private static readonly Histogram<double> BootstrapDuration = Meter.CreateHistogram<double>(
         "harmonydb.bootstrap.duration", "s", "Time that an uninitialized node took to become a member.");
 
-    // Counted while a data folder is opened, when nobody listens yet.
-    private static readonly long[] QuarantinedFiles = new long[Enum.GetValues<DiskPart>().Length];
-    private static long _cutBytes;
-    private static int _watchers;
+    private static readonly ConcurrentDictionary<string, NodeMetrics> ByDatabase = new(StringComparer.Ordinal);
+
+    private readonly KeyValuePair<string, object?>[] _tags;
+
+    // Counted while a data directory is opened, before there may be a listener.
+    private readonly long[] _quarantinedFiles = new long[Enum.GetValues<DiskPart>().Length];
+    private long _cutBytes;
+    private int _watchers;
 
     static NodeMetrics()
     {
-        Meter.CreateObservableCounter("harmonydb.log.cut", () => Volatile.Read(ref _cutBytes), "By", "Bytes of torn tails that were cut from the log.");
+        Meter.CreateObservableCounter(
+            "harmonydb.log.cut",
+            () => ByDatabase.Values.Select(m => new Measurement<long>(Volatile.Read(ref m._cutBytes), m._tags)),
+            "By",
+            "Bytes of torn tails that were cut from the log.");
         Meter.CreateObservableCounter(
             "harmonydb.damage.quarantined",
-            () => Enum.GetValues<DiskPart>().Select(part => new Measurement<long>(Volatile.Read(ref QuarantinedFiles[(int)part]), Tag(part))),
+            () =>
+                from m in ByDatabase.Values
+                from part in Enum.GetValues<DiskPart>()
+                select new Measurement<long>(Volatile.Read(ref m._quarantinedFiles[(int)part]), m.With(part)),
             "{file}",
             "Files that were damaged and set aside, by part.");
-        Meter.CreateObservableUpDownCounter("harmonydb.watch.watchers", () => Volatile.Read(ref _watchers), "{watch}", "Watches that are open in this process.");
+        Meter.CreateObservableUpDownCounter(
+            "harmonydb.watch.watchers",
+            () => ByDatabase.Values.Select(m => new Measurement<int>(Volatile.Read(ref m._watchers), m._tags)),
+            "{watch}",
+            "Watches that are open in this process.");
     }
 
-    /// <summary>Whether somebody wants to know how long applying takes; if not, no clock is read for it.</summary>
+    private NodeMetrics(string database)
+    {
+        _tags = database.Length == 0 ? [] : [new("database", database)];
+    }
+
+    /// <summary>Whether there is a listener for the time of applying; if not, no clock is read for it.</summary>
     public static bool TimesApply => ApplyDuration.Enabled;
 
+    /// <summary>The tags of every measurement: <c>database</c>, unless it is the unnamed one.</summary>
+    public IReadOnlyList<KeyValuePair<string, object?>> Tags => _tags;
+
+    /// <summary>The metrics of a database; null is the unnamed one.</summary>
+    public static NodeMetrics For(string? database) => ByDatabase.GetOrAdd(database ?? "", name => new(name));
+
     /// <summary>Entries were applied.</summary>
-    public static void Applied(TimeSpan took) => ApplyDuration.Record(took.TotalSeconds);
+    public void Applied(TimeSpan took) => ApplyDuration.Record(took.TotalSeconds, _tags);
 
     /// <summary>The node has started a campaign.</summary>
-    public static void CampaignStarted() => Campaigns.Add(1);
+    public void CampaignStarted() => Campaigns.Add(1, _tags);
 
     /// <summary>The campaign has ended.</summary>
-    public static void CampaignEnded(TimeSpan took, bool won) =>
-        CampaignDuration.Record(took.TotalSeconds, new KeyValuePair<string, object?>("outcome", won ? "won" : "lost"));
+    public void CampaignEnded(TimeSpan took, bool won) =>
+        CampaignDuration.Record(took.TotalSeconds, With("outcome", won ? "won" : "lost"));
 
     /// <summary>An uninitialized node has become a member.</summary>
-    public static void Bootstrapped(TimeSpan took) => BootstrapDuration.Record(took.TotalSeconds);
+    public void Bootstrapped(TimeSpan took) => BootstrapDuration.Record(took.TotalSeconds, _tags);
 
     /// <summary>An operation took long.</summary>
-    public static void SlowOperation() => Slow.Add(1);
+    public void SlowOperation() => Slow.Add(1, _tags);
 
     /// <summary>A watch was opened, or has ended.</summary>
-    public static void WatchersChanged(int by) => Interlocked.Add(ref _watchers, by);
+    public void WatchersChanged(int by) => Interlocked.Add(ref _watchers, by);
 
     /// <summary>A flush of the log is done.</summary>
-    public static void Flushed(TimeSpan took) => FlushDuration.Record(took.TotalSeconds);
+    public void Flushed(TimeSpan took) => FlushDuration.Record(took.TotalSeconds, _tags);
 
     /// <summary>A write or flush took too long.</summary>
-    public static void Stalled(DiskPart part, TimeSpan took) =>
-        StallDuration.Record(took.TotalSeconds, Tag(part));
+    public void Stalled(DiskPart part, TimeSpan took) => StallDuration.Record(took.TotalSeconds, With(part));
 
-    /// <summary>RaftActor's timer rang, so late.</summary>
-    public static void Ticked(TimeSpan late) => TickDelay.Record(late.TotalSeconds);
+    /// <summary>RaftActor's timer fired, this late.</summary>
+    public void Ticked(TimeSpan late) => TickDelay.Record(late.TotalSeconds, _tags);
 
     /// <summary>The disk was found full, or has space again.</summary>
-    public static void DiskFull(DiskPart part, bool isFull)
+    public void DiskFull(DiskPart part, bool isFull)
     {
         if (isFull)
         {
-            Full.Add(1, Tag(part));
+            Full.Add(1, With(part));
         }
     }
 
     /// <summary>A torn tail was cut.</summary>
-    public static void TailCut(long bytes) => Interlocked.Add(ref _cutBytes, bytes);
+    public void TailCut(long bytes) => Interlocked.Add(ref _cutBytes, bytes);
 
     /// <summary>A damaged file was set aside.</summary>
-    public static void FileQuarantined(DiskPart part) => Interlocked.Increment(ref QuarantinedFiles[(int)part]);
+    public void FileQuarantined(DiskPart part) => Interlocked.Increment(ref _quarantinedFiles[(int)part]);
 
-    private static KeyValuePair<string, object?> Tag(DiskPart part) => new("part", part.ToString().ToLowerInvariant());
+    private KeyValuePair<string, object?>[] With(DiskPart part) => With("part", part.ToString().ToLowerInvariant());
+
+    private KeyValuePair<string, object?>[] With(string key, string value) => [.. _tags, new(key, value)];
 }

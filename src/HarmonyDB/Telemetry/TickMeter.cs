@@ -35,7 +35,7 @@ internal sealed class TickMeter
         TimeSpan late = now > due ? now - due : TimeSpan.Zero;
         TimeSpan collectorPauses = GC.GetTotalPauseDuration();
         TimeSpan runDelay = ReadRunDelay(_runDelay);
-        NodeMetrics.Ticked(late);
+        _log.Metrics.Ticked(late);
         if (late >= _threshold)
         {
             _log.TimerLate(late.TotalMilliseconds, (collectorPauses - _collectorPauses).TotalMilliseconds, (runDelay - _runDelay).TotalMilliseconds);

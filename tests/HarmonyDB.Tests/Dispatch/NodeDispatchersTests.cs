@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.TestKit.Xunit2;
 using HarmonyDB.Actors;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Dataless;
 using HarmonyDB.Dispatch;
 using Xunit;
 
@@ -44,6 +45,7 @@ public sealed class NodeDispatchersTests : TestKit
             SnapshotActor.Props(files).Dispatcher,
             ClientActor.Props(null!, () => 0, () => TimeSpan.Zero, _ => ActorRefs.Nobody).Dispatcher,
             LeaseActor.Props(null!, ActorRefs.Nobody).Dispatcher,
+            RemoteClientActor.Props(null!).Dispatcher,
         ];
         Assert.Equal(Paths.Order(StringComparer.Ordinal), used.Order(StringComparer.Ordinal));
     }

@@ -74,8 +74,11 @@ public sealed class PinnedThreadTests : TestKit
         Run(() =>
         {
             long began = Stopwatch.GetTimestamp();
-            PinnedThread.Current!.SetAlarm(delay, new ActionRunnable(() => TestActor.Tell((Thread.CurrentThread.Name, Stopwatch.GetElapsedTime(began) >= delay))));
-            PinnedThread.Current.SetAlarm(TimeSpan.FromHours(1), new ActionRunnable(() => TestActor.Tell("another")));
+            var ring = new ActionRunnable(
+                () => TestActor.Tell((Thread.CurrentThread.Name, Stopwatch.GetElapsedTime(began) >= delay)));
+            PinnedThread.Current!.SetAlarm(TimeSpan.FromHours(1), new ActionRunnable(() => TestActor.Tell("another")));
+            PinnedThread.Current.SetAlarm(delay, ring);
+            PinnedThread.Current.SetAlarm(TimeSpan.FromHours(1), ring);
         });
 
         ExpectMsg<(string?, bool)>(("pinned", true), TimeSpan.FromMinutes(1));
@@ -86,8 +89,9 @@ public sealed class PinnedThreadTests : TestKit
     {
         Run(() =>
         {
-            _thread.SetAlarm(TimeSpan.Zero, new ActionRunnable(() => TestActor.Tell("called off")));
-            _thread.CancelAlarm();
+            var cancelled = new ActionRunnable(() => TestActor.Tell("called off"));
+            _thread.SetAlarm(TimeSpan.Zero, cancelled);
+            _thread.CancelAlarm(cancelled);
             Run(() =>
             {
                 Run(() => TestActor.Tell("work"));

@@ -61,6 +61,8 @@ internal static class MessageSamples
         new SnapshotAnswer(0xC1, From, To, 5, 7, SnapshotStatus.Complete),
         new LeaseQuestions(0xC1, [new LeaseQuestion(1, 2, Renews: true), new LeaseQuestion(3, long.MinValue, Renews: false)]),
         new LeaseQuestions(0, []),
+        new ClientFrames { Channel = 7, Sequence = 1, Frames = { new ClientFrame { Call = 1, Method = "Range" } } },
+        new MemberFrames { Channel = 7, Sequence = 1, State = new MemberState { Leader = 2 } },
         new LeaseAnswers(
         [
             new LeaseAnswer(1, LeaseOutcome.Found, 9_000_000_000, TimeSpan.FromMilliseconds(1500)),
@@ -107,6 +109,7 @@ internal static class MessageSamples
         ForwardedChange change => $"{change}",
         LeaseQuestions questions => $"{questions.ClusterId} {string.Join(' ', questions.Questions)}",
         LeaseAnswers answers => string.Join(' ', answers.Answers),
+        ClientFrames or MemberFrames => $"{message}",
         ForwardedChangeAnswer answer => $"{answer with { Configuration = null }} {answer.Configuration?.ToMessage()}",
         ForwardedBatch batch => $"forward {batch.ClusterId:x} {batch.BatchId} after {batch.After} {Hex(batch.Payload)}",
         ForwardedBatchAnswer answer => $"outcome {answer.BatchId} {answer.Outcome} {string.Join(' ', answer.Results)}",

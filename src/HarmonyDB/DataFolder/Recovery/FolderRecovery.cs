@@ -133,7 +133,7 @@ internal sealed class FolderRecovery
 
         if (log.Recovery.CutBytes > 0)
         {
-            NodeMetrics.TailCut(log.Recovery.CutBytes);
+            NodeMetrics.For(_settings.DatabaseName).TailCut(log.Recovery.CutBytes);
             _tell($"Cut {log.Recovery.CutBytes} bytes off the log, from byte {log.Recovery.CutOffset} of '{log.Recovery.CutPath}' on: written before the last crash, "
                 + "and acknowledged to nobody.");
         }
@@ -188,7 +188,7 @@ internal sealed class FolderRecovery
     private void SetStoreAside(string damage)
     {
         string? taken = Quarantine.TakeStore(_disk, Folder);
-        NodeMetrics.FileQuarantined(DiskPart.Store);
+        NodeMetrics.For(_settings.DatabaseName).FileQuarantined(DiskPart.Store);
         _tell($"{damage} It is set aside as '{taken}'.");
     }
 
@@ -243,7 +243,7 @@ internal sealed class FolderRecovery
         // What the exception advises is for a folder that is as it was.
         string finding = cause is LogDamagedException log ? $"The log '{log.Path}' is damaged at byte {log.Offset}: {log.Finding}." : damage;
         FolderIdentity anew = Quarantine.TakeFolder(_disk, Folder, identity, _newBirthId, finding);
-        NodeMetrics.FileQuarantined(DiskPart.Log);
+        NodeMetrics.For(_settings.DatabaseName).FileQuarantined(DiskPart.Log);
         _tell($"{finding} All files of member {identity.MemberId:x} are set aside in '{Path.Combine(Folder, "quarantine")}'. This node does not vote as that member "
             + "any more; it asks to join as a new one in its place, and waits until the others have a quorum without it.");
         return anew;

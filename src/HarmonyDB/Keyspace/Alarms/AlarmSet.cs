@@ -84,11 +84,15 @@ internal sealed class AlarmSet
                 Command.OperationOneofCase.Put or Command.OperationOneofCase.DeleteRange or Command.OperationOneofCase.Txn => CommandRefusal.Corrupt,
                 Command.OperationOneofCase.LeaseGrant or Command.OperationOneofCase.LeaseRevoke => CommandRefusal.Corrupt,
                 Command.OperationOneofCase.Compact when !command.Compact.SweepOnly => CommandRefusal.Corrupt,
+                Command.OperationOneofCase.Stream => CommandRefusal.Corrupt,
                 _ => CommandRefusal.NotRefused,
             };
         }
 
-        return _isNoSpace && (command.OperationCase is Command.OperationOneofCase.Put or Command.OperationOneofCase.LeaseGrant || (command.Txn is { } txn && Puts(txn)))
+        return _isNoSpace
+            && (command.OperationCase is Command.OperationOneofCase.Put or Command.OperationOneofCase.LeaseGrant
+                || (command.Txn is { } txn && Puts(txn))
+                || command.Stream is { Append: not null } or { SaveSnapshot: not null } or { HasStage: true })
             ? CommandRefusal.NoSpace
             : CommandRefusal.NotRefused;
     }

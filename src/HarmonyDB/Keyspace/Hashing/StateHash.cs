@@ -36,13 +36,16 @@ internal struct StateHash
     /// <param name="transaction">The snapshot.</param>
     /// <param name="name">The tree's name.</param>
     /// <param name="part">As in <see cref="Add"/>.</param>
-    public void AddTree(ReadTransaction transaction, ReadOnlySpan<byte> name, ulong part)
+    /// <param name="cancellationToken">Gives up.</param>
+    public void AddTree(
+        ReadTransaction transaction, ReadOnlySpan<byte> name, ulong part, CancellationToken cancellationToken = default)
     {
         if (transaction.TryOpenTree(name, out var tree))
         {
             using var cursor = tree.OpenCursor();
             for (var found = cursor.SeekCeiling([]); found; found = cursor.Next())
             {
+                cancellationToken.ThrowIfCancellationRequested();
                 Add(cursor.Key, cursor.Value, part);
             }
         }

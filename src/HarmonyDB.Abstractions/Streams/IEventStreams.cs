@@ -1,0 +1,76 @@
+namespace HarmonyDB.Client;
+
+/// <summary>
+/// One journal of event streams: named, append-only sequences of events, with tags and snapshots. Streams are
+/// replicated beside the keys; compaction does not touch them, and etcd's clients cannot see them.
+/// </summary>
+/// <remarks>
+/// Thread-safe. A write completes once it is durable on a majority, and is applied exactly once across failovers. Every
+/// read sees all writes that completed before it began. Writes need cluster version 2. Any member can fail as
+/// <see cref="IHarmonyDb"/>'s do: with <see cref="RequestTimeoutException"/>, <see cref="TooManyRequestsException"/>,
+/// <see cref="DiskSpaceException"/> or <see cref="ClusterVersionException"/> if nothing was written, and with
+/// <see cref="OutcomeUnknownException"/> if that is not known. A stream's name or a tag has 1 to 1,024 bytes of UTF-8.
+/// </remarks>
+public interface IEventStreams
+{
+    /// <summary>
+    /// Appends events to a stream, all or none, if the stream has not used their sequence numbers. Each gets the
+    /// journal's next position. Wait for one append to a stream before making the next.
+    /// </summary>
+    /// <param name="request">The events. They are copied before the call returns.</param>
+    /// <param name="cancellationToken">Gives up waiting; the append may happen all the same.</param>
+    /// <returns>Whether it succeeded. It does not if another writer has appended meanwhile.</returns>
+    /// <exception cref="InvalidRequestException">
+    /// The numbers do not ascend, a name is invalid, an event has more than 256 tags, or the events exceed 128 MiB.
+    /// </exception>
+    Task<AppendResult> AppendAsync(AppendRequest request, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Deletes a stream's events up to a sequence number. They are hidden at once, and their space is freed in small
+    /// steps. The stream keeps its highest sequence number and its snapshots.
+    /// </summary>
+    /// <param name="stream">The stream. It need not exist.</param>
+    /// <param name="through">Inclusive. A number above the stream's highest means that one.</param>
+    /// <param name="cancellationToken">Gives up waiting; the delete may happen all the same.</param>
+    Task DeleteAsync(string stream, long through, CancellationToken cancellationToken = default);
+
+    /// <summary>Deletes a stream with its events, snapshots, name and highest sequence number.</summary>
+    /// <param name="stream">The stream. It need not exist.</param>
+    /// <param name="cancellationToken">Gives up waiting; the purge may happen all the same.</param>
+    Task PurgeAsync(string stream, CancellationToken cancellationToken = default);
+
+    /// <summary>Describes a stream. Both numbers are 0 for one that does not exist.</summary>
+    Task<StreamInfo> GetAsync(string stream, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Reads events in order, in pages that are not empty, no faster than they are enumerated. It continues across
+    /// failovers, and misses and repeats nothing. A live query that has begun waits out any outage.
+    /// </summary>
+    IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(EventQuery query, CancellationToken cancellationToken = default);
+
+    /// <summary>Lists the streams that have events or snapshots, or had any, in the order of their creation.</summary>
+    /// <param name="follow">Whether to wait for new streams at the end, until cancelled.</param>
+    /// <param name="cancellationToken">Ends the listing.</param>
+    IAsyncEnumerable<StreamInfo> ListAsync(bool follow = false, CancellationToken cancellationToken = default);
+
+    /// <summary>Saves a snapshot, whole or not at all, in place of the stream's snapshot with the same number.</summary>
+    /// <param name="stream">The stream.</param>
+    /// <param name="snapshot">At most 1 GiB. Its data must not change until the task has ended.</param>
+    /// <param name="cancellationToken">Gives up waiting; the snapshot may be saved all the same.</param>
+    /// <exception cref="InvalidRequestException">The number is negative, or the snapshot is too large.</exception>
+    Task SaveSnapshotAsync(string stream, StreamSnapshot snapshot, CancellationToken cancellationToken = default);
+
+    /// <summary>Loads the matching snapshot with the highest sequence number; null if none matches.</summary>
+    Task<StreamSnapshot?> LoadSnapshotAsync(
+        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default);
+
+    /// <summary>Lists the matching snapshots, from the highest sequence number down.</summary>
+    IAsyncEnumerable<SnapshotInfo> ListSnapshotsAsync(
+        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default);
+
+    /// <summary>Deletes the matching snapshots, 256 at a time from the lowest sequence number up.</summary>
+    Task DeleteSnapshotsAsync(string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default);
+
+    /// <summary>The journal's counters.</summary>
+    Task<JournalStatistics> StatisticsAsync(CancellationToken cancellationToken = default);
+}

@@ -1,0 +1,86 @@
+namespace HarmonyDB.Client;
+
+/// <summary>An event to append to a stream.</summary>
+/// <param name="SequenceNumber">Its number in the stream, from 1. Numbers ascend, and may have gaps.</param>
+/// <param name="Data">Its content, which the database does not interpret.</param>
+public sealed record StreamEvent(long SequenceNumber, ReadOnlyMemory<byte> Data)
+{
+    /// <summary>Stored as given. By convention it is in UTC ticks.</summary>
+    public long Timestamp { get; init; }
+
+    /// <summary>The tags under which queries find it.</summary>
+    public IReadOnlyCollection<string> Tags { get; init; } = [];
+}
+
+/// <summary>An event as it was stored.</summary>
+/// <param name="Stream">Its stream.</param>
+/// <param name="Position">Its place among all events of the journal: from 1, the same on every node, for ever.</param>
+/// <param name="SequenceNumber">Its number in the stream.</param>
+/// <param name="Timestamp">As it was given.</param>
+/// <param name="Tags">All its tags.</param>
+/// <param name="Data">Its content. It shares one array with its page, which is not reused.</param>
+public sealed record StoredEvent(
+    string Stream, long Position, long SequenceNumber, long Timestamp, IReadOnlyList<string> Tags, ReadOnlyMemory<byte> Data);
+
+/// <summary>An atomic append to one stream.</summary>
+/// <param name="Stream">The stream, which is created if it does not exist.</param>
+/// <param name="Events">The events, in ascending order. May be empty if both numbers are given.</param>
+public sealed record AppendRequest(string Stream, IReadOnlyList<StreamEvent> Events)
+{
+    /// <summary>
+    /// The first number that the append uses; null for the first event's. It must be above the stream's highest. A
+    /// writer that skips numbers includes them here, or it could miss that another writer has used them.
+    /// </summary>
+    public long? FirstSequenceNumber { get; init; }
+
+    /// <summary>The stream's highest number afterwards; null for the last event's.</summary>
+    public long? LastSequenceNumber { get; init; }
+}
+
+/// <summary>The result of an append.</summary>
+/// <param name="Succeeded">False if the stream had used the first number already. Nothing was written then.</param>
+/// <param name="HighestSequenceNumber">The stream's highest number now.</param>
+/// <param name="Position">The position of the journal's last event now.</param>
+public readonly record struct AppendResult(bool Succeeded, long HighestSequenceNumber, long Position);
+
+/// <summary>Selects events. Without a stream or a tag it selects all of the journal's.</summary>
+public sealed record EventQuery
+{
+    /// <summary>Selects one stream. The bounds are then sequence numbers; otherwise they are positions.</summary>
+    public string? Stream { get; init; }
+
+    /// <summary>Selects the events with a tag. Not together with <see cref="Stream"/>.</summary>
+    public string? Tag { get; init; }
+
+    /// <summary>The lower bound, exclusive.</summary>
+    public long After { get; init; }
+
+    /// <summary>The upper bound, inclusive.</summary>
+    public long Through { get; init; } = long.MaxValue;
+
+    /// <summary>If set, starts with the last so many events that exist when the query begins.</summary>
+    public long? Last { get; init; }
+
+    /// <summary>The most events to read.</summary>
+    public long Limit { get; init; } = long.MaxValue;
+
+    /// <summary>Whether to wait for new events. Otherwise the query ends with the last that existed when it began.</summary>
+    public bool Follow { get; init; }
+}
+
+/// <summary>The state of a stream.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="HighestSequenceNumber">The highest number that it has used. Only a purge lowers it.</param>
+/// <param name="DeletedThrough">The events up to this number are deleted.</param>
+public sealed record StreamInfo(string Name, long HighestSequenceNumber, long DeletedThrough);
+
+/// <summary>The counters of a journal. What is deleted counts until its space is free.</summary>
+/// <param name="Position">The position of the last event that was appended.</param>
+/// <param name="Streams">The number of streams.</param>
+/// <param name="Events">The number of events.</param>
+/// <param name="EventBytes">Their size with tags, without indexes.</param>
+/// <param name="Snapshots">The number of snapshots.</param>
+/// <param name="SnapshotBytes">Their size.</param>
+/// <param name="Pending">Large writes that are in progress, and deletes whose space is not free yet.</param>
+public sealed record JournalStatistics(
+    long Position, long Streams, long Events, long EventBytes, long Snapshots, long SnapshotBytes, long Pending);

@@ -1,0 +1,109 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Configuration;
+
+/// <summary>
+/// How one database runs in an ActorSystem. If its settings do not name the node, the system decides: its name and
+/// address are the node's, and its Akka.Cluster roles, or the list of members, say whether the node holds data.
+/// </summary>
+/// <param name="Settings">The settings. Those with problems have stand-ins.</param>
+/// <param name="Problems">What is wrong, each with its remedy.</param>
+internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnlyList<string> Problems)
+{
+    /// <summary>The section that has one section like <c>harmony</c> for each named database.</summary>
+    public const string Databases = "harmony.databases";
+
+    /// <summary>Why the node holds no data; null if it does.</summary>
+    public string? WhyDataless { get; private init; }
+
+    /// <summary>The addresses of the listed members. Empty if they are found through Akka.Cluster.</summary>
+    public IReadOnlyList<string> Contacts { get; private init; } = [];
+
+    /// <summary>Reads the setup of a database; null is the unnamed one.</summary>
+    /// <exception cref="ArgumentException">The name is invalid.</exception>
+    public static DatabaseSetup From(ExtendedActorSystem system, string? database)
+    {
+        if (database is not null && !NamePattern().IsMatch(database))
+        {
+            throw new ArgumentException(
+                $"\"{database}\" cannot name a database. Use 1 to 32 letters, digits, '-' and '_'.", nameof(database));
+        }
+
+        Config given = database is null ? system.Settings.Config : SectionOf(system.Settings.Config, database);
+        Config config = given.WithFallback(HarmonyConfig.Reference);
+        var reader = new SettingsReader(config);
+        SettingNames.Check(given, reader.Problems);
+        IReadOnlyList<MemberSettings> listed = reader.Members("harmony.cluster.members");
+        bool followsCluster = reader.Switch("harmony.cluster.members-from-akka-cluster");
+        DatabaseSetup setup = reader.Text("harmony.name").Length > 0 || (followsCluster && listed.Count > 0)
+            ? new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
+            : Automatic(system, config, reader, listed, followsCluster || (listed.Count == 0 && system.Settings.HasCluster));
+        return setup with
+        {
+            Settings = setup.Settings with { DatabaseName = database },
+            Problems = [.. setup.Problems.Distinct()],
+        };
+    }
+
+    /// <summary>A text that names settings under <c>harmony</c>, with the paths that they have for this database.</summary>
+    public string WithOwnPaths(string text) =>
+        Settings.DatabaseName is { } name ? SettingPattern().Replace(text, $"{Databases}.{name}.") : text;
+
+    private static DatabaseSetup Automatic(
+        ExtendedActorSystem system, Config config, SettingsReader given, IReadOnlyList<MemberSettings> listed, bool followsCluster)
+    {
+        Address own = system.Provider.DefaultAddress;
+        string address = own.Host is null ? "localhost:4053" : PeerAddress.Normalize($"{own.Host}:{own.Port}");
+        string role = given.Text("harmony.cluster.role");
+        MemberSettings? self = own.Host is null && listed.Count > 0
+            ? listed[0]
+            : listed.FirstOrDefault(member => PeerAddress.AreSame(member.RaftAddress, address));
+        string? whyDataless =
+            listed.Count > 0 && self is null ? $"its address {address} is not among harmony.cluster.members"
+            : followsCluster && system.Settings.HasCluster && !given.Texts("akka.cluster.roles").Contains(role)
+                ? $"akka.cluster.roles lacks \"{role}\""
+                : null;
+        Config derived = HarmonyConfig.Parse($$"""
+            harmony {
+              name = {{JsonSerializer.Serialize(self?.Name ?? "local")}}
+              {{(whyDataless is null ? "" : "data-dir = unused, cluster.join = off")}}
+              cluster {
+                actor-system = "{{system.Name}}"
+                members-from-akka-cluster = {{followsCluster}}
+                {{(self is null ? $$"""members = [{ name = local, raft-address = "{{address}}"}]""" : "")}}
+              }
+            }
+            """);
+        var reader = new SettingsReader(derived.WithFallback(config)) { IsAutomatic = true };
+        reader.Problems.AddRange(given.Problems);
+        return new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
+        {
+            WhyDataless = whyDataless,
+            Contacts = [.. listed.Select(member => member.RaftAddress)],
+        };
+    }
+
+    // A named database inherits nothing of the unnamed one's but what belongs to the whole ActorSystem or process.
+    private static Config SectionOf(Config config, string database)
+    {
+        HoconValue? section = config.GetValue($"{Databases}.{database}");
+        Config own = (section?.AtKey("harmony") ?? Config.Empty).WithFallback(config.GetValue("akka").AtKey("akka"));
+        foreach (string shared in (string[])["peer", "min-pool-threads"])
+        {
+            own = own.WithFallback(config.GetValue($"harmony.{shared}")?.AtKey(shared).Root.AtKey("harmony") ?? Config.Empty);
+        }
+
+        return own;
+    }
+
+    [GeneratedRegex(@"^[A-Za-z0-9_-]{1,32}\z")]
+    private static partial Regex NamePattern();
+
+    [GeneratedRegex(@"\bharmony\.(?=[a-z])(?!peer\b|databases\b)")]
+    private static partial Regex SettingPattern();
+}

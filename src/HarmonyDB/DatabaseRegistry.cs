@@ -1,0 +1,94 @@
+using System.Collections.Concurrent;
+using Akka;
+using Akka.Actor;
+using Akka.Cluster;
+using HarmonyDB.Actors;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.Dataless;
+using HarmonyDB.Messages;
+using HarmonyDB.Node;
+using HarmonyDB.Telemetry;
+using Microsoft.Extensions.Logging;
+
+namespace HarmonyDB;
+
+/// <summary>The databases of an ActorSystem. Each is started once, and stops in the coordinated shutdown.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
+{
+    private readonly ConcurrentDictionary<string, Lazy<IHarmonyDb>> _databases = new(StringComparer.Ordinal);
+
+    /// <summary>A database of a system, started if need be. A failure to start is remembered.</summary>
+    public static IHarmonyDb Open(ActorSystem system, string? database, ILoggerFactory? loggers)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        DatabaseRegistry registry = new Provider().Apply(system);
+        return registry._databases
+            .GetOrAdd(DatabaseScope.ActorNameOf(database), _ => new(() => registry.Start(database, loggers))).Value;
+    }
+
+    /// <summary>The same, on a node that holds data.</summary>
+    /// <exception cref="ConfigurationProblemException">This node holds none.</exception>
+    public static HarmonyDb OpenMember(ActorSystem system, string? database, ILoggerFactory? loggers) =>
+        Open(system, database, loggers) as HarmonyDb ?? throw new ConfigurationProblemException(
+            $"This node holds no data, because {DatabaseSetup.From((ExtendedActorSystem)system, database).WhyDataless}. "
+            + "Use HarmonyDb.Connect, or IHarmonyDb, which work on every node.");
+
+    private IHarmonyDb Start(string? database, ILoggerFactory? loggers)
+    {
+        var setup = DatabaseSetup.From(system, database);
+        return setup.WhyDataless is null ? StartMember(setup, loggers) : StartDataless(setup, loggers);
+    }
+
+    private HarmonyDb StartMember(DatabaseSetup setup, ILoggerFactory? loggers)
+    {
+        var node = LocalNode.Start(system, loggers, setup);
+        var database = new HarmonyDb(node);
+        OnShutdown(reason =>
+        {
+            node.IsDowned = reason
+                is CoordinatedShutdown.ClusterDowningReason or CoordinatedShutdown.ClusterJoinUnsuccessfulReason;
+            return database.StopAsync();
+        });
+        if (node.PeerProblem is null)
+        {
+            string name = new ActorPaths(system, setup.Settings.DatabaseName).RootName;
+            IActorRef server = system.SystemActorOf(RemoteServerActor.Props(database, node.Describe), name);
+            node.LeaderChanged += () => server.Tell(new RemoteServerActor.StateChanged(), ActorRefs.NoSender);
+            node.Completion.ContinueWith(_ => server.Tell(PoisonPill.Instance), TaskScheduler.Default);
+        }
+
+        return database;
+    }
+
+    private DatalessDatabase StartDataless(DatabaseSetup setup, ILoggerFactory? loggers)
+    {
+        HarmonySettings settings = setup.Settings;
+        NodeRequirements.Prepare(system, setup, loggers).HoldsNoData(setup.WithOwnPaths(setup.WhyDataless!));
+        Cluster? cluster = settings.Discovery.IsOn ? Cluster.Get(system) : null;
+        var node = new DatalessNode(system, settings, () => cluster is null
+            ? setup.Contacts
+            : cluster.State.Members
+                .Where(member => member.HasRole(settings.Discovery.Role) && member.Status != MemberStatus.Down)
+                .Select(member => PeerAddress.Normalize($"{member.Address.Host}:{member.Address.Port}")));
+        OnShutdown(_ => node.StopAsync());
+        return new DatalessDatabase(node, settings.Limits.RequestTimeout);
+    }
+
+    // In a late phase, so that shards, persistent actors and the application's own tasks can still read and write.
+    private void OnShutdown(Func<CoordinatedShutdown.Reason?, Task> stop)
+    {
+        var shutdown = CoordinatedShutdown.Get(system);
+        shutdown.AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "harmony-stop", async () =>
+        {
+            await stop(shutdown.ShutdownReason).ConfigureAwait(false);
+            return Done.Instance;
+        });
+    }
+
+    private sealed class Provider : ExtensionIdProvider<DatabaseRegistry>
+    {
+        public override DatabaseRegistry CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}

@@ -1,0 +1,75 @@
+using Akka.Actor;
+using HarmonyDB.Actors;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.Messages;
+using HarmonyDB.Requests;
+
+namespace HarmonyDB.Dataless;
+
+/// <summary>A node without data, as its callers see it: starts its actors, and holds what they share.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class DatalessNode : IVersionGate
+{
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly CancellationTokenSource _stopped = new();
+    private readonly IActorRef _actor;
+    private volatile MemberState _cluster = new();
+
+    /// <summary>Starts the node.</summary>
+    /// <param name="system">Where its actors run.</param>
+    /// <param name="settings">Its limits and timeouts.</param>
+    /// <param name="contacts">The addresses at which members may be found now.</param>
+    public DatalessNode(ExtendedActorSystem system, HarmonySettings settings, Func<IEnumerable<string>> contacts)
+    {
+        Settings = settings;
+        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, this);
+        long started = TimeProvider.System.GetTimestamp();
+        var paths = new ActorPaths(system, settings.DatabaseName);
+        var client = new RemoteClientSettings(
+            contacts,
+            paths.RemoteServer,
+            settings.Raft.ElectionTimeoutMaximum / 2,
+            Clock,
+            ClientActor.Props(settings, () => _cluster.ClusterId, Clock, paths.Part("client")),
+            Started: Gateway.Connect,
+            Publish: state => _cluster = state,
+            Stopped: failure =>
+            {
+                Gateway.Stop(new NodeStoppedException("The node has stopped.", failure));
+                _ = _stopped.CancelAsync();
+            });
+        _actor = system.ActorOf(RemoteClientActor.Props(client), paths.RootName);
+
+        TimeSpan Clock() => TimeProvider.System.GetElapsedTime(started);
+    }
+
+    /// <summary>The settings.</summary>
+    public HarmonySettings Settings { get; }
+
+    /// <summary>Takes writes, which go to the leader in the node's own session.</summary>
+    public RequestGateway Gateway { get; }
+
+    /// <inheritdoc/>
+    public int KnownVersion => (int)Math.Max(ClusterVersion.V1, _cluster.ClusterVersion);
+
+    /// <summary>Makes calls on the members, each with this timeout.</summary>
+    public RemoteCaller Caller(TimeSpan timeout) => new(_actor, timeout, _stopped.Token);
+
+    /// <summary>The header of a response of the leader at a revision.</summary>
+    public ResponseHeader Header(long revision)
+    {
+        MemberState cluster = _cluster;
+        return new ResponseHeader(cluster.ClusterId, cluster.Leader, revision, cluster.Term);
+    }
+
+    /// <inheritdoc/>
+    public Task RequireAsync(int version, TimeSpan timeout, CancellationToken cancellationToken) =>
+        KnownVersion >= version
+            ? Task.CompletedTask
+            : Caller(timeout).CallAsync(RemoteMethods.RequireVersion, version, cancellationToken);
+
+    /// <summary>Stops the node. Requests in flight fail.</summary>
+    public Task StopAsync() => _actor.GracefulStop(StopTimeout);
+}

@@ -1,0 +1,232 @@
+using Akka.Actor;
+using HarmonyDB.Actors;
+using HarmonyDB.Client;
+using HarmonyDB.Dispatch;
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+using HarmonyDB.Requests;
+
+namespace HarmonyDB.Dataless;
+
+/// <summary>
+/// The root actor of a node without data. It keeps a channel to every member, sends calls to one healthy member, and
+/// tells its child <see cref="ClientActor"/>, which forwards the node's writes, who leads.
+/// </summary>
+internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
+{
+    private readonly RemoteClientSettings _settings;
+    private readonly Dictionary<string, MemberChannel> _channels = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<ulong, RemoteCall> _unassigned = [];
+    private readonly IActorRef _client;
+    private MemberChannel? _preferred;
+    private MemberState _cluster = new();
+    private Exception? _failure;
+    private bool _isFlushQueued;
+
+    /// <summary>Creates the actor and its child.</summary>
+    public RemoteClientActor(RemoteClientSettings settings)
+    {
+        _settings = settings;
+        _client = Context.Watch(Context.ActorOf(settings.Client, "client"));
+        settings.Started(_client);
+
+        Receive<MemberFrames>(Receive);
+        Receive<RemoteCall>(call =>
+        {
+            call.Deadline = settings.Clock() + TimeSpan.FromMilliseconds(call.Opening.TimeoutMilliseconds);
+            if (!TryAssign(call))
+            {
+                _unassigned.Add(call.Opening.Call, call);
+            }
+        });
+        Receive<ContinueCall>(next =>
+        {
+            if (_channels.Values.Any(channel => channel.TryContinue(next.Frame)))
+            {
+                QueueFlush();
+            }
+            else if (next.Frame.Cancels)
+            {
+                _unassigned.Remove(next.Frame.Call);
+            }
+        });
+        Receive<Gathered>(_ =>
+        {
+            _isFlushQueued = false;
+            foreach (MemberChannel channel in _channels.Values)
+            {
+                channel.Flush();
+            }
+        });
+        Receive<ClockTick>(_ => Tick());
+        Receive<Terminated>(_ => Context.Stop(Self));
+    }
+
+    /// <inheritdoc/>
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <summary>Props of the actor.</summary>
+    public static Props Props(RemoteClientSettings settings) =>
+        Akka.Actor.Props.Create(() => new RemoteClientActor(settings)).WithDispatcher(NodeDispatchers.Remote);
+
+    /// <inheritdoc/>
+    protected override void PreStart() =>
+        Timers.StartPeriodicTimer("tick", ClockTick.Instance, TimeSpan.Zero, _settings.KeepAliveInterval);
+
+    /// <inheritdoc/>
+    protected override void PostStop()
+    {
+        foreach (MemberChannel channel in _channels.Values)
+        {
+            channel.Reset();
+        }
+
+        _settings.Stopped(_failure);
+    }
+
+    /// <summary>A restarted <see cref="ClientActor"/> would have forgotten the writes in flight.</summary>
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(exception =>
+    {
+        _failure = exception;
+        return Directive.Stop;
+    });
+
+    private void Receive(MemberFrames message)
+    {
+        if (_channels.Values.FirstOrDefault(channel => channel.Id == message.Channel) is not { } channel)
+        {
+            return;
+        }
+
+        channel.Receive(message);
+        if (channel.State is { Leader: not 0 } state && message.State is not null)
+        {
+            Follow(state);
+        }
+
+        if (message.State is not null || channel.State is null)
+        {
+            Rebalance();
+        }
+    }
+
+    // A member that was partitioned may report a leader that has been deposed.
+    private void Follow(MemberState state)
+    {
+        if (state.ClusterId == _cluster.ClusterId && state.Term < _cluster.Term)
+        {
+            return;
+        }
+
+        bool isNewLeader = (state.ClusterId, state.Term, state.LeaderAddress)
+            != (_cluster.ClusterId, _cluster.Term, _cluster.LeaderAddress);
+        _cluster = state;
+        _settings.Publish(state);
+        if (isNewLeader && state.LeaderAddress.Length > 0)
+        {
+            _client.Tell(new LeaderKnown(IsSelf: false, state.LeaderAddress, new Term(state.Term)));
+        }
+    }
+
+    private void Tick()
+    {
+        HashSet<string> addresses = new(_settings.Contacts().Concat(_cluster.MemberAddresses), _channels.Comparer);
+        foreach (MemberChannel gone in _channels.Values.Where(c => !addresses.Contains(c.Address)).ToArray())
+        {
+            gone.Reset();
+            _channels.Remove(gone.Address);
+        }
+
+        foreach (string address in addresses)
+        {
+            if (!_channels.TryGetValue(address, out MemberChannel? channel))
+            {
+                _channels.Add(address, channel = new MemberChannel(address, _settings.Locate(address), Self));
+            }
+
+            channel.Tick(RemoteClientSettings.MaxMissedKeepAlives);
+        }
+
+        Rebalance();
+        TimeSpan now = _settings.Clock();
+        foreach (RemoteCall late in _unassigned.Values.Where(call => call.Deadline <= now).ToArray())
+        {
+            _unassigned.Remove(late.Opening.Call);
+            late.Fail(new RequestTimeoutException(_channels.Count == 0
+                ? "No member of the database was found. Is a node that holds data up?"
+                : $"No member of the database could serve the request. Tried: {string.Join(", ", _channels.Keys)}."));
+        }
+    }
+
+    // Calls stay with one member until it fails, or lacks a leader that another member has.
+    private void Rebalance()
+    {
+        if (_preferred is not { IsHealthy: true })
+        {
+            MemberChannel[] serving = [.. _channels.Values.Where(channel => channel.State is { IsServing: true })];
+            Random.Shared.Shuffle(serving);
+            MemberChannel? healthy = serving.FirstOrDefault(c => c.IsHealthy && c.State!.Term >= _cluster.Term);
+            if (healthy is not null && _preferred is not null)
+            {
+                _preferred.AbandonIdempotentCalls();
+                QueueFlush();
+            }
+
+            _preferred = healthy ?? (serving.Contains(_preferred) ? _preferred : serving.FirstOrDefault());
+        }
+
+        foreach (RemoteCall call in _unassigned.Values.ToArray().Where(TryAssign))
+        {
+            _unassigned.Remove(call.Opening.Call);
+        }
+    }
+
+    private bool TryAssign(RemoteCall call)
+    {
+        MemberChannel? channel = call.Method.NeedsLeader ? _channels.GetValueOrDefault(_cluster.LeaderAddress) : _preferred;
+        if (channel?.State is not { IsServing: true })
+        {
+            return false;
+        }
+
+        channel.Open(call);
+        QueueFlush();
+        return true;
+    }
+
+    // Frames that are in the mailbox by now share messages.
+    private void QueueFlush()
+    {
+        if (!_isFlushQueued)
+        {
+            _isFlushQueued = true;
+            Self.Tell(Gathered.Instance);
+        }
+    }
+}
+
+/// <summary>From a caller to <see cref="RemoteClientActor"/>: a later frame of its call.</summary>
+internal sealed record ContinueCall(ClientFrame Frame) : INoSerializationVerificationNeeded;
+
+/// <summary>What a <see cref="RemoteClientActor"/> needs.</summary>
+/// <param name="Contacts">The addresses at which members may be found now.</param>
+/// <param name="Locate">Finds the <see cref="RemoteServerActor"/> at an address.</param>
+/// <param name="KeepAliveInterval">The time between two keep-alives to a member.</param>
+/// <param name="Clock">The monotonic clock.</param>
+/// <param name="Client">Props of the child that forwards writes.</param>
+/// <param name="Started">Receives that child.</param>
+/// <param name="Publish">Receives the newest state of the cluster.</param>
+/// <param name="Stopped">Called once both actors have stopped, with the child's failure if it had one.</param>
+internal sealed record RemoteClientSettings(
+    Func<IEnumerable<string>> Contacts,
+    Func<string, ICanTell> Locate,
+    TimeSpan KeepAliveInterval,
+    Func<TimeSpan> Clock,
+    Props Client,
+    Action<IActorRef> Started,
+    Action<MemberState> Publish,
+    Action<Exception?> Stopped)
+{
+    /// <summary>After this many keep-alives without a response a member is taken to be unavailable.</summary>
+    public const int MaxMissedKeepAlives = 4;
+}

@@ -1,0 +1,19 @@
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+using HarmonyDB.Streams;
+
+namespace HarmonyDB.Dataless;
+
+/// <summary>A member's database, with what nodes without data need beyond the public interface.</summary>
+internal interface IMemberDatabase : IHarmonyDb
+{
+    /// <summary>Commits the commands of event streams, and runs their queries.</summary>
+    StreamTransport StreamTransport { get; }
+
+    /// <summary>Runs a transaction that only reads.</summary>
+    Task<CommandResult> ReadAsync(TxnCommand txn, ReadConsistency consistency, CancellationToken cancellationToken);
+
+    /// <summary>Completes if the cluster is at this version or a newer one.</summary>
+    /// <exception cref="ClusterVersionException">It is not.</exception>
+    Task RequireVersionAsync(int version, CancellationToken cancellationToken);
+}

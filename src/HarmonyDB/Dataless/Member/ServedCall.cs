@@ -1,0 +1,74 @@
+using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Dataless;
+
+/// <summary>One remote call on a member: runs it, and emits its responses in pieces as the caller grants credit.</summary>
+internal sealed class ServedCall
+{
+    private readonly CancellationTokenSource _cancellation = new();
+    private readonly SemaphoreSlim _credit = new(FrameBatch.Window);
+    private readonly WatchProgress _progress = new();
+
+    /// <summary>Starts the call on the thread pool.</summary>
+    /// <param name="opening">The frame that opens it.</param>
+    /// <param name="database">The member's database.</param>
+    /// <param name="emit">Takes its frames, in order. The last one ends the call.</param>
+    public void Start(ClientFrame opening, IMemberDatabase database, Action<MemberFrame> emit) => _ = Task.Run(async () =>
+    {
+        var end = new MemberFrame { Call = opening.Call, EndsCall = true };
+        try
+        {
+            await RunAsync(opening, database, emit).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            end.Failure = RemoteFailures.ToWire(failure);
+        }
+
+        emit(end);
+    });
+
+    /// <summary>Handles a later frame of the caller.</summary>
+    public void Receive(ClientFrame frame)
+    {
+        if (frame.Credit > 0)
+        {
+            _credit.Release((int)Math.Min(frame.Credit, FrameBatch.Window));
+        }
+
+        if (frame.RequestsProgress)
+        {
+            _progress.Request();
+        }
+    }
+
+    /// <summary>Ends the call. Its continuations run on the thread pool.</summary>
+    public void Cancel() => _ = _cancellation.CancelAsync();
+
+    private async Task RunAsync(ClientFrame opening, IMemberDatabase database, Action<MemberFrame> emit)
+    {
+        RemoteMethod method = RemoteMethods.Find(opening.Method)
+            ?? throw new ClusterVersionException($"This member does not know {opening.Method}. Upgrade it.");
+        var timeout = TimeSpan.FromMilliseconds(Math.Max(1, opening.TimeoutMilliseconds));
+        var context = new RemoteCallContext((IMemberDatabase)database.WithTimeout(timeout), _progress, _cancellation.Token);
+        await foreach (byte[] response in method.ServeAsync(opening.Request.Memory, context).ConfigureAwait(false))
+        {
+            ReadOnlyMemory<byte> rest = response;
+            do
+            {
+                await _credit.WaitAsync(_cancellation.Token).ConfigureAwait(false);
+                ReadOnlyMemory<byte> piece = rest[..Math.Min(rest.Length, FrameBatch.MaxPieceBytes)];
+                rest = rest[piece.Length..];
+                emit(new MemberFrame
+                {
+                    Call = opening.Call,
+                    Piece = UnsafeByteOperations.UnsafeWrap(piece),
+                    EndsResponse = rest.IsEmpty,
+                });
+            }
+            while (!rest.IsEmpty);
+        }
+    }
+}

@@ -1,0 +1,108 @@
+using System.Buffers;
+
+namespace HarmonyDB.Keyspace;
+
+/// <summary>
+/// One event as it is sent, stored and read: its sequence number and timestamp as varints, then its tags and its data,
+/// each with a varint length. The tags are a run of texts with a length each. No step has to encode it again.
+/// </summary>
+internal readonly ref struct EventCodec
+{
+    /// <summary>Reads the event at the start of <paramref name="rest"/>, and moves past it.</summary>
+    /// <exception cref="KeyspaceCorruptException">It is cut short.</exception>
+    public EventCodec(scoped ref ReadOnlySpan<byte> rest)
+    {
+        ReadOnlySpan<byte> start = rest;
+        Sequence = (long)Varint.Read(ref rest);
+        Timestamp = (long)Varint.Read(ref rest);
+        Tags = ReadBytes(ref rest);
+        Data = ReadBytes(ref rest);
+        Encoded = start[..^rest.Length];
+    }
+
+    public long Sequence { get; }
+
+    public long Timestamp { get; }
+
+    /// <summary>For <see cref="ReadBytes"/>, until it is empty.</summary>
+    public ReadOnlySpan<byte> Tags { get; }
+
+    public ReadOnlySpan<byte> Data { get; }
+
+    /// <summary>The whole event.</summary>
+    public ReadOnlySpan<byte> Encoded { get; }
+
+    /// <summary>Reads a length and as many bytes, and moves past them.</summary>
+    /// <exception cref="KeyspaceCorruptException">They are cut short.</exception>
+    public static ReadOnlySpan<byte> ReadBytes(scoped ref ReadOnlySpan<byte> rest)
+    {
+        ulong length = Varint.Read(ref rest);
+        ReadOnlySpan<byte> bytes = length <= (ulong)rest.Length
+            ? rest[..(int)length]
+            : throw new KeyspaceCorruptException($"An event has a part of {length} bytes, and {rest.Length} left.");
+        rest = rest[bytes.Length..];
+        return bytes;
+    }
+
+    /// <summary>Writes a varint.</summary>
+    public static void Write(IBufferWriter<byte> output, long number) =>
+        output.Advance(Varint.Write(output.GetSpan(Varint.BytesMax), (ulong)number));
+
+    /// <summary>Writes a length and as many bytes.</summary>
+    public static void Write(IBufferWriter<byte> output, ReadOnlySpan<byte> bytes)
+    {
+        Write(output, bytes.Length);
+        output.Write(bytes);
+    }
+
+    /// <summary>Whether a run of events is whole, within the limits, and ascends within a range.</summary>
+    public static bool IsValidRun(ReadOnlySpan<byte> run, long first, long last)
+    {
+        try
+        {
+            for (long before = first - 1; !run.IsEmpty;)
+            {
+                var next = new EventCodec(ref run);
+                if (next.Sequence <= before || next.Sequence > last || !AreValid(next.Tags))
+                {
+                    return false;
+                }
+
+                before = next.Sequence;
+            }
+
+            return true;
+        }
+        catch (KeyspaceCorruptException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Whether the event has a tag.</summary>
+    public bool HasTag(ReadOnlySpan<byte> tag)
+    {
+        for (ReadOnlySpan<byte> tags = Tags; !tags.IsEmpty;)
+        {
+            if (ReadBytes(ref tags).SequenceEqual(tag))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static bool AreValid(ReadOnlySpan<byte> tags)
+    {
+        for (int count = 1; !tags.IsEmpty; count++)
+        {
+            if (count > StreamLayout.MaxTags || ReadBytes(ref tags).Length is 0 or > StreamLayout.MaxNameBytes)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,80 @@
+using System.IO.Hashing;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Keyspace;
+
+/// <summary>The trees of the event streams. Each value is the tree's part in the state hash.</summary>
+internal enum StreamTree
+{
+    Journals = 6,
+    Names,
+    Streams,
+    Events,
+    Index,
+    Tags,
+    Snapshots,
+    Uploads,
+    Chunks,
+    Garbage,
+}
+
+/// <summary>Names and limits of the event streams. They are part of the format, and so not settings.</summary>
+internal static class StreamLayout
+{
+    public const int MaxJournalBytes = 64;
+    public const int MaxJournals = 1024;
+
+    /// <summary>For the name of a stream or a tag.</summary>
+    public const int MaxNameBytes = 1024;
+    public const int MaxTags = 256;
+    public const int MaxOpenUploads = 1024;
+
+    /// <summary>An append is applied in one step, so it is in memory as a whole.</summary>
+    public const int MaxAppendBytes = 128 << 20;
+    public const int MaxSnapshotBytes = 1 << 30;
+
+    /// <summary>The name of a tree in the store.</summary>
+    public static ReadOnlySpan<byte> NameOf(StreamTree tree) => tree switch
+    {
+        StreamTree.Journals => "stream-journals"u8,
+        StreamTree.Names => "stream-names"u8,
+        StreamTree.Streams => "streams"u8,
+        StreamTree.Events => "stream-events"u8,
+        StreamTree.Index => "stream-index"u8,
+        StreamTree.Tags => "stream-tags"u8,
+        StreamTree.Snapshots => "stream-snapshots"u8,
+        StreamTree.Uploads => "stream-uploads"u8,
+        StreamTree.Chunks => "stream-chunks"u8,
+        _ => "stream-garbage"u8,
+    };
+
+    /// <summary>Stands for a tag in keys. Readers compare the tag itself, so a collision costs only time.</summary>
+    public static long HashOfTag(ReadOnlySpan<byte> tag) => (long)(XxHash3.HashToUInt64(tag) >> 16);
+
+    /// <summary>Identifies what a live query waits for. A collision wakes it in vain.</summary>
+    public static ulong Topic(StreamQuery.Types.Kind kind, ReadOnlySpan<byte> journal, ReadOnlySpan<byte> name) =>
+        XxHash3.HashToUInt64(name, (long)XxHash3.HashToUInt64(journal, (long)kind));
+
+    /// <summary>What no node would propose in a command; null if there is nothing.</summary>
+    public static string? Problem(StreamCommand command)
+    {
+        bool namesStream = command.ActionCase is not (StreamCommand.ActionOneofCase.Stage
+            or StreamCommand.ActionOneofCase.Abandon or StreamCommand.ActionOneofCase.Sweep);
+        return Problem(command.Journal.Length, command.Stream.Length, namesStream) ?? command switch
+        {
+            { ActionCase: StreamCommand.ActionOneofCase.None } => "no action",
+            { Append: { } range } when range.First < 1 || range.Last < range.First =>
+                $"the sequence numbers {range.First} to {range.Last}",
+            { SaveSnapshot.Sequence: < 0 } or { DeleteThrough: < 0 } => "a negative sequence number",
+            { Upload: < 0 } or { UploadBytes: < 0 } or { Stage: < 0 or > MaxSnapshotBytes } => "an impossible upload",
+            _ => null,
+        };
+    }
+
+    /// <summary>What is wrong with the lengths of a journal's name and a stream's or tag's; null if nothing is.</summary>
+    public static string? Problem(int journalBytes, int nameBytes, bool needsName) =>
+        journalBytes > MaxJournalBytes ? $"a journal name of {journalBytes} bytes, where {MaxJournalBytes} are the most"
+        : nameBytes > MaxNameBytes || (needsName && nameBytes == 0)
+            ? $"a stream name or tag of {nameBytes} bytes, where 1 to {MaxNameBytes} are allowed"
+            : null;
+}

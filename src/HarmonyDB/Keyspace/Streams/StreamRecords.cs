@@ -1,0 +1,82 @@
+namespace HarmonyDB.Keyspace;
+
+/// <summary>A journal's counters. Events and snapshots count until their space is free.</summary>
+internal sealed class JournalRecord
+{
+    /// <summary>The position of the last event.</summary>
+    public long Position { get; set; }
+
+    /// <summary>The last number that a stream or an upload was given.</summary>
+    public long Number { get; set; }
+
+    public long Streams { get; set; }
+
+    public long Events { get; set; }
+
+    public long EventBytes { get; set; }
+
+    public long Snapshots { get; set; }
+
+    public long SnapshotBytes { get; set; }
+
+    /// <summary>The stored form: these as varints.</summary>
+    public long[] Numbers => [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes];
+
+    public static JournalRecord Read(ReadOnlySpan<byte> stored) => new()
+    {
+        Position = (long)Varint.Read(ref stored),
+        Number = (long)Varint.Read(ref stored),
+        Streams = (long)Varint.Read(ref stored),
+        Events = (long)Varint.Read(ref stored),
+        EventBytes = (long)Varint.Read(ref stored),
+        Snapshots = (long)Varint.Read(ref stored),
+        SnapshotBytes = (long)Varint.Read(ref stored),
+    };
+}
+
+/// <summary>A stream. Its record has the two sequence numbers as varints, and then its name.</summary>
+/// <param name="Number">Stands for it in keys; 0 for a stream that does not exist. Never used again after a purge.</param>
+/// <param name="Highest">The highest sequence number that it has used.</param>
+/// <param name="DeletedThrough">Events up to this number are hidden, whether or not their space is free yet.</param>
+internal readonly record struct StreamRecord(long Number, long Highest, long DeletedThrough)
+{
+    /// <summary>Finds a stream by its name.</summary>
+    public static StreamRecord Find(TreeView names, TreeView streams, in StreamKey journal, ReadOnlySpan<byte> name) =>
+        names.TryGet(journal.With(name, stackalloc byte[StreamKey.MaxNameKeyBytes]), out ReadOnlySpan<byte> stored)
+            ? Find(streams, journal, (long)Varint.Read(ref stored), out _)
+            : default;
+
+    /// <summary>Finds a stream by its number.</summary>
+    public static StreamRecord Find(TreeView streams, scoped in StreamKey journal, long number, out ReadOnlySpan<byte> name)
+    {
+        StreamKey key = journal.With(number);
+        return streams.TryGet(key.Span, out name)
+            ? new StreamRecord(number, (long)Varint.Read(ref name), (long)Varint.Read(ref name))
+            : default;
+    }
+}
+
+/// <summary>An upload that is open. Stored as varints.</summary>
+/// <param name="Number">Stands for it in the keys of its chunks.</param>
+/// <param name="Chunks">How many chunks have arrived.</param>
+/// <param name="End">One more than the highest index among them.</param>
+/// <param name="Bytes">Their size.</param>
+internal readonly record struct UploadRecord(long Number, long Chunks, long End, long Bytes)
+{
+    public static UploadRecord Read(ReadOnlySpan<byte> stored) => new(
+        (long)Varint.Read(ref stored),
+        (long)Varint.Read(ref stored),
+        (long)Varint.Read(ref stored),
+        (long)Varint.Read(ref stored));
+}
+
+/// <summary>A snapshot of a stream. Its record has these as varints, and then the end of its content.</summary>
+/// <param name="Timestamp">As its writer gave it.</param>
+/// <param name="Bytes">The size of its content.</param>
+/// <param name="Upload">The number of the upload whose chunks begin its content; 0 for none.</param>
+internal readonly record struct SnapshotRecord(long Timestamp, long Bytes, long Upload)
+{
+    /// <summary>Reads the record, and leaves the end of the content in <paramref name="stored"/>.</summary>
+    public static SnapshotRecord Read(ref ReadOnlySpan<byte> stored) =>
+        new((long)Varint.Read(ref stored), (long)Varint.Read(ref stored), (long)Varint.Read(ref stored));
+}

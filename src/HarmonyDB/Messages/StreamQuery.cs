@@ -1,0 +1,18 @@
+namespace HarmonyDB.Messages;
+
+internal sealed partial class StreamQuery
+{
+    /// <summary>The query for what follows on a page. Any member can serve it.</summary>
+    public StreamQuery Continue(StreamPage page)
+    {
+        var next = new StreamQuery(this) { After = page.After, Through = page.Through, Limit = page.Limit };
+        next.ClearLast();
+        return next;
+    }
+}
+
+internal sealed partial class StreamPage
+{
+    /// <summary>Whether the query has ended.</summary>
+    public bool IsLast => After >= Through || Limit <= 0;
+}

@@ -1,0 +1,202 @@
+using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using static HarmonyDB.Messages.StreamQuery.Types;
+using static HarmonyDB.Messages.StreamResult.Types;
+
+namespace HarmonyDB.Streams;
+
+/// <summary>Turns the calls of <see cref="IEventStreams"/> into commands and queries, for any transport.</summary>
+internal sealed class EventStreams(StreamTransport transport, string journal) : IEventStreams
+{
+    private readonly ByteString _journal = StreamEncoding.Journal(journal);
+
+    /// <inheritdoc/>
+    public async Task<AppendResult> AppendAsync(AppendRequest request, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        StreamCommand command = Command(request.Stream);
+        command.Append = new SequenceRange
+        {
+            First = request.FirstSequenceNumber ?? (request.Events is [var first, ..] ? first.SequenceNumber : 0),
+            Last = request.LastSequenceNumber ?? (request.Events is [.., var last] ? last.SequenceNumber : 0),
+        };
+        ReadOnlyMemory<byte> run = StreamEncoding.Encode(request.Events, command.Append);
+        StreamResult result = await transport.WriteAsync(command, run, cancellationToken).ConfigureAwait(false);
+        return new AppendResult(result.Outcome == Outcome.Done, result.Highest, result.Position);
+    }
+
+    /// <inheritdoc/>
+    public async Task DeleteAsync(string stream, long through, CancellationToken cancellationToken = default)
+    {
+        StreamCommand command = Command(stream);
+        command.DeleteThrough = Math.Max(0, through);
+        await transport.WriteAsync(command, default, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public async Task PurgeAsync(string stream, CancellationToken cancellationToken = default)
+    {
+        StreamCommand command = Command(stream);
+        command.Purge = true;
+        await transport.WriteAsync(command, default, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public async Task<StreamInfo> GetAsync(string stream, CancellationToken cancellationToken = default)
+    {
+        StreamPage page = await ReadOneAsync(Query(Kind.Stream, stream), cancellationToken).ConfigureAwait(false);
+        return new StreamInfo(stream, page.Streams[0].Highest, page.Streams[0].DeletedThrough);
+    }
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(
+        EventQuery query, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        StreamQuery wire = query switch
+        {
+            { Stream: not null, Tag: not null } => throw new ArgumentException("Give a stream or a tag.", nameof(query)),
+            { Stream: { } stream } => Query(Kind.EventsOfStream, stream),
+            { Tag: { } tag } => Query(Kind.EventsWithTag, tag),
+            _ => Query(Kind.AllEvents),
+        };
+        (wire.After, wire.Through, wire.Limit, wire.Follows) = (query.After, query.Through, query.Limit, query.Follow);
+        if (query.Last is { } last)
+        {
+            wire.Last = last;
+        }
+
+        return transport.Read(wire, cancellationToken)
+            .Where(page => !page.Data.IsEmpty)
+            .Select(IReadOnlyList<StoredEvent> (page) => StreamEncoding.Decode(page.Data.Memory));
+    }
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<StreamInfo> ListAsync(bool follow = false, CancellationToken cancellationToken = default)
+    {
+        StreamQuery query = Query(Kind.Streams);
+        query.Follows = follow;
+        return transport.Read(query, cancellationToken)
+            .SelectMany(page => page.Streams)
+            .Select(stream => new StreamInfo(stream.Name.ToStringUtf8(), stream.Highest, stream.DeletedThrough));
+    }
+
+    /// <inheritdoc/>
+    public async Task SaveSnapshotAsync(string stream, StreamSnapshot snapshot, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(snapshot);
+        if (snapshot.Data.Length > StreamLayout.MaxSnapshotBytes)
+        {
+            throw new InvalidRequestException(
+                InvalidRequestReason.RequestTooLarge,
+                $"The snapshot has {snapshot.Data.Length} bytes; at most {StreamLayout.MaxSnapshotBytes} are allowed.");
+        }
+
+        StreamCommand command = Command(stream);
+        command.SaveSnapshot = new SnapshotId { Sequence = snapshot.SequenceNumber, Timestamp = snapshot.Timestamp };
+        await transport.WriteAsync(command, snapshot.Data, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public async Task<StreamSnapshot?> LoadSnapshotAsync(
+        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default)
+    {
+        StreamQuery query = Query(stream, criteria);
+        (query.Limit, query.WithData) = (1, true);
+
+        // A snapshot may be replaced or deleted while its chunks are read. Then another one matches, or none.
+        while ((await ReadOneAsync(query, cancellationToken).ConfigureAwait(false)).Snapshots is [var found])
+        {
+            if (await ReadContentAsync(found, cancellationToken).ConfigureAwait(false) is { } content)
+            {
+                return new StreamSnapshot(found.Id.Sequence, found.Id.Timestamp, content);
+            }
+        }
+
+        return null;
+    }
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<SnapshotInfo> ListSnapshotsAsync(
+        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default) =>
+        transport.Read(Query(stream, criteria), cancellationToken)
+            .SelectMany(page => page.Snapshots)
+            .Select(snapshot => new SnapshotInfo(snapshot.Id.Sequence, snapshot.Id.Timestamp, snapshot.Bytes));
+
+    /// <inheritdoc/>
+    public async Task DeleteSnapshotsAsync(
+        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(criteria);
+        StreamResult result;
+        do
+        {
+            StreamCommand command = Command(stream);
+            command.DeleteSnapshots = new SnapshotFilter
+            {
+                MinSequence = criteria.MinSequenceNumber,
+                MaxSequence = criteria.MaxSequenceNumber,
+                MinTimestamp = criteria.MinTimestamp,
+                MaxTimestamp = criteria.MaxTimestamp,
+            };
+            result = await transport.WriteAsync(command, default, cancellationToken).ConfigureAwait(false);
+        }
+        while (result.Outcome == Outcome.Unfinished);
+    }
+
+    /// <inheritdoc/>
+    public async Task<JournalStatistics> StatisticsAsync(CancellationToken cancellationToken = default)
+    {
+        JournalState s = (await ReadOneAsync(Query(Kind.Statistics), cancellationToken).ConfigureAwait(false)).Journal;
+        return new JournalStatistics(s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
+    }
+
+    // Null if chunks are missing.
+    private async Task<ReadOnlyMemory<byte>?> ReadContentAsync(StoredSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        if (snapshot.Upload == 0)
+        {
+            return snapshot.Tail.Memory;
+        }
+
+        StreamQuery query = Query(Kind.Chunks);
+        (query.Upload, query.After) = (snapshot.Upload, -1);
+        byte[] content = GC.AllocateUninitializedArray<byte>((int)snapshot.Bytes);
+        int length = 0;
+        await foreach (StreamPage page in transport.Read(query, cancellationToken).ConfigureAwait(false))
+        {
+            page.Data.CopyTo(content, length);
+            length += page.Data.Length;
+        }
+
+        snapshot.Tail.CopyTo(content, length);
+        return length + snapshot.Tail.Length == content.Length ? content : default(ReadOnlyMemory<byte>?);
+    }
+
+    private ValueTask<StreamPage> ReadOneAsync(StreamQuery query, CancellationToken cancellationToken) =>
+        transport.Read(query, cancellationToken).LastAsync(cancellationToken);
+
+    private StreamCommand Command(string stream) => new() { Journal = _journal, Stream = StreamEncoding.Name(stream) };
+
+    private StreamQuery Query(Kind kind, string? name = null) => new()
+    {
+        Of = kind,
+        Journal = _journal,
+        Name = kind is Kind.AllEvents or Kind.Streams or Kind.Chunks or Kind.Statistics
+            ? ByteString.Empty
+            : StreamEncoding.Name(name!),
+        Through = long.MaxValue,
+        Limit = long.MaxValue,
+    };
+
+    private StreamQuery Query(string stream, SnapshotCriteria criteria)
+    {
+        ArgumentNullException.ThrowIfNull(criteria);
+        StreamQuery query = Query(Kind.Snapshots, stream);
+        (query.After, query.Through) = (Math.Max(0, criteria.MinSequenceNumber) - 1, criteria.MaxSequenceNumber);
+        (query.MinTimestamp, query.MaxTimestamp) = (criteria.MinTimestamp, criteria.MaxTimestamp);
+        return query;
+    }
+}

@@ -1,0 +1,81 @@
+using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using static HarmonyDB.Messages.StreamResult.Types;
+
+namespace HarmonyDB.Streams;
+
+/// <summary>How the commands and queries of event streams reach the database.</summary>
+/// <param name="MaxRequestBytes">The size limit of one command.</param>
+/// <param name="Write">Commits and applies a command.</param>
+/// <param name="Read">Runs a query, up to its last page.</param>
+internal sealed record StreamTransport(
+    int MaxRequestBytes,
+    Func<StreamCommand, CancellationToken, Task<StreamResult>> Write,
+    Func<StreamQuery, CancellationToken, IAsyncEnumerable<StreamPage>> Read)
+{
+    // Small enough, and few enough at a time, that other writes and heartbeats get in between.
+    private const int MaxChunkBytes = 256 << 10;
+    private const int MaxChunksInFlight = 4;
+    private const int MaxUploadAttempts = 3;
+
+    private int ChunkBytes => Math.Min(MaxChunkBytes, MaxRequestBytes / 2);
+
+    /// <summary>Commits a command with content of any size. What does not fit in it is uploaded first.</summary>
+    /// <returns>A result that is done, unfinished or a conflict.</returns>
+    /// <exception cref="HarmonyException">It failed.</exception>
+    public async Task<StreamResult> WriteAsync(
+        StreamCommand command, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    {
+        int chunks = Math.Max(0, content.Length - 1) / ChunkBytes;
+        command.UploadBytes = (long)chunks * ChunkBytes;
+        command.Data = UnsafeByteOperations.UnsafeWrap(content[(chunks * ChunkBytes)..]);
+        for (int attempt = 1; attempt <= MaxUploadAttempts; attempt++)
+        {
+            if (chunks > 0)
+            {
+                command = new StreamCommand(command) { Upload = Random.Shared.NextInt64(1, long.MaxValue) };
+                await UploadAsync(command, content, chunks, cancellationToken).ConfigureAwait(false);
+            }
+
+            StreamResult result = Checked(await Write(command, cancellationToken).ConfigureAwait(false));
+            if (result.Outcome != Outcome.UploadLost)
+            {
+                return result;
+            }
+        }
+
+        throw new RequestTimeoutException(
+            "The upload stalled for longer than harmony.streams.upload-timeout, several times. Nothing was written.");
+    }
+
+    private static StreamResult Checked(StreamResult result) => result.Outcome switch
+    {
+        Outcome.Malformed => throw new InvalidRequestException(InvalidRequestReason.Malformed, "The content is invalid."),
+        Outcome.TooManyJournals => throw new InvalidRequestException(
+            InvalidRequestReason.Malformed, $"The database has {StreamLayout.MaxJournals} journals. Use one of them."),
+        Outcome.TooManyUploads => throw new TooManyRequestsException(
+            $"{StreamLayout.MaxOpenUploads} large writes to event streams are in progress already."),
+        _ => result,
+    };
+
+    private async Task UploadAsync(
+        StreamCommand command, ReadOnlyMemory<byte> content, int chunks, CancellationToken cancellationToken)
+    {
+        var options = new ParallelOptions { MaxDegreeOfParallelism = MaxChunksInFlight, CancellationToken = cancellationToken };
+        try
+        {
+            await Parallel.ForAsync(0, chunks, options, async (index, token) =>
+            {
+                ByteString chunk = UnsafeByteOperations.UnsafeWrap(content.Slice(index * ChunkBytes, ChunkBytes));
+                var stage = new StreamCommand { Journal = command.Journal, Upload = command.Upload, Stage = index, Data = chunk };
+                Checked(await Write(stage, token).ConfigureAwait(false));
+            }).ConfigureAwait(false);
+        }
+        catch (HarmonyException e) when (e.MayHaveHappened)
+        {
+            throw new RequestTimeoutException($"The upload failed, and nothing was written: {e.Message}");
+        }
+    }
+}
