@@ -4,6 +4,7 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands;
+using HarmonyDB.Cli.Commands.Export;
 using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Commands.Leases;
 using HarmonyDB.Cli.Commands.Members;
@@ -51,6 +52,7 @@ internal sealed class HarmonyCommandLine
         Add(lease, new LeaseKeepAliveCommand(host, _globals));
         Add(_root, new CompactCommand(host, _globals));
         Add(_root, new ImportCommand(host, _globals));
+        Add(_root, new ExportCommand(host, _globals));
         Add(_root, new StatusCommand(host, _globals));
         var member = new Command("member", "The members of the cluster.");
         _root.Add(member);

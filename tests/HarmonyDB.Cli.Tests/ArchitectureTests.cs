@@ -9,7 +9,7 @@ public sealed class ArchitectureTests
 {
     [Theory]
     [InlineData(typeof(HarmonyServer), "", "Http", "Json", "Services", "Grpc", "Rpc", "Connections")]
-    [InlineData(typeof(HarmonyCommandLine), "", "Playground", "Import", "Commands", "CommandLine", "Output", "Errors")]
+    [InlineData(typeof(HarmonyCommandLine), "", "Playground", "Import", "Commands", "CommandLine", "Input", "Output", "Errors")]
     public void Folders_ReferenceOnlyFoldersBelowThem(Type inRoot, params string[] layers)
     {
         using var module = ModuleDefinition.ReadModule(inRoot.Assembly.Location);

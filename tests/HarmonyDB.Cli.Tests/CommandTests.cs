@@ -329,7 +329,7 @@ public sealed class CommandTests
 
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.StartsWith("2 records written", run.Output, StringComparison.Ordinal);
-        Assert.Contains("1 lines were not written:\n  line 2: has only 1 field\n", run.Error, StringComparison.Ordinal);
+        Assert.Contains("1 line could not be written:\n  line 2: has only 1 field\n", run.Error, StringComparison.Ordinal);
         Assert.Equal("x:a", client.ValueOf("p/a"));
         Assert.Equal("y:b", client.ValueOf("p/b"));
     }

@@ -87,6 +87,17 @@ internal sealed class FakeCluster : HttpMessageHandler
         return this;
     }
 
+    public FakeCluster With(byte[] key, byte[] value)
+    {
+        Put(new PutRequest(key, value));
+        return this;
+    }
+
+    /// <summary>All keys and values as <c>key=value|key=value</c>, with one character for each byte.</summary>
+    public string Content() => string.Join(
+        '|',
+        _keys.Values.Select(pair => Encoding.Latin1.GetString([.. pair.Key.Span, (byte)'=', .. pair.Value.Span])));
+
     public FakeCluster With(string key, string value) => With(key, Encoding.UTF8.GetBytes(value));
 
     protected override async Task<HttpResponseMessage> SendAsync(

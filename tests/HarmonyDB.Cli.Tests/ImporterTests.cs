@@ -83,14 +83,14 @@ public sealed class ImporterTests
     public async Task Run_RecordsThatAreTooLarge_AreBadLinesAndTheOthersAreWritten()
     {
         _client.FailAttempt = attempt => attempt > 1 ? EtcdErrors.RequestTooLarge : null;
-        var summary = await RunAsync("a;1\nb;22\n;\nc;3\n", 1);
+        var summary = await RunAsync("a;1\nb;22\n;x\nc;3\n", 1);
         Assert.Equal((1, 0, 3), (summary.Written, summary.Retries, summary.BadLineCount));
         Assert.Equal([2, 3, 4], summary.FirstBadLines.Select(bad => bad.LineNumber));
-        Assert.Equal("a key of 1 bytes and a value of 4 are more than the cluster takes", summary.FirstBadLines[0].Problem);
+        Assert.Equal("a key of 1 bytes with a value of 4 bytes exceeds the cluster's limits", summary.FirstBadLines[0].Problem);
 
         summary = await RunAsync(string.Concat(Enumerable.Range(0, 100).Select(i => $"k{i};v\n")), 8);
         Assert.Equal(100, summary.BadLineCount);
-        Assert.Equal(Enumerable.Range(1, DelimitedReader.MaxBadLinesKept), summary.FirstBadLines.Select(bad => (int)bad.LineNumber));
+        Assert.Equal(Enumerable.Range(1, Importer.MaxBadLinesKept), summary.FirstBadLines.Select(bad => (int)bad.LineNumber));
         Assert.Empty(_pauses);
     }
 
@@ -120,8 +120,9 @@ public sealed class ImporterTests
     private Task<ImportSummary> RunAsync(string text, int concurrency, CancellationToken cancellationToken = default)
     {
         var importer = new Importer(_client.Connect(), concurrency, Retry, PauseAsync);
-        var reader = new DelimitedReader(new MemoryStream(Encoding.UTF8.GetBytes(text)), ";", 1, "");
-        return importer.RunAsync(reader, Report, cancellationToken);
+        var warnings = new ImportWarnings(_ => { });
+        var source = new ImportSource(() => new MemoryStream(Encoding.UTF8.GetBytes(text)), new(), warnings);
+        return importer.RunAsync(source, warnings, Report, cancellationToken);
     }
 
     private Task PauseAsync(TimeSpan pause, CancellationToken cancellationToken)

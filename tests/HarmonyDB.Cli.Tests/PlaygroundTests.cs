@@ -102,7 +102,7 @@ public sealed class PlaygroundTests : IDisposable
             client.With("p/" + line.Split(';')[0], line);
         }
 
-        var expected = await ContentReader.ExpectAsync(new DelimitedReader(new MemoryStream(Encoding.UTF8.GetBytes(text)), ";", 1, "p/"), default);
+        var expected = ContentReader.Expect(Source(new MemoryStream(Encoding.UTF8.GetBytes(text)), "p/"), default);
         Assert.Equal(4500, expected.Count);
         Assert.Equal(expected, await ContentReader.ReadAsync(client.Connect(), "p/"u8.ToArray(), default));
         Assert.Equal(3, client.RangeRequests.Count);
@@ -115,11 +115,11 @@ public sealed class PlaygroundTests : IDisposable
     public async Task SampleData_IsNextToTheProgramAndWhole()
     {
         await using var file = File.OpenRead(Demo.SampleFile);
-        var reader = new DelimitedReader(file, ";", 1, "unicode/");
-        var content = await ContentReader.ExpectAsync(reader, default);
+        var reader = Source(file, "unicode/");
+        var content = ContentReader.Expect(reader, default);
 
         Assert.Equal(34_924, content.Count);
-        Assert.Equal(0, reader.BadLineCount);
+        Assert.Equal(34_924, File.ReadLines(Demo.SampleFile).Count());
     }
 
     [Fact]
@@ -145,4 +145,7 @@ public sealed class PlaygroundTests : IDisposable
 
         return checksum.Finish();
     }
+
+    private static ImportSource Source(Stream input, string prefix) =>
+        new(() => input, new ImportOptions { Prefix = prefix }, new ImportWarnings(_ => { }));
 }

@@ -84,7 +84,10 @@ public sealed class TxnCommandTests
     [InlineData("size(\"a\") = \"1\"", "'size' is none of")]
     [InlineData("mod(\"a\") ~ \"1\"", "=, !=, < or >")]
     [InlineData("mod(\"a\") = \"x\"", "'x' is not a number")]
-    [InlineData("mod(\"a\") = 1", "double quotes")]
+    [InlineData("value(\"a\") = 1", "double quotes")]
+    [InlineData("\ndel a'b c'", "a quote opens inside a word")]
+    [InlineData("\nput k {\"a\":\"b c\"}", "a quote opens inside a word")]
+    [InlineData("mod(\"a\") = 0\n\n\nput a mine\n\nget a", "text follows the third part")]
     [InlineData("mod(\"a\" = \"1\"", "closing parenthesis")]
     [InlineData("mod(\"\") = \"1\"", "the key is empty")]
     [InlineData("mod(\"a\") = \"1\" 2", "something follows")]
@@ -149,9 +152,37 @@ public sealed class TxnCommandTests
 
     [Theory]
     [InlineData("a  b\tc", "a|b|c")]
-    [InlineData("a'b c'd \"e\\tf\"", "ab cd|e\tf")]
+    [InlineData("'b c'd \"e\\tf\"", "b cd|e\tf")]
     [InlineData("\"\" ''", "|")]
-    public void Words_Quoted_AreThoseOfAShell(string line, string words) => Assert.Equal(words, string.Join('|', TxnWords.Split(line)));
+    public void Words_AreSplitAtSpacesOutsideQuotes(string line, string words) =>
+        Assert.Equal(words, string.Join('|', TxnWords.Split(line).Select(word => word.Text)));
+
+    [Theory]
+    [InlineData("put k {\"a\":\"b\"}", "{\"a\":\"b\"}")]
+    [InlineData("put k it's", "it's")]
+    [InlineData("put k \"--x\"", "--x")]
+    [InlineData("put k '--lease=1'", "--lease=1")]
+    [InlineData("put --lease=\"7f\" -- k --x", "--x")]
+    public async Task Txn_Value_IsStoredAsEtcdctlStoresIt(string line, string value)
+    {
+        var client = new FakeCluster();
+        await new CommandRun { ClientFor = _ => client, Input = $"\n{line}\n\n\n" }.RunAsync("txn");
+        Assert.Equal(value, Text(Assert.IsType<PutRequest>(client.TxnRequests.Single().Success.Single()).Value));
+    }
+
+    [Theory]
+    [InlineData("\n", "utf-8")]
+    [InlineData("\r\n", "utf-16")]
+    [InlineData("\r", "utf-8")]
+    public async Task Txn_BareNumberWithAnyLineBreakAndEncoding_IsRead(string lineBreak, string encodingName)
+    {
+        var (client, encoding) = (new FakeCluster(), Encoding.GetEncoding(encodingName));
+        var text = "version(\"k\") = 7\n\nput k ü\n\n\n\n".ReplaceLineEndings(lineBreak);
+        var input = new MemoryStream([.. encoding.Preamble, .. encoding.GetBytes(text)]);
+        await new CommandRun { ClientFor = _ => client, ByteInput = input }.RunAsync("txn");
+        var sent = Assert.Single(client.TxnRequests);
+        Assert.Equal((7, "ü"), (sent.Compares.Single().Number, Text(((PutRequest)sent.Success.Single()).Value)));
+    }
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 

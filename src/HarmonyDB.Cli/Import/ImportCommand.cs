@@ -2,94 +2,124 @@ using System.CommandLine;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Import.Tables;
+using HarmonyDB.Cli.Input;
 using HarmonyDB.Cli.Output;
+using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Import;
 
-/// <summary><c>harmony import</c>: writes each line of a delimited file under a key taken from one of its fields.</summary>
-internal sealed class ImportCommand : ICommand
+/// <summary><c>harmony import</c>: writes the records of a table or a JSON file as keys.</summary>
+internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
-    private readonly CommandHost _host;
-    private readonly GlobalOptions _globals;
-    private readonly Argument<string> _file = new("FILE") { Description = "The file, - for the standard input." };
-    private readonly Option<string> _delimiter = new("--delimiter")
+    private readonly Argument<string> _file = new("FILE") { Description = "The file, or - for standard input." };
+    private readonly Option<string?> _delimiter = new("--delimiter")
     {
-        Description = "What separates fields; \\t for a tab. Fields are not quoted.",
+        Description = "The field separator; \\t for a tab. Detected by default.",
         HelpName = "TEXT",
-        DefaultValueFactory = _ => ";",
     };
 
-    private readonly Option<int> _keyField = new("--key-field")
+    private readonly Option<string?> _keyField = new("--key-field")
     {
-        Description = "The field that becomes the key, counted from 1.",
-        HelpName = "N",
-        DefaultValueFactory = _ => 1,
+        Description = "The number (from 1) or name of the key's field. Default: 1, or \"key\" in JSON.",
+        HelpName = "FIELD",
     };
 
-    private readonly Option<string> _prefix = new("--prefix") { Description = "What each key begins with.", HelpName = "TEXT", DefaultValueFactory = _ => "" };
+    private readonly Option<string?> _valueField = new("--value-field")
+    {
+        Description = "The number or name of the value's field. Default: the whole record.",
+        HelpName = "FIELD",
+    };
+
+    private readonly Option<bool> _header = new("--header")
+    {
+        Description = "Skip the header row and any title above it. Implied by a field name.",
+    };
+
+    private readonly Option<bool> _noQuotes = new("--no-quotes")
+    {
+        Description = "Read double quotes as ordinary characters.",
+    };
+
+    private readonly Option<string?> _encoding = new("--encoding")
+    {
+        Description = "Convert from this encoding, such as windows-1252. UTF-16 is detected.",
+        HelpName = "NAME",
+    };
+
+    private readonly Option<string?> _prefix = new("--prefix")
+    {
+        Description = "Prepend this text to each key.",
+        HelpName = "TEXT",
+    };
+
     private readonly Option<int> _concurrency = new("--concurrency")
     {
-        Description = "Puts under way at a time, 1 to 4096.",
+        Description = "The number of puts in flight, 1 to 4096.",
         HelpName = "N",
         DefaultValueFactory = _ => 256,
     };
 
-    public ImportCommand(CommandHost host, GlobalOptions globals)
-    {
-        _host = host;
-        _globals = globals;
-    }
-
     /// <inheritdoc/>
     public string[] Examples =>
     [
-        "harmony import samples/unicode/UnicodeData.txt --prefix unicode/",
+        "harmony import keys.jsonl",
+        "harmony import users.csv --key-field id --value-field email --prefix users/",
+        "etcdctl get --prefix \"\" -w json | harmony import -",
         "getent passwd | harmony import - --delimiter : --prefix passwd/",
     ];
 
     /// <inheritdoc/>
     public string Notes =>
-        "Puts are sent again until they are acknowledged, so an import outlives a change of leader, and can be repeated.\n"
-        + "Exit code 1 when some lines could not become a key, or are too large for the cluster; the others are written.";
+        "Reads CSV, TSV, JSON Lines, JSON arrays and the output of 'etcdctl get -w json', with or without gzip. "
+        + "JSON records without --key-field need the fields \"key\" and \"value\", as 'harmony export' writes them.\n"
+        + "Puts are retried, so an import survives a leader change and is safe to repeat. "
+        + "The exit code is 1 if some records were invalid or too large; the others are written.";
 
     /// <inheritdoc/>
-    public string UnknownOutcomeRemedy => "the same again: an import can be repeated";
+    public string UnknownOutcomeRemedy => "run the import again; it is safe to repeat";
 
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("import", "Writes each line of a delimited file as the value of a key taken from one of its fields.")
-        {
-            _file, _delimiter, _keyField, _prefix, _concurrency,
-        };
         _delimiter.Refuse(delimiter => delimiter is "", "--delimiter is empty.");
-        _delimiter.Refuse(KeyArguments.IsDamaged, "--delimiter has bytes that are not UTF-8, or U+FFFD, which stands for them.");
-        _prefix.Refuse(KeyArguments.IsDamaged, "--prefix has bytes that are not UTF-8, or U+FFFD, which stands for them.");
-        _keyField.Expect(field => field >= 1, "--key-field counts from 1.");
+        _delimiter.Refuse(KeyArguments.IsDamaged, "--delimiter has bytes that are not UTF-8, or U+FFFD.");
+        _prefix.Refuse(KeyArguments.IsDamaged, "--prefix has bytes that are not UTF-8, or U+FFFD.");
+        _keyField.Refuse(IsNoField, "--key-field is a name, or a number that counts from 1.");
+        _valueField.Refuse(IsNoField, "--value-field is a name, or a number that counts from 1.");
+        _encoding.Refuse(
+            name => TextInput.FindEncoding(name ?? "") is null,
+            "--encoding is unknown; examples are windows-1252, iso-8859-1, shift_jis and utf-16.");
         _concurrency.Expect(concurrency => concurrency is >= 1 and <= 4096, "--concurrency must be 1 to 4096.");
-        return command;
+        return new Command("import", "Write the records of a CSV or JSON file as keys.")
+        {
+            _file, _keyField, _valueField, _header, _prefix, _delimiter, _noQuotes, _encoding, _concurrency,
+        };
     }
 
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        var file = arguments.GetRequiredValue(_file);
-        await using var input = Open(file);
-        var reader = new DelimitedReader(
-            input,
-            arguments.GetRequiredValue(_delimiter).Replace("\\t", "\t", StringComparison.Ordinal),
-            arguments.GetValue(_keyField),
-            arguments.GetValue(_prefix) ?? "");
+        string file = arguments.GetRequiredValue(_file);
+        ImportOptions options = ReadOptions(arguments);
+        var warnings = new ImportWarnings(warning => host.Terminal.WriteRemark($"warning: {warning}"));
+        var source = new ImportSource(file == "-" ? host.OpenInput : () => TextInput.OpenFile(file), options, warnings);
+        using HarmonyDbClient client = globals.Connect(arguments);
 
-        using var client = _globals.Connect(arguments);
-        var importer = new Importer(client, arguments.GetValue(_concurrency), RetryPolicy.Default, Task.Delay);
-        var total = input.CanSeek ? input.Length : 0;
-        var summary = await ProgressDisplay.RunAsync(
-            _host.Terminal, "importing", total, report => importer.RunAsync(reader, report, cancellationToken));
-
-        if (_globals.Format(arguments) == OutputFormat.Json)
+        // Pipes and devices have no length, and can be read only once.
+        long length = file != "-" && File.Exists(file) && new FileInfo(file) is { LinkTarget: null } info ? info.Length : 0;
+        if (length > 0)
         {
-            _host.Terminal.WriteLine(summary.ToJson());
+            await ProgressDisplay.RunAsync(
+                host.Terminal, "checking", length, report => Task.Run(() => Check(source, report, cancellationToken)));
+        }
+
+        var importer = new Importer(client, arguments.GetValue(_concurrency), RetryPolicy.Default, Task.Delay);
+        ImportSummary summary = await ProgressDisplay.RunAsync(
+            host.Terminal, "importing", length, report => importer.RunAsync(source, warnings, report, cancellationToken));
+        if (globals.Format(arguments) == OutputFormat.Json)
+        {
+            host.Terminal.WriteLine(summary.ToJson());
         }
         else
         {
@@ -99,43 +129,57 @@ internal sealed class ImportCommand : ICommand
         return summary.BadLineCount == 0 ? ExitCode.Success : ExitCode.Failed;
     }
 
-    /// <summary>Prints a summary, bad lines on the error stream.</summary>
+    private static bool IsNoField(string? field) => string.IsNullOrWhiteSpace(field) || TableLayout.Number(field) < 1;
+
+    /// <summary>Reads the whole file, so that an error anywhere in it is found before the first write.</summary>
+    private static long Check(ImportSource source, Action<TransferProgress> report, CancellationToken cancellationToken)
+    {
+        long records = 0;
+        foreach (ImportItem _ in source.Read(cancellationToken))
+        {
+            if (++records % 4096 == 0)
+            {
+                report(new TransferProgress(records, source.BytesRead));
+            }
+        }
+
+        return records;
+    }
+
+    private ImportOptions ReadOptions(ParseResult arguments) => new()
+    {
+        Delimiter = arguments.GetValue(_delimiter)?.Replace("\\t", "\t", StringComparison.Ordinal),
+        KeyField = arguments.GetValue(_keyField),
+        ValueField = arguments.GetValue(_valueField),
+        HasHeader = arguments.GetValue(_header),
+        NoQuotes = arguments.GetValue(_noQuotes),
+        Encoding = arguments.GetValue(_encoding) is { } name ? TextInput.FindEncoding(name) : null,
+        Prefix = arguments.GetValue(_prefix) ?? "",
+    };
+
     private void Print(ImportSummary summary)
     {
-        var rate = ByteText.Number((long)(summary.Written / Math.Max(0.001, summary.Elapsed.TotalSeconds)));
-        var retries = summary.Retries == 0 ? "" : $", {ByteText.Number(summary.Retries)} puts sent again";
-        _host.Terminal.WriteLine($"{ByteText.Number(summary.Written)} records written in {summary.Elapsed.TotalSeconds:0.0} s ({rate}/s){retries}");
+        Terminal terminal = host.Terminal;
+        double seconds = summary.Elapsed.TotalSeconds;
+        string rate = ByteText.Number((long)(summary.Written / Math.Max(0.001, seconds)));
+        string retries = summary.Retries == 0 ? "" : $", {ByteText.Count(summary.Retries, "put")} retried";
+        string replaced = summary.Replaced == 0 ? "" : $"; {ByteText.Number(summary.Replaced)} replaced an earlier record";
+        terminal.WriteLine(
+            $"{ByteText.Count(summary.Written, "record")} written in {seconds:0.0} s ({rate}/s){retries}{replaced}");
         if (summary.BadLineCount == 0)
         {
             return;
         }
 
-        _host.Terminal.WriteError($"{ByteText.Number(summary.BadLineCount)} lines were not written:");
-        foreach (var bad in summary.FirstBadLines)
+        terminal.WriteError($"{ByteText.Count(summary.BadLineCount, "line")} could not be written:");
+        foreach (BadLine bad in summary.FirstBadLines)
         {
-            _host.Terminal.Error.WriteLine($"  line {bad.LineNumber}: {bad.Problem}");
+            terminal.WriteRemark($"  line {bad.LineNumber}: {bad.Problem}");
         }
 
         if (summary.BadLineCount > summary.FirstBadLines.Count)
         {
-            _host.Terminal.Error.WriteLine($"  and {ByteText.Number(summary.BadLineCount - summary.FirstBadLines.Count)} more");
-        }
-    }
-
-    private Stream Open(string file)
-    {
-        if (file == "-")
-        {
-            return _host.OpenInput();
-        }
-
-        try
-        {
-            return new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.Read, 1, FileOptions.Asynchronous | FileOptions.SequentialScan);
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandException(ExitCode.Usage, $"cannot read {file}: {exception.Message}", "a file that exists and can be read, or - for the standard input", exception);
+            terminal.WriteRemark($"  and {ByteText.Number(summary.BadLineCount - summary.FirstBadLines.Count)} more");
         }
     }
 }

@@ -6,123 +6,130 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Import;
 
-/// <summary>Writes records as keys with a bounded number of puts under way, sending those again that an election got in the way of.</summary>
+/// <summary>Writes records with a bounded number of puts in flight, and retries those that fail transiently.</summary>
 /// <remarks>
-/// A put whose outcome is unknown is sent again: the same value under the same key does no harm. Records with the same key go through the
-/// same lane, one after the other, so that the last line of a file wins. (A put that was given up as unknown and arrives after all can still
-/// overtake a later line with the same key; plain etcd requests have no sessions that would rule this out.)
+/// A put with an unknown outcome is retried, because writing the same value twice is harmless. Records with the same
+/// key go through the same lane in order, so the last one wins. A timed-out put that is applied late can still
+/// overtake a later record with the same key: etcd's API has no sessions that would prevent it.
 /// </remarks>
-internal sealed class Importer
+/// <param name="client">The cluster.</param>
+/// <param name="concurrency">The number of puts in flight, at least 1.</param>
+/// <param name="retry">When to retry.</param>
+/// <param name="pause">Waits between attempts.</param>
+internal sealed class Importer(
+    IHarmonyDb client, int concurrency, RetryPolicy retry, Func<TimeSpan, CancellationToken, Task> pause)
 {
-    /// <summary>Records waiting in each lane: enough to keep it busy, few enough to bound memory.</summary>
+    /// <summary>The number of bad lines that are reported with their problem. The rest are only counted.</summary>
+    public const int MaxBadLinesKept = 20;
+
     private const int LaneDepth = 4;
 
-    private readonly IHarmonyDb _client;
-    private readonly int _concurrency;
-    private readonly RetryPolicy _retry;
-    private readonly Func<TimeSpan, CancellationToken, Task> _pause;
-    private readonly List<BadLine> _firstTooLarge = [];
-    private long _tooLarge;
+    // A record takes one unit for each full UnitBytes, so that large values wait for memory and small ones do not.
+    private const int UnitBytes = 16 << 10;
+    private const int MaxUnits = 2048;
+
+    private readonly List<BadLine> _firstBadLines = [];
+    private long _badLines;
     private long _written;
     private long _retries;
 
-    /// <summary>Creates an importer.</summary>
-    /// <param name="client">The cluster.</param>
-    /// <param name="concurrency">Puts under way at a time, at least 1.</param>
-    /// <param name="retry">How to try again.</param>
-    /// <param name="pause">Waits; <see cref="Task.Delay(TimeSpan, CancellationToken)"/> outside tests.</param>
-    public Importer(IHarmonyDb client, int concurrency, RetryPolicy retry, Func<TimeSpan, CancellationToken, Task> pause)
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThan(concurrency, 1);
-        _client = client;
-        _concurrency = concurrency;
-        _retry = retry;
-        _pause = pause;
-    }
-
-    /// <summary>Writes all records of a reader. Used once.</summary>
-    /// <exception cref="CommandException">A record could not be written after all attempts; the message names its line.</exception>
-    public async Task<ImportSummary> RunAsync(DelimitedReader reader, Action<TransferProgress> report, CancellationToken cancellationToken)
+    /// <summary>Writes all records of a source. Call it once.</summary>
+    /// <exception cref="CommandException">The input is invalid, or a record could not be written.</exception>
+    public async Task<ImportSummary> RunAsync(
+        ImportSource source,
+        ImportWarnings warnings,
+        Action<TransferProgress> report,
+        CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
+        var duplicates = new DuplicateKeys();
+        using var memory = new SemaphoreSlim(MaxUnits);
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var lanes = new Channel<DelimitedRecord>[_concurrency];
-        var workers = new Task[_concurrency];
-        for (var lane = 0; lane < _concurrency; lane++)
+        Channel<ImportRecord>[] lanes =
+            [.. Enumerable.Range(0, concurrency).Select(_ => Channel.CreateBounded<ImportRecord>(LaneDepth))];
+        Task writing = Task.WhenAll(lanes.Select(lane => WriteLaneAsync(lane.Reader, memory, stopping)));
+        Task reading = Task.Run(ReadAsync, CancellationToken.None);
+        await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Array.ForEach(lanes, lane => lane.Writer.Complete());
+
+        // A lane that fails cancels the reader, so its exception comes first.
+        await writing;
+        if (reading.Exception?.InnerException is CommandException invalid && _written > 0)
         {
-            lanes[lane] = Channel.CreateBounded<DelimitedRecord>(new BoundedChannelOptions(LaneDepth) { SingleReader = true, SingleWriter = true });
-            workers[lane] = WriteLaneAsync(lanes[lane].Reader, stopping);
+            string message = $"{invalid.Message}; {ByteText.Count(_written, "record")} written before that";
+            throw new CommandException(ExitCode.Failed, message, invalid.Remedy, invalid);
         }
 
-        try
+        await reading;
+        report(new TransferProgress(_written, source.BytesRead));
+        return new ImportSummary(
+            _written, _retries, duplicates.Count, _badLines, _firstBadLines, warnings.Reported, clock.Elapsed);
+
+        async Task ReadAsync()
         {
-            await foreach (var record in reader.ReadAsync(stopping.Token))
+            foreach (ImportItem item in source.Read(stopping.Token))
             {
+                if (item is not ImportRecord record)
+                {
+                    Add((BadLine)item);
+                    continue;
+                }
+
+                if (duplicates.Add(record) is { } earlier)
+                {
+                    string key = ByteText.Excerpt(record.Key);
+                    warnings.Add($"line {record.LineNumber} replaces line {earlier}: both have the key {key}");
+                }
+
+                for (int unit = 0; unit < Units(record); unit++)
+                {
+                    await memory.WaitAsync(stopping.Token);
+                }
+
                 await lanes[LaneOf(record.Key)].Writer.WriteAsync(record, stopping.Token);
-                report(new TransferProgress(Interlocked.Read(ref _written), reader.BytesRead));
+                report(new TransferProgress(Interlocked.Read(ref _written), source.BytesRead));
             }
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            // A lane failed and stopped the others; its exception is the one that counts, and comes from awaiting it below.
-        }
-        finally
-        {
-            foreach (var lane in lanes)
-            {
-                lane.Writer.Complete();
-            }
-        }
-
-        await ThrowFirstFailureAsync(workers);
-        cancellationToken.ThrowIfCancellationRequested();
-        report(new TransferProgress(_written, reader.BytesRead));
-        var firstBadLines = reader.FirstBadLines.Concat(_firstTooLarge).OrderBy(bad => bad.LineNumber).Take(DelimitedReader.MaxBadLinesKept);
-        return new ImportSummary(_written, _retries, reader.BadLineCount + _tooLarge, [.. firstBadLines], clock.Elapsed);
     }
 
-    private static async Task ThrowFirstFailureAsync(Task[] workers)
-    {
-        var all = Task.WhenAll(workers);
-        await all.ContinueWith(_ => { }, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        if (workers.FirstOrDefault(worker => worker.IsFaulted) is { } faulted)
-        {
-            await faulted;
-        }
-
-        await all;
-    }
+    private static int Units(ImportRecord record) =>
+        Math.Min(MaxUnits, (record.Key.Length + record.Value.Length) / UnitBytes);
 
     private int LaneOf(ReadOnlySpan<byte> key)
     {
         var hash = default(HashCode);
         hash.AddBytes(key);
-        return (int)((uint)hash.ToHashCode() % (uint)_concurrency);
+        return (int)((uint)hash.ToHashCode() % (uint)concurrency);
     }
 
-    private async Task WriteLaneAsync(ChannelReader<DelimitedRecord> lane, CancellationTokenSource stopping)
+    private async Task WriteLaneAsync(
+        ChannelReader<ImportRecord> lane, SemaphoreSlim memory, CancellationTokenSource stopping)
     {
         try
         {
-            await foreach (var record in lane.ReadAllAsync(stopping.Token))
+            await foreach (ImportRecord record in lane.ReadAllAsync(stopping.Token))
             {
                 await WriteAsync(record, stopping.Token);
+                if (Units(record) > 0)
+                {
+                    memory.Release(Units(record));
+                }
             }
         }
-        catch (CommandException)
+        catch
         {
             await stopping.CancelAsync();
             throw;
         }
     }
 
-    private async Task WriteAsync(DelimitedRecord record, CancellationToken cancellationToken)
+    private async Task WriteAsync(ImportRecord record, CancellationToken cancellationToken)
     {
-        for (var attempt = 1; ; attempt++)
+        for (int attempt = 1; ; attempt++)
         {
             try
             {
-                await _client.PutAsync(new PutRequest(record.Key, record.Value), cancellationToken);
+                await client.PutAsync(new PutRequest(record.Key, record.Value), cancellationToken);
                 Interlocked.Increment(ref _written);
                 return;
             }
@@ -130,33 +137,33 @@ internal sealed class Importer
             {
                 if (failure.Kind == FailureKind.TooLarge)
                 {
-                    AddTooLarge(record);
+                    string sizes = $"a key of {record.Key.Length} bytes with a value of {record.Value.Length} bytes";
+                    Add(new BadLine(record.LineNumber, $"{sizes} exceeds the cluster's limits"));
                     return;
                 }
 
-                if (!failure.IsTransient || attempt >= _retry.MaxAttempts)
+                if (!failure.IsTransient || attempt >= retry.MaxAttempts)
                 {
-                    var attempts = attempt == 1 ? "" : $" after {attempt} attempts";
-                    var message = $"line {record.LineNumber} could not be written{attempts}: {failure.Message}";
+                    string attempts = attempt == 1 ? "" : $" after {attempt} attempts";
+                    string message = $"line {record.LineNumber} could not be written{attempts}: {failure.Message}";
                     throw new CommandException(failure.ExitCode, message, failure.Remedy, exception);
                 }
 
                 Interlocked.Increment(ref _retries);
-                await _pause(_retry.PauseAfter(attempt), cancellationToken);
+                await pause(retry.PauseAfter(attempt), cancellationToken);
             }
         }
     }
 
-    private void AddTooLarge(DelimitedRecord record)
+    private void Add(BadLine bad)
     {
-        lock (_firstTooLarge)
+        lock (_firstBadLines)
         {
-            _tooLarge++;
-            _firstTooLarge.Add(new BadLine(record.LineNumber, $"a key of {record.Key.Length} bytes and a value of {record.Value.Length} are more than the cluster takes"));
-            if (_firstTooLarge.Count > DelimitedReader.MaxBadLinesKept)
+            _badLines++;
+            _firstBadLines.Insert(_firstBadLines.FindLastIndex(kept => kept.LineNumber <= bad.LineNumber) + 1, bad);
+            if (_firstBadLines.Count > MaxBadLinesKept)
             {
-                // Lanes get on differently.
-                _firstTooLarge.Remove(_firstTooLarge.MaxBy(bad => bad.LineNumber)!);
+                _firstBadLines.RemoveAt(MaxBadLinesKept);
             }
         }
     }

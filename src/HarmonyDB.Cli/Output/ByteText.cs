@@ -6,7 +6,9 @@ namespace HarmonyDB.Cli.Output;
 /// <summary>Keys and values as text on a command line and a screen.</summary>
 internal static class ByteText
 {
-    /// <summary>UTF-8 that refuses bytes which are none, rather than replace them.</summary>
+    private const int MaxExcerptLength = 80;
+
+    /// <summary>UTF-8 that throws on invalid bytes instead of replacing them.</summary>
     public static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>
@@ -17,6 +19,39 @@ internal static class ByteText
 
     /// <summary>For a value that is all of the output: as <see cref="ForLine"/>, but line breaks and tabs stand for themselves too.</summary>
     public static string ForWhole(ReadOnlySpan<byte> bytes) => TryDecode(bytes, out var text) && !HasControl(text, "\n\r\t") ? text : Quote(bytes);
+
+    /// <summary>As <see cref="ForWhole"/>, but a lone CR, which overwrites the line, is escaped too.</summary>
+    public static string ForTerminal(ReadOnlySpan<byte> bytes) =>
+        bytes.Count((byte)'\r') == bytes.Count("\r\n"u8) ? ForWhole(bytes) : Quote(bytes);
+
+    /// <summary>The beginning of a key or a name, for a message.</summary>
+    public static string Excerpt(ReadOnlySpan<byte> bytes)
+    {
+        string line = ForLine(bytes);
+        return line.Length <= MaxExcerptLength ? line : line[..MaxExcerptLength] + "...";
+    }
+
+    /// <inheritdoc cref="Excerpt(ReadOnlySpan{byte})"/>
+    public static string Excerpt(string text) => Excerpt(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>Whether the bytes are UTF-8 without control characters, apart from tabs and line breaks.</summary>
+    public static bool IsText(ReadOnlySpan<byte> bytes) => TryDecode(bytes, out var text) && !HasControl(text, "\n\r\t");
+
+    /// <summary>Whether text begins or ends with white space or an invisible character.</summary>
+    public static bool HasInvisibleEdge(ReadOnlySpan<byte> bytes)
+    {
+        Rune.DecodeFromUtf8(bytes, out Rune first, out _);
+        Rune.DecodeLastFromUtf8(bytes, out Rune last, out _);
+        return Rune.IsWhiteSpace(first) || Rune.IsWhiteSpace(last) || IsControl(first) || IsControl(last);
+    }
+
+    /// <summary>Whether a character can control a terminal. Format characters can reorder what it shows.</summary>
+    public static bool IsControl(Rune character) => Rune.GetUnicodeCategory(character)
+        is UnicodeCategory.Control or UnicodeCategory.Format
+        or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
+
+    /// <summary>A number with its noun: <c>1 key</c>, <c>2 keys</c>.</summary>
+    public static string Count(long number, string noun) => $"{Number(number)} {noun}{(number == 1 ? "" : "s")}";
 
     /// <summary>Reads a key or value from the command line.</summary>
     /// <param name="text">The argument.</param>
@@ -69,10 +104,7 @@ internal static class ByteText
     {
         foreach (var character in text)
         {
-            // Format characters can reorder what a terminal shows, so a reader would see another value than the one stored.
-            var isHidden = char.IsControl(character) || char.GetUnicodeCategory(character) is UnicodeCategory.Format
-                or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
-            if (isHidden && !allowed.Contains(character))
+            if (Rune.TryCreate(character, out Rune rune) && IsControl(rune) && !allowed.Contains(character))
             {
                 return true;
             }

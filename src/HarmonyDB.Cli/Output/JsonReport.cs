@@ -289,6 +289,18 @@ internal static class JsonReport
         json.WriteEndObject();
     }
 
+    /// <summary>An array of strings.</summary>
+    internal static void Strings(Utf8JsonWriter json, string name, IEnumerable<string> values)
+    {
+        json.WriteStartArray(name);
+        foreach (string value in values)
+        {
+            json.WriteStringValue(value);
+        }
+
+        json.WriteEndArray();
+    }
+
     /// <summary>A whole number, as a string.</summary>
     internal static void Number(Utf8JsonWriter json, string name, IFormattable number) =>
         json.WriteString(name, number.ToString(null, CultureInfo.InvariantCulture));

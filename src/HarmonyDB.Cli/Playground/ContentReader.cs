@@ -32,10 +32,10 @@ internal static class ContentReader
     }
 
     /// <summary>What a node should have after the records were imported: the last one of each key.</summary>
-    public static async Task<ContentSummary> ExpectAsync(DelimitedReader source, CancellationToken cancellationToken)
+    public static ContentSummary Expect(ImportSource source, CancellationToken cancellationToken)
     {
         var content = new SortedDictionary<byte[], byte[]>(Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right)));
-        await foreach (var record in source.ReadAsync(cancellationToken))
+        foreach (var record in source.Read(cancellationToken).OfType<ImportRecord>())
         {
             content[record.Key] = record.Value;
         }

@@ -31,23 +31,20 @@ internal sealed class Demo
     /// <returns><see cref="ExitCode.Success"/> only if every node holds exactly what the file does.</returns>
     public async Task<int> RunAsync(CancellationToken cancellationToken)
     {
-        await using var source = Open();
-        var expected = await ContentReader.ExpectAsync(ReaderOf(source), cancellationToken);
-
-        source.Position = 0;
+        var warnings = new ImportWarnings(_host.Terminal.WriteRemark);
+        var source = new ImportSource(Open, new ImportOptions { Delimiter = ";", Prefix = Prefix }, warnings);
+        var expected = ContentReader.Expect(source, cancellationToken);
         using var client = new HarmonyDbClient(
             _host.Connect([.. _nodes.Select(node => node.ClientEndpoint)], RequestTimeout));
         var importer = new Importer(client, Concurrency, RetryPolicy.Default, Task.Delay);
         var import = await ProgressDisplay.RunAsync(
-            _host.Terminal, "loading", source.Length, report => importer.RunAsync(ReaderOf(source), report, cancellationToken));
+            _host.Terminal, "loading", source.BytesRead, report => importer.RunAsync(source, warnings, report, cancellationToken));
         var rate = ByteText.Number((long)(import.Written / Math.Max(0.001, import.Elapsed.TotalSeconds)));
         _host.Terminal.WriteLine(
             $"Loaded {ByteText.Number(import.Written)} records of {Path.GetFileName(SampleFile)} in {import.Elapsed.TotalSeconds:0.0} s ({rate} acknowledged puts/s).");
 
         return await CompareAsync(expected, cancellationToken) ? ExitCode.Success : ExitCode.Failed;
     }
-
-    private static DelimitedReader ReaderOf(Stream source) => new(source, ";", 1, Prefix);
 
     private static FileStream Open()
     {

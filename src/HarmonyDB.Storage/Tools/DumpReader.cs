@@ -11,6 +11,7 @@ internal sealed class DumpReader
     private int _end;
     private int _checked;
     private uint _checksum;
+    private bool _isAfterCr;
 
     internal DumpReader(Stream input)
     {
@@ -60,7 +61,7 @@ internal sealed class DumpReader
 
             if (length == word.Length)
             {
-                Array.Resize(ref word, (int)Math.Min(lengthMaximum, Math.Max(256L, 2L * length)));
+                Grow(ref word, lengthMaximum);
             }
 
             word[length++] = decoded;
@@ -98,7 +99,50 @@ internal sealed class DumpReader
             : throw Fault("a number is missing");
     }
 
-    internal bool IsAtEnd() => Peek() < 0;
+    /// <summary>Skips empty lines, and returns whether the input ends there.</summary>
+    internal bool IsAtEnd()
+    {
+        while (Peek() == '\n')
+        {
+            Take();
+        }
+
+        return Peek() < 0;
+    }
+
+    private void Grow(ref byte[] word, int maxLength)
+    {
+        try
+        {
+            Array.Resize(ref word, (int)Math.Min(maxLength, Math.Max(256L, 2L * word.Length)));
+        }
+        catch (OutOfMemoryException)
+        {
+            throw Fault($"the line is too long: a value of more than {word.Length} bytes does not fit into memory");
+        }
+    }
+
+    // A dump escapes every CR, so a bare one comes from a tool that changed the line breaks.
+    private int NormalizeLineBreaks(Span<byte> text)
+    {
+        if (!_isAfterCr && !text.Contains((byte)'\r'))
+        {
+            return text.Length;
+        }
+
+        int length = 0;
+        foreach (byte value in text)
+        {
+            if (!(_isAfterCr && value == '\n'))
+            {
+                text[length++] = value == '\r' ? (byte)'\n' : value;
+            }
+
+            _isAfterCr = value == '\r';
+        }
+
+        return length;
+    }
 
     private int Digit()
     {
@@ -114,12 +158,15 @@ internal sealed class DumpReader
 
     private int Peek()
     {
-        if (_next == _end)
+        while (_next == _end)
         {
             _ = Checksum;
-            _next = 0;
-            _checked = 0;
-            _end = _input.Read(_buffer);
+            int count = _input.Read(_buffer);
+            (_next, _checked, _end) = (0, 0, NormalizeLineBreaks(_buffer.AsSpan(0, count)));
+            if (count == 0)
+            {
+                break;
+            }
         }
 
         return _next < _end ? _buffer[_next] : -1;

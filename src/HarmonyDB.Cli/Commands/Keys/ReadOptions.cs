@@ -17,6 +17,14 @@ internal sealed class ReadOptions
     private readonly Option<bool> _keysOnly = new("--keys-only") { Description = "Leave values out." };
     private readonly Option<bool> _countOnly = new("--count-only") { Description = "Print only the number of keys." };
 
+    /// <summary>Creates a <c>--rev</c> option; 0 if it is not given.</summary>
+    public static Option<long> RevisionOption(string description)
+    {
+        var option = new Option<long>("--rev") { Description = description, HelpName = "REVISION" };
+        option.Expect(revision => revision >= 0, "--rev is a revision, so it must be 0 or more.");
+        return option;
+    }
+
     /// <summary>Adds them to a command.</summary>
     public void AddTo(Command command)
     {

@@ -1,8 +1,7 @@
-using System.Buffers;
 using System.CommandLine;
-using System.IO.Pipelines;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Input;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Storage.Tools;
 using HarmonyDB.Storage.Tree;
@@ -14,7 +13,6 @@ internal sealed class StoreLoadCommand(CommandHost host, GlobalOptions globals) 
 {
     // The page size is in the first lines.
     private const int HeaderBytes = 128;
-    private const int BufferBytes = 64 << 10;
 
     private readonly Argument<string> _input = new("TEXT_FILE") { Description = "What 'harmony store dump' wrote, - for the standard input." };
     private readonly Option<int> _pageSize = new("--page-size")
@@ -53,9 +51,9 @@ internal sealed class StoreLoadCommand(CommandHost host, GlobalOptions globals) 
     protected override async Task<int> RunAsync(string path, ParseResult arguments, CancellationToken cancellationToken)
     {
         path = FullPathOfNewFile(path);
-        var reader = PipeReader.Create(OpenSource(arguments.GetRequiredValue(_input), cancellationToken), new StreamPipeReaderOptions(bufferSize: BufferBytes));
-        await using var input = reader.AsStream();
-        var pageSizeBytes = arguments.GetValue(_pageSize) is > 0 and var given ? given : await PageSizeAsync(reader, cancellationToken);
+        await using var source = OpenSource(arguments.GetRequiredValue(_input), cancellationToken);
+        await using var input = TextInput.Decode(source, null, cancellationToken);
+        var pageSizeBytes = arguments.GetValue(_pageSize) is > 0 and var given ? given : PageSize(input);
         var summary = await StoreReplacement.WriteAsync(Disk, path, async temporary =>
         {
             using var store = Store.Open(temporary, new StoreOptions { Disk = Disk, PageSizeBytes = pageSizeBytes, MaximumReaders = 4 });
@@ -68,11 +66,12 @@ internal sealed class StoreLoadCommand(CommandHost host, GlobalOptions globals) 
     }
 
     /// <summary>Looks ahead, as the standard input cannot be read twice.</summary>
-    private static async Task<int> PageSizeAsync(PipeReader dump, CancellationToken cancellationToken)
+    private static int PageSize(InputBuffer dump)
     {
-        var header = (await dump.ReadAtLeastAsync(HeaderBytes, cancellationToken)).Buffer;
-        var size = StoreDump.ReadPageSize(new MemoryStream(header.ToArray()));
-        dump.AdvanceTo(header.Start);
-        return size;
+        while (dump.Buffered.Length < HeaderBytes && dump.Fill())
+        {
+        }
+
+        return StoreDump.ReadPageSize(new MemoryStream(dump.Buffered.ToArray()));
     }
 }

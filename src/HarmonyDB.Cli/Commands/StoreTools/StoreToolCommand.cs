@@ -1,6 +1,8 @@
 using System.CommandLine;
+using System.Text;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Input;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
@@ -68,7 +70,8 @@ internal abstract class StoreToolCommand : ICommand
             throw new CommandException(
                 ExitCode.Failed, $"page {exception.Page} of {exception.Path} is damaged: {exception.Reason}", $"harmony store salvage {path} NEW_FILE", exception);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException or NotSupportedException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException
+            or NotSupportedException or DecoderFallbackException)
         {
             throw new CommandException(ExitCode.Failed, exception.Message, "", exception);
         }
@@ -96,8 +99,8 @@ internal abstract class StoreToolCommand : ICommand
     }
 
     /// <summary>Opens what a store is made of: a file, or the standard input for -, which an interruption ends even while nothing comes.</summary>
-    protected Stream OpenSource(string source, CancellationToken cancellationToken) =>
-        source == "-" ? new InterruptibleStream(Host.OpenInput(), cancellationToken) : new FileStream(source, FileMode.Open, FileAccess.Read);
+    protected InputBuffer OpenSource(string source, CancellationToken cancellationToken) =>
+        new(source == "-" ? Host.OpenInput() : File.OpenRead(source), cancellationToken);
 
     /// <summary>Opens the file without ever writing to it.</summary>
     protected Store OpenReadOnly(string path) => Store.Open(path, new StoreOptions { Disk = Disk, ReadOnly = true, MaximumReaders = 4 });

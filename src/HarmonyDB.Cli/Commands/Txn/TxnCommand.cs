@@ -41,9 +41,8 @@ internal sealed class TxnCommand : ICommand
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        // Nothing ends a read of the standard input that waits: it is left to itself.
         var isInteractive = arguments.GetValue(_interactive);
-        var request = await Task.Run(() => Read(isInteractive), CancellationToken.None).WaitAsync(cancellationToken);
+        var request = await Task.Run(() => Read(isInteractive, cancellationToken), cancellationToken);
         using var client = _globals.Connect(arguments);
         var result = await client.TxnAsync(request, cancellationToken);
         if (_globals.Format(arguments) == OutputFormat.Json)
@@ -63,23 +62,16 @@ internal sealed class TxnCommand : ICommand
         return ExitCode.Success;
     }
 
-    private TxnRequest Read(bool isInteractive)
+    private TxnRequest Read(bool isInteractive, CancellationToken cancellationToken)
     {
-        using var input = new StreamReader(_host.OpenInput(), ByteText.StrictUtf8);
+        using var input = new TxnInput(_host.OpenInput(), cancellationToken);
         try
         {
-            return TxnScript.Read(input, part =>
-            {
-                if (isInteractive)
-                {
-                    _host.Terminal.Error.WriteLine(part);
-                }
-            });
+            return TxnScript.Read(input, isInteractive ? _host.Terminal.WriteRemark : _ => { });
         }
-        catch (DecoderFallbackException exception)
+        catch (Exception exception) when (exception is DecoderFallbackException or InvalidDataException)
         {
-            throw new CommandException(
-                ExitCode.Usage, "the transaction has bytes that are not UTF-8; nothing was sent", "a transaction in UTF-8; harmony put --hex writes other keys and values", exception);
+            throw TxnInput.NotUtf8();
         }
     }
 

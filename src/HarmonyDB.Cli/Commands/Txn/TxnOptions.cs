@@ -10,22 +10,28 @@ internal sealed class TxnOptions
     private readonly string _line;
     private readonly List<string> _options = [];
 
-    public TxnOptions(string line, IReadOnlyList<string> words)
+    public TxnOptions(string line, IReadOnlyList<TxnWord> words)
     {
         _line = line;
         for (var i = 0; i < words.Count; i++)
         {
-            if (!words[i].StartsWith("--", StringComparison.Ordinal))
+            var word = words[i].Text;
+            if (!words[i].IsOption)
             {
-                Words.Add(words[i]);
+                Words.Add(word);
             }
-            else if (words[i] is "--limit" or "--rev" or "--lease" && i + 1 < words.Count)
+            else if (word == "--")
             {
-                _options.Add($"{words[i]}={words[++i]}");
+                Words.AddRange(words.Skip(i + 1).Select(rest => rest.Text));
+                break;
+            }
+            else if (word is "--limit" or "--rev" or "--lease" && i + 1 < words.Count)
+            {
+                _options.Add($"{word}={words[++i].Text}");
             }
             else
             {
-                _options.Add(words[i]);
+                _options.Add(word);
             }
         }
     }

@@ -17,38 +17,27 @@ internal static class TxnScript
     /// <param name="input">The lines; read to the end of the third part.</param>
     /// <param name="begin">Is told which part begins.</param>
     /// <exception cref="CommandException">A line is none of a transaction, or the input ends before the empty line after the third part.</exception>
-    public static TxnRequest Read(TextReader input, Action<string> begin)
+    public static TxnRequest Read(TxnInput input, Action<string> begin)
     {
         begin("compares:");
         var compares = Part(input).ConvertAll(Compare);
         begin("success requests (get, put, del):");
         var success = Part(input).ConvertAll(Operation);
         begin("failure requests (get, put, del):");
-        return new TxnRequest { Compares = compares, Success = success, Failure = Part(input).ConvertAll(Operation) };
+        var failure = Part(input).ConvertAll(Operation);
+        input.ExpectEnd();
+        return new TxnRequest { Compares = compares, Success = success, Failure = failure };
     }
 
-    private static List<string> Part(TextReader input)
+    private static List<string> Part(TxnInput input)
     {
         var lines = new List<string>();
-        while (Line(input) is { Length: > 0 } line)
+        while (input.ReadLine() is { Length: > 0 } line)
         {
             lines.Add(lines.Count < LinesMax ? line : throw TxnWords.Problem(line, $"a part has more than {LinesMax} lines"));
         }
 
         return lines;
-    }
-
-    /// <summary>A line without the blanks around it. One that does not end is refused: whoever wrote it may have died in the midst of it.</summary>
-    private static string Line(TextReader input)
-    {
-        var line = new StringBuilder();
-        for (var next = input.Read(); next != '\n'; next = input.Read())
-        {
-            line.Append(next >= 0 ? (char)next : throw new CommandException(
-                ExitCode.Usage, "the input ended in the midst of the transaction; nothing was sent", "an empty line after each of the three parts, the last one too"));
-        }
-
-        return line.ToString().Trim();
     }
 
     private static TxnCompare Compare(string line)
@@ -60,13 +49,14 @@ internal static class TxnScript
         }
 
         var target = line[..open].Trim();
-        var at = open + 1;
+        var at = SkipBlanks(line, open + 1);
         var key = Encoding.UTF8.GetBytes(TxnWords.Quoted(line, ref at));
         if (key.Length == 0)
         {
             throw TxnWords.Problem(line, "the key is empty");
         }
 
+        at = SkipBlanks(line, at);
         if (at >= line.Length || line[at] != ')')
         {
             throw TxnWords.Problem(line, "a closing parenthesis is expected after the key");
@@ -75,7 +65,8 @@ internal static class TxnScript
         at = SkipBlanks(line, at + 1);
         var result = Result(line, ref at);
         at = SkipBlanks(line, at);
-        var text = TxnWords.Quoted(line, ref at);
+        var isBare = target is not ("val" or "value") && at < line.Length && line[at] != '"';
+        var text = isBare ? TxnWords.Bare(line, ref at) : TxnWords.Quoted(line, ref at);
         if (SkipBlanks(line, at) < line.Length)
         {
             throw TxnWords.Problem(line, "something follows the comparison");
@@ -123,12 +114,12 @@ internal static class TxnScript
     {
         var words = TxnWords.Split(line);
         var options = new TxnOptions(line, words[1..]);
-        TxnOperation operation = words[0] switch
+        TxnOperation operation = words[0].Text switch
         {
             "put" => Put(line, options),
             "get" => Get(options),
             "del" => Delete(options),
-            _ => throw TxnWords.Problem(line, $"'{words[0]}' is none of get, put and del"),
+            _ => throw TxnWords.Problem(line, $"'{words[0].Text}' is none of get, put and del"),
         };
         options.ThrowIfAnyIsLeft();
         return operation;
@@ -139,7 +130,7 @@ internal static class TxnScript
         var lease = options.Take("--lease");
         return options.Words.Count == 2
             ? new PutRequest(options.Key(), Encoding.UTF8.GetBytes(options.Words[1])) { Lease = lease is null ? 0 : Lease(line, lease) }
-            : throw TxnWords.Problem(line, "put takes a key and a value");
+            : throw TxnWords.Problem(line, "put takes a key and a value; quote them if they have spaces");
     }
 
     private static DeleteRangeRequest Delete(TxnOptions options)

@@ -1,16 +1,20 @@
 using System.Text;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
 
 namespace HarmonyDB.Cli.Commands.Txn;
 
-/// <summary>Takes a line of a transaction apart as a shell would: words between blanks, <c>'…'</c> as it stands, <c>"…"</c> with escapes.</summary>
+/// <summary>
+/// Splits a line of a transaction into words, as etcdctl does. A word that begins with <c>'</c> is literal, one that
+/// begins with <c>"</c> has escapes, and quotes inside any other word are ordinary characters.
+/// </summary>
 internal static class TxnWords
 {
     /// <summary>The words of a line.</summary>
     /// <exception cref="CommandException">A quote is not closed, or an escape is none.</exception>
-    public static List<string> Split(string line)
+    public static List<TxnWord> Split(string line)
     {
-        var words = new List<string>();
+        var words = new List<TxnWord>();
         var at = 0;
         while (true)
         {
@@ -24,8 +28,38 @@ internal static class TxnWords
                 return words;
             }
 
-            words.Add(Word(line, ref at));
+            var isOption = line.AsSpan(at).StartsWith("--", StringComparison.Ordinal);
+            var isQuoted = isOption || line[at] is '"' or '\'';
+            words.Add(new TxnWord(isQuoted ? Word(line, ref at) : Bare(line, ref at), isOption));
         }
+    }
+
+    /// <summary>Reads up to the next white space.</summary>
+    /// <exception cref="CommandException">A quote opens inside the word and closes in a later one.</exception>
+    public static string Bare(string line, ref int at)
+    {
+        var start = at;
+        while (at < line.Length && !char.IsWhiteSpace(line[at]))
+        {
+            at++;
+        }
+
+        // A shell reads a'b c' as one word and etcdctl as two, which for del is a whole range.
+        foreach (var quote in "'\"")
+        {
+            if (line.AsSpan(start..at).Count(quote) % 2 == 1 && line.AsSpan(at).Count(quote) % 2 == 1)
+            {
+                throw Problem(line, "a quote opens inside a word; put the quotes around the whole key or value");
+            }
+        }
+
+        if (line[start] is '\u201c' or '\u201e' or '\u2018' && line.AsSpan(start).ContainsAny("\u201d\u2019")
+            && line.AsSpan(start..at).IndexOfAny("\u201d\u2019") < 0)
+        {
+            throw Problem(line, "typographic quotes do not group words; use \" or '");
+        }
+
+        return line[start..at];
     }
 
     /// <summary>Reads a text in double quotes.</summary>
@@ -61,7 +95,7 @@ internal static class TxnWords
 
     /// <summary>What is wrong with a line.</summary>
     public static CommandException Problem(string line, string what) =>
-        new(ExitCode.Usage, $"in the transaction's line '{line}': {what}", "harmony txn --help shows how one is written");
+        new(ExitCode.Usage, $"in the line '{ByteText.Excerpt(line)}': {what}", "harmony txn --help shows the syntax");
 
     private static string Word(string line, ref int at)
     {

@@ -1,0 +1,140 @@
+using System.CommandLine;
+using System.IO.Compression;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands.Keys;
+using HarmonyDB.Cli.Commands.StoreTools;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
+using HarmonyDB.Storage.Files;
+
+namespace HarmonyDB.Cli.Commands.Export;
+
+/// <summary><c>harmony export</c>: streams the keys of one revision, page by page.</summary>
+internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : ICommand
+{
+    private readonly Option<string?> _prefix = new("--prefix")
+    {
+        Description = "Export only the keys that begin with this text.",
+        HelpName = "TEXT",
+    };
+
+    private readonly Option<long> _revision = ReadOptions.RevisionOption("Export this revision instead of the latest.");
+    private readonly Option<string?> _format = new("--format")
+    {
+        Description = "The format. Default: jsonl, or csv for an output file named *.csv.",
+    };
+
+    private readonly Option<string?> _output = new("--output", "-o")
+    {
+        Description = "Write to this new file instead of standard output. A name that ends in .gz is compressed.",
+        HelpName = "FILE",
+    };
+
+    /// <inheritdoc/>
+    public string[] Examples =>
+    [
+        "harmony export > keys.jsonl",
+        "harmony export --prefix users/ --rev 1200 -o users.jsonl.gz",
+        "harmony export --format csv --prefix config/",
+    ];
+
+    /// <inheritdoc/>
+    public string Notes =>
+        "'harmony import' restores JSON Lines byte for byte, without revisions and leases. "
+        + "CSV is for spreadsheets: formulas get a leading apostrophe, and binary data is escaped.";
+
+    /// <inheritdoc/>
+    public Command Describe()
+    {
+        _format.AcceptOnlyFromAmong("jsonl", "csv");
+        _prefix.Refuse(KeyArguments.IsDamaged, "--prefix has bytes that are not UTF-8, or U+FFFD.");
+        _output.Refuse(file => file is "", "--output is empty.");
+        return new Command("export", "Write the keys of one revision as JSON Lines or CSV.")
+        {
+            _prefix, _revision, _format, _output,
+        };
+    }
+
+    /// <inheritdoc/>
+    public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        string file = arguments.GetValue(_output) ?? "-";
+        bool isGzip = file.EndsWith(".gz", StringComparison.OrdinalIgnoreCase);
+        bool isCsv = arguments.GetValue(_format) is { } format
+            ? format == "csv"
+            : file.EndsWith(isGzip ? ".csv.gz" : ".csv", StringComparison.OrdinalIgnoreCase);
+        if (file == "-")
+        {
+            await using Stream output = host.OpenOutput();
+            await ExportAsync(new ExportWriter(output, isCsv), arguments, !host.Terminal.IsInteractive, cancellationToken);
+            return ExitCode.Success;
+        }
+
+        var disk = new SystemDisk();
+        (long keys, long revision) = await StoreReplacement.WriteAsync(disk, NewFile.FullPath(file), async temporary =>
+        {
+            await using var stream = new DiskFileStream(disk, temporary);
+            await using GZipStream? gzip = isGzip ? new GZipStream(stream, CompressionLevel.Optimal, true) : null;
+            Stream output = (Stream?)gzip ?? stream;
+
+            // Excel needs a byte order mark to recognize UTF-8.
+            output.Write(isCsv ? "\ufeff"u8 : []);
+            var result = await ExportAsync(new ExportWriter(output, isCsv), arguments, true, cancellationToken);
+            gzip?.Dispose();
+            stream.FlushToDevice();
+            return result;
+        });
+        host.Terminal.WriteLine(globals.Format(arguments) == OutputFormat.Json
+            ? JsonReport.Write(json =>
+            {
+                JsonReport.Number(json, "count", keys);
+                JsonReport.Number(json, "revision", revision);
+            })
+            : $"{ByteText.Count(keys, "key")} at revision {revision} exported to {file}");
+        return ExitCode.Success;
+    }
+
+    private async Task<(long Keys, long Revision)> ExportAsync(
+        ExportWriter writer, ParseResult arguments, bool showsProgress, CancellationToken cancellationToken)
+    {
+        using HarmonyDbClient client = globals.Connect(arguments);
+        byte[] prefix = ByteText.StrictUtf8.GetBytes(arguments.GetValue(_prefix) ?? "");
+        var request = new RangeRequest(prefix is [] ? RangeEnd.FirstKey : prefix, RangeEnd.OfPrefix(prefix))
+        {
+            Revision = arguments.GetValue(_revision),
+        };
+        var read = await PagedRead.StartAsync(client, request, cancellationToken);
+        long leased = 0;
+        long keys = showsProgress
+            ? await ProgressDisplay.RunAsync(host.Terminal, "exporting", read.Count, CopyAsync, "keys")
+            : await CopyAsync(_ => { });
+        if (leased > 0)
+        {
+            host.Terminal.WriteRemark($"warning: {ByteText.Count(leased, "key")} with a lease will not expire after an import");
+        }
+
+        if (writer.EscapedCells > 0)
+        {
+            host.Terminal.WriteRemark(
+                $"warning: {ByteText.Count(writer.EscapedCells, "cell")} escaped for spreadsheets; JSON Lines is exact");
+        }
+
+        return (keys, read.Revision);
+
+        async Task<long> CopyAsync(Action<TransferProgress> report)
+        {
+            long copied = 0;
+            await foreach (IReadOnlyList<KeyValue> page in read.PagesAsync(cancellationToken))
+            {
+                writer.Write(page);
+                copied += page.Count;
+                leased += page.Count(pair => pair.Lease != 0);
+                report(new TransferProgress(copied, copied));
+            }
+
+            return copied;
+        }
+    }
+}

@@ -1,0 +1,28 @@
+using System.Text;
+
+namespace HarmonyDB.Cli.Import;
+
+/// <summary>What the user said about the input. Whatever is null is detected or has a default.</summary>
+internal sealed record ImportOptions
+{
+    /// <summary>The field separator. If it is set, the input is not read as JSON.</summary>
+    public string? Delimiter { get; init; }
+
+    /// <summary>The number or name of the key's field.</summary>
+    public string? KeyField { get; init; }
+
+    /// <summary>The number or name of the value's field; null for the whole record.</summary>
+    public string? ValueField { get; init; }
+
+    /// <summary>Whether the table has a header row. Naming a field implies it.</summary>
+    public bool HasHeader { get; init; }
+
+    /// <summary>Whether double quotes are ordinary characters.</summary>
+    public bool NoQuotes { get; init; }
+
+    /// <summary>The encoding of input without a byte order mark; null keeps its bytes.</summary>
+    public Encoding? Encoding { get; init; }
+
+    /// <summary>The text that is prepended to each key.</summary>
+    public string Prefix { get; init; } = "";
+}

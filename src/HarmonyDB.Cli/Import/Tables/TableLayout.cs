@@ -1,0 +1,100 @@
+using System.Globalization;
+using System.Text;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+
+namespace HarmonyDB.Cli.Import.Tables;
+
+/// <summary>Where a table's data begins, and which of its fields are the key and the value.</summary>
+/// <param name="Header">The header row, if there is one. It and the rows above it are not data.</param>
+/// <param name="KeyField">The index of the key's field.</param>
+/// <param name="ValueField">The index of the value's field; null for the whole row.</param>
+internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
+{
+    private const int MaxNamesShown = 20;
+
+    private static readonly HashSet<string> CommonHeadings = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "key", "id", "name", "code", "value", "email", "description", "date", "type",
+    };
+
+    /// <exception cref="CommandException">A named field is missing from the header, or is there twice.</exception>
+    public static TableLayout Detect(TableSample sample, ImportOptions options, ImportWarnings warnings)
+    {
+        string keyField = options.KeyField ?? "1";
+        string[] names = [.. new[] { keyField, options.ValueField }.OfType<string>().Where(f => Number(f) is null)];
+        Row? first = sample.Rows.ElementAtOrDefault(sample.TitleRows);
+        if (first is null)
+        {
+            return new TableLayout(null, 0, null);
+        }
+
+        Row? header = null;
+        if (options.HasHeader || names.Length > 0)
+        {
+            header = sample.Rows.FirstOrDefault(row => names.Length > 0 && names.All(n => Find(row, n).Length > 0));
+            header ??= first;
+            if (header != sample.Rows[0])
+            {
+                warnings.Add($"line {header.LineNumber} is the header; the lines above it are skipped");
+            }
+        }
+        else if (LooksLikeHeader(first, sample))
+        {
+            warnings.Add($"line {first.LineNumber} looks like a header but is imported as data; --header skips it");
+        }
+        else if (sample.TitleRows > 0)
+        {
+            warnings.Add($"line {sample.Rows[0].LineNumber} has fewer fields than the table, and is imported as data");
+        }
+
+        return new TableLayout(
+            header, Index(header, keyField), options.ValueField is { } value ? Index(header, value) : null);
+    }
+
+    /// <summary>The number that a field option gives; null if it gives a name.</summary>
+    public static int? Number(string field) =>
+        int.TryParse(field, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int number) ? number : null;
+
+    private static int Index(Row? header, string field)
+    {
+        if (Number(field) is { } number)
+        {
+            return number - 1;
+        }
+
+        int[] found = Find(header!, field);
+        if (found is [int index])
+        {
+            return index;
+        }
+
+        string names = string.Join(", ", header!.Names.Take(MaxNamesShown).Select(ByteText.Excerpt));
+        throw new CommandException(
+            ExitCode.Usage,
+            $"the header in line {header.LineNumber} has {(found is [] ? "no" : "more than one")} field '{field}'",
+            $"give the field's number, or one of: {names}");
+    }
+
+    // An exact match is preferred to one that ignores case.
+    private static int[] Find(Row row, string name)
+    {
+        string[] names = row.Names;
+        var comparer = names.Contains(name.Trim()) ? StringComparer.Ordinal : StringComparer.OrdinalIgnoreCase;
+        return [.. Enumerable.Range(0, names.Length).Where(i => comparer.Equals(names[i], name.Trim()))];
+    }
+
+    // Either it has a common heading, or it has text above a column of numbers.
+    private static bool LooksLikeHeader(Row first, TableSample sample)
+    {
+        Row[] below = [.. sample.Rows.Skip(sample.TitleRows + 1)];
+        bool isPlainText = !first.Fields.Any(IsNumber) && !first.Text.Contains((byte)'\n');
+        return below.Length > 0 && isPlainText && first.Names.Index().Any(field =>
+            CommonHeadings.Contains(field.Item)
+            || (field.Item.Length > 0
+                && below.All(row => field.Index < row.Fields.Length && IsNumber(row.Fields[field.Index]))));
+    }
+
+    private static bool IsNumber(byte[] field) =>
+        double.TryParse(Encoding.UTF8.GetString(field), NumberStyles.Number, CultureInfo.InvariantCulture, out _);
+}
