@@ -7,6 +7,11 @@ namespace HarmonyDB.Client;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AnswerBudget
 {
+    /// <summary>Requests up to this size go ahead of those that wait, so point reads do not queue behind scans.</summary>
+    internal const long MaxSmallBytes = 8 * 1024;
+
+    private readonly LinkedList<Waiter> _waiters = [];
+    private int _waiterCount;
     private long _bytes;
 
     /// <summary>Creates a budget of which nothing is taken.</summary>
@@ -32,60 +37,85 @@ public sealed class AnswerBudget
         return new AnswerShare(this, copies);
     }
 
-    internal bool TryTake(long bytes)
+    internal bool HasWaiters => Volatile.Read(ref _waiterCount) > 0;
+
+    internal bool TryTake(long bytes) => TryTake(bytes, BytesMaximum);
+
+    /// <summary>Takes at most <see cref="BytesMaximum"/>, after all earlier waiters have been served.</summary>
+    internal async Task TakeAsync(long bytes, CancellationToken cancellationToken)
     {
-        if (Interlocked.Add(ref _bytes, bytes) <= BytesMaximum)
+        var waiter = new Waiter(bytes);
+        LinkedListNode<Waiter> node;
+        lock (_waiters)
         {
-            return true;
+            node = bytes <= MaxSmallBytes ? _waiters.AddFirst(waiter) : _waiters.AddLast(waiter);
+            Interlocked.Increment(ref _waiterCount);
+            ServeWaiters();
         }
 
-        Return(bytes);
+        using CancellationTokenRegistration registration = cancellationToken.Register(() =>
+        {
+            lock (_waiters)
+            {
+                if (waiter.TrySetCanceled(cancellationToken))
+                {
+                    Remove(node);
+                    ServeWaiters();
+                }
+            }
+        });
+        await waiter.Task.ConfigureAwait(false);
+    }
+
+    internal void Return(long bytes)
+    {
+        Interlocked.Add(ref _bytes, -bytes);
+        if (HasWaiters)
+        {
+            lock (_waiters)
+            {
+                ServeWaiters();
+            }
+        }
+    }
+
+    private bool TryTake(long bytes, long limit)
+    {
+        for (long taken = Bytes; taken + bytes <= limit; taken = Bytes)
+        {
+            if (Interlocked.CompareExchange(ref _bytes, taken + bytes, taken) == taken)
+            {
+                return true;
+            }
+        }
+
         return false;
     }
 
-    internal void Return(long bytes) => Interlocked.Add(ref _bytes, -bytes);
-}
-
-/// <summary>What one answer takes of an <see cref="AnswerBudget"/>. For one thread at a time.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AnswerShare : IDisposable
-{
-    // A key's record and those of its message, with the arrays and lists that they are in.
-    private const int KeyOverheadBytes = 320;
-
-    private readonly AnswerBudget _budget;
-    private readonly int _copies;
-
-    internal AnswerShare(AnswerBudget budget, int copies)
+    private void ServeWaiters()
     {
-        _budget = budget;
-        _copies = copies;
-    }
-
-    /// <summary>What it has taken, in bytes.</summary>
-    public long Bytes { get; private set; }
-
-    /// <summary>For implementations of <see cref="IHarmonyDb"/>, before they copy keys into the answer.</summary>
-    /// <param name="keys">How many.</param>
-    /// <param name="dataBytes">What is copied of keys and values, once.</param>
-    /// <exception cref="TooManyRequestsException">There is not as much left. What was taken before stays taken until this is disposed.</exception>
-    public void Take(long keys, long dataBytes)
-    {
-        long bytes = (_copies * dataBytes) + (keys * KeyOverheadBytes);
-        if (!_budget.TryTake(bytes))
+        while (_waiters.First is { Value.Bytes: long bytes } first)
         {
-            throw new TooManyRequestsException(
-                $"The answer takes {bytes} bytes, and all that are under way may take {_budget.BytesMaximum} together. "
-                + "Ask again later, for fewer keys at a time, or page by page.");
-        }
+            // Large waiters leave 1/32 of the budget to small reads.
+            long limit = bytes <= MaxSmallBytes ? BytesMaximum : Math.Max(bytes, BytesMaximum - (BytesMaximum / 32));
+            if (!TryTake(bytes, limit))
+            {
+                return;
+            }
 
-        Bytes += bytes;
+            Remove(first);
+            first.Value.SetResult();
+        }
     }
 
-    /// <summary>Gives back what it has taken.</summary>
-    public void Dispose()
+    private void Remove(LinkedListNode<Waiter> node)
     {
-        _budget.Return(Bytes);
-        Bytes = 0;
+        _waiters.Remove(node);
+        Interlocked.Decrement(ref _waiterCount);
+    }
+
+    private sealed class Waiter(long bytes) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        public long Bytes => bytes;
     }
 }

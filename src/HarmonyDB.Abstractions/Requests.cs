@@ -90,8 +90,8 @@ public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     public bool CountOnly { get; init; }
 
     /// <summary>
-    /// Reads no further than the limit: <see cref="RangeResult.Count"/> is then that of the keys in the answer. To count the rest of a large range at a past revision takes
-    /// longer than to read a page of it. Only for reads in key order without filters; others, and transactions, count all the same.
+    /// Reads no further than the limit: <see cref="RangeResult.Count"/> is then that of the keys in the answer. Only for
+    /// reads in ascending or descending key order without filters; others, and transactions, count all the same.
     /// </summary>
     public bool WithoutCount { get; init; }
 

@@ -44,7 +44,8 @@ public sealed record HarmonyServerOptions
     public int MaxWatches { get; init; } = 200_000;
 
     /// <summary>
-    /// Most memory that answers to reads may take together, until they are sent; a read that would take more is refused as too many requests. 1 MiB to 1 TiB. Default: 128 MiB.
+    /// Most memory that responses to reads take together until they are sent. Reads wait for room, and large ranges are
+    /// sent in pieces. 1 MiB to 1 TiB. Default: 128 MiB.
     /// </summary>
     public long MaxAnswerBytes { get; init; } = 128 * 1024 * 1024;
 

@@ -390,13 +390,13 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         }
 
         await confirmed.ConfigureAwait(false);
-        return _node.Read(transaction => KeyspaceReader.Range(transaction, request, _node.Header(0)));
+        return _reads.Range(request);
     }
 
     private async Task<CommandResult> ReadAsync(TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken)
     {
         await _node.ConfirmReadAsync(consistency, _options.Timeout, cancellationToken).ConfigureAwait(false);
-        return _node.Read(transaction => TxnApplier.Read(txn, new KeyspaceView(transaction, KeyspaceReader.State(transaction)), share));
+        return _reads.Txn(txn, share);
     }
 
     private NodeStatus Status()

@@ -109,17 +109,6 @@ public sealed class KvServiceTests : ServerFixture
     }
 
     [Fact]
-    public void Split_LargeAnswer_IsTheSameBytesAsTheWhole()
-    {
-        var whole = new RangeResponse { Header = new ResponseHeader { Revision = 7 }, More = true, Count = 300 };
-        whole.Kvs.AddRange(Enumerable.Range(0, 200).Select(i => new Mvcc.KeyValue { Key = ByteString.CopyFromUtf8($"k{i}"), Value = ByteString.CopyFrom(new byte[1_000]) }));
-        List<RangeResponse> pieces = [.. Services.KvConversions.Split(whole)];
-        Assert.Equal(4, pieces.Count);
-        Assert.Equal(whole.CalculateSize(), pieces.Sum(p => p.CalculateSize()));
-        Assert.Equal(whole, RangeResponse.Parser.ParseFrom([.. pieces.SelectMany(p => p.ToByteArray())]));
-    }
-
-    [Fact]
     public async Task Txn_OperationOrComparisonThatIsNone_IsInvalid()
     {
         var operation = await Assert.ThrowsAsync<EtcdException>(() => Client.TxnAsync(new TxnRequest { Success = { new RequestOp() } }));

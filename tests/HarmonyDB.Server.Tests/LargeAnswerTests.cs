@@ -2,12 +2,14 @@ using System.Buffers;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
+using System.Text.Json;
 using Akka.Configuration;
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Json;
 using HarmonyDB.Server.Services;
 using HarmonyDB.Testing;
 using Xunit;
@@ -15,7 +17,7 @@ using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>Answers that are large, against a whole node: refused when there are too many at a time, or sent in pieces.</summary>
+/// <summary>Answers that are large, against a whole node: they wait for room, or are sent in pieces.</summary>
 public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
 {
     private const int TestTimeoutMilliseconds = 60_000;
@@ -38,44 +40,97 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     private EtcdClient Client => _full.Client!;
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task S1_AHundredReadsOfEverything_AreAnsweredWholeOrRefused_AndGiveTheirMemoryBack()
+    public async Task S1_MoreReadsThanThereIsRoomFor_AreAllAnswered_AndGiveTheirMemoryBack()
     {
-        // One answer takes 1.3 MB of the 3 MiB, 1.8 MB as that of a transaction: there is room for two at a time, or for one.
-        Func<Task<int>>[] reads =
-        [
-            async () => (await Client.RangeAsync(new Etcd.RangeRequest { Key = First, RangeEnd = End, Serializable = true })).Kvs.Count,
-            async () => (await Client.TxnAsync(new Etcd.TxnRequest
-            {
-                Success = { new RequestOp { RequestRange = new Etcd.RangeRequest { Key = First, RangeEnd = End } } },
-            })).Responses[0].ResponseRange.Kvs.Count,
-        ];
-        for (var round = 0; round < 3; round++)
+        var answers = new AnswerBudget(1 << 20);
+        await using var server = await ServeAsync(answers, TimeSpan.FromMinutes(1));
+        using var client = Connect(server);
+
+        // 200 keys take 105 KB and are read in memory; 300 are sent from a snapshot.
+        await Task.WhenAll(Enumerable.Range(0, 80).Select(async i =>
         {
-            var answered = await Task.WhenAll(Enumerable.Range(0, 100).Select(i => IsAnsweredAsync(reads[i % 2])));
-            Assert.InRange(answered.Count(a => a), 1, 99);
+            var range = new Etcd.RangeRequest { Key = First, RangeEnd = End, Limit = i % 2 == 0 ? 200 : 300 };
+            var response = i % 4 < 2
+                ? await client.RangeAsync(range)
+                : (await client.TxnAsync(new() { Success = { new RequestOp { RequestRange = range } } })).Responses[0].ResponseRange;
+            Assert.Equal(range.Limit, response.Kvs.Count);
+        }));
+        await UntilFreeAsync(answers);
+    }
+
+    [Theory(Timeout = TestTimeoutMilliseconds)]
+    [InlineData(EtcdMethods.Range)]
+    [InlineData(EtcdMethods.RangeStream)]
+    [InlineData("/v3/kv/range")]
+    public async Task S1_AReadWithoutRoom_WaitsForIt(string path)
+    {
+        var answers = new AnswerBudget(1 << 20);
+        await using var server = await ServeAsync(answers, TimeSpan.FromMinutes(1));
+        using var others = answers.Begin();
+        others.Take(0, answers.BytesMaximum);
+
+        var asking = AskAsync(server, path, new Etcd.RangeRequest { Key = First, RangeEnd = End, Limit = 100 });
+        while (!answers.HasWaiters)
+        {
+            await Task.Yield();
         }
 
-        // Memory that was not given back would have them refused for ever.
-        foreach (var read in reads)
+        others.Dispose();
+        using var response = await asking;
+        Assert.InRange((await response.Content.ReadAsByteArrayAsync()).Length, 100 * ValueBytes, int.MaxValue);
+    }
+
+    [Theory(Timeout = TestTimeoutMilliseconds)]
+    [InlineData(EtcdMethods.Range, """{"key":"aw==","rangeEnd":"bA=="}""")]
+    [InlineData(EtcdMethods.Range, """{"key":"aw==","rangeEnd":"bA==","sortOrder":"DESCEND","limit":1200,"revision":2000}""")]
+    [InlineData(EtcdMethods.Range, """{"key":"aw==","rangeEnd":"bA==","sortOrder":"DESCEND","sortTarget":"MOD","limit":300}""")]
+    [InlineData(EtcdMethods.Txn, """
+        {"success":[{"requestRange":{"key":"aw==","rangeEnd":"bA==","countOnly":true}},{"requestRange":{"key":"eA=="}},
+        {"requestTxn":{"success":[{"requestRange":{"key":"aw==","rangeEnd":"bA==","limit":400}}]}},{"requestTxn":{}},
+        {"requestRange":{"key":"azAwMDA3"}}]}
+        """)]
+    public async Task S1_AResponseFromASnapshot_IsTheOneFromMemory(string path, string json)
+    {
+        var database = _full.Node!.Database;
+        IMessage request = path == EtcdMethods.Txn ? Etcd.TxnRequest.Parser.ParseJson(json) : Etcd.RangeRequest.Parser.ParseJson(json);
+        IMessage expected = request is Etcd.TxnRequest txn
+            ? (await database.TxnAsync(txn.ToRequest())).ToWire()
+            : (await database.RangeAsync(((Etcd.RangeRequest)request).ToRequest())).ToWire();
+        var expectedJson = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(expectedJson, ProtoJson.WriterOptions))
         {
-            while (!await IsAnsweredAsync(read))
-            {
-            }
+            ProtoJson.Write(writer, expected);
+        }
+
+        // The larger budget sends pieces from memory.
+        foreach (var budget in new[] { 256 << 10, 64 << 20 })
+        {
+            await using var server = await ServeAsync(new AnswerBudget(budget), TimeSpan.FromMinutes(1));
+            using var grpc = await AskAsync(server, path, request);
+            Assert.True(GrpcFrame.TryRead(new(await grpc.Content.ReadAsByteArrayAsync()), int.MaxValue, out var bytes));
+            Assert.Equal(expected, expected.Descriptor.Parser.ParseFrom(bytes));
+            Assert.Equal(expected.CalculateSize(), bytes.Length);
+
+            using var gateway = await AskAsync(server, path == EtcdMethods.Txn ? "/v3/kv/txn" : "/v3/kv/range", request);
+            Assert.Equal(Encoding.UTF8.GetString(expectedJson.WrittenSpan), await gateway.Content.ReadAsStringAsync());
         }
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
-    public async Task S1_AnAnswerLargerThanTheBudget_IsRefused_AndStreamedInPieces()
+    public async Task S1_AnAnswerLargerThanTheBudget_ComesFromOneSnapshot()
     {
-        await Task.WhenAll(Enumerable.Range(0, 16).Select(i => _full.Node!.Database.PutAsync(Encoding.UTF8.GetBytes($"large{i:d2}"), new byte[200 * 1024])));
+        var database = _full.Node!.Database;
+        await Task.WhenAll(Enumerable.Range(0, 16).Select(i => database.PutAsync(Encoding.UTF8.GetBytes($"large{i:d2}"), new byte[200 * 1024])));
         var all = new Etcd.RangeRequest { Key = ByteString.CopyFromUtf8("large"), RangeEnd = ByteString.CopyFromUtf8("largf") };
-        foreach (var target in new[] { Etcd.RangeRequest.Types.SortTarget.Key, Etcd.RangeRequest.Types.SortTarget.Value })
-        {
-            var sorted = new Etcd.RangeRequest(all) { SortTarget = target };
-            Assert.Equal(GrpcStatusCode.ResourceExhausted, (await Assert.ThrowsAsync<EtcdException>(() => Client.RangeAsync(sorted))).StatusCode);
-        }
-
         var pieces = await StreamAsync(all);
+        var answers = new AnswerBudget(1 << 20);
+        await using var server = await ServeAsync(answers, TimeSpan.FromMinutes(1));
+        using var unread = await AskAsync(server, EtcdMethods.Range, new Etcd.RangeRequest(all) { SortTarget = Etcd.RangeRequest.Types.SortTarget.Value });
+        Assert.InRange(answers.Bytes, 1, 256 * 1024);
+        await database.DeleteRangeAsync(new Db.DeleteRangeRequest(all.Key.Memory, all.RangeEnd.Memory));
+
+        var whole = RangeResponse.Parser.ParseFrom((await unread.Content.ReadAsByteArrayAsync()).AsSpan(GrpcFrame.PrefixBytes));
+        Assert.Equal(pieces.SelectMany(piece => piece.Kvs), whole.Kvs);
         Assert.Equal(16, pieces.Sum(p => p.Kvs.Count));
         Assert.All(pieces, p => Assert.InRange(p.CalculateSize(), 0, 256 * 1024));
     }
@@ -103,7 +158,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     {
         // There is room for three keys of one byte.
         await using var server = await ServeAsync(new AnswerBudget(1_000), TimeSpan.FromMinutes(1));
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], RequestTimeout = TimeSpan.FromSeconds(30), ConnectTimeout = TimeSpan.FromSeconds(30) });
+        using var client = Connect(server);
         var lease = (await client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 })).ID;
         var request = new LeaseTimeToLiveRequest { ID = lease, Keys = true };
         foreach (var key in new[] { "1", "2", "3" })
@@ -122,7 +177,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     {
         // There is room for twelve leases, with those of other tests.
         await using var server = await ServeAsync(new AnswerBudget(1_000), TimeSpan.FromMinutes(1));
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], RequestTimeout = TimeSpan.FromSeconds(30), ConnectTimeout = TimeSpan.FromSeconds(30) });
+        using var client = Connect(server);
         var lease = (await client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 })).ID;
         Assert.Contains(lease, (await client.LeaseLeasesAsync(new LeaseLeasesRequest())).Leases.Select(l => l.ID));
 
@@ -307,20 +362,12 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         }
     }
 
-    private static async Task<bool> IsAnsweredAsync(Func<Task<int>> read)
+    private static EtcdClient Connect(HarmonyServer server) => new(new EtcdClientOptions
     {
-        try
-        {
-            Assert.Equal(Keys, await read());
-            return true;
-        }
-        catch (EtcdException exception)
-        {
-            Assert.Equal(
-                (GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests", false), (exception.StatusCode, exception.Detail, exception.MayHaveHappened));
-            return false;
-        }
-    }
+        Endpoints = [server.Endpoint.ToString()],
+        RequestTimeout = TimeSpan.FromSeconds(30),
+        ConnectTimeout = TimeSpan.FromSeconds(30),
+    });
 
     private static async Task UntilFreeAsync(AnswerBudget answers, long left = 0)
     {

@@ -153,6 +153,10 @@ public sealed class RpcInvokerTests
 
         public override ValueTask FlushAsync() => default;
 
+        protected override ValueTask BeginAsync(PiecewiseMessage message) => default;
+
+        protected override ValueTask WriteAsync(PiecewiseMessage message, Func<ValueTask> afterValue) => default;
+
         public override void Abort()
         {
         }

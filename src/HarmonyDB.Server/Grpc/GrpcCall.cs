@@ -92,6 +92,39 @@ internal sealed class GrpcCall : RpcCall
 
     public override void Abort() => Http.Abort();
 
+    protected override async ValueTask BeginAsync(PiecewiseMessage message)
+    {
+        var bytes = message.CalculateSize(Cancellation);
+        if (bytes > int.MaxValue)
+        {
+            throw new GrpcStatusException(
+                GrpcStatusCode.ResourceExhausted,
+                $"grpc: trying to send message larger than max ({bytes} vs. {int.MaxValue}); use a limit or RangeStream");
+        }
+
+        // The headers first, as in WritePiecesAsync.
+        await FlushAsync();
+        GrpcFrame.WritePrefix(Http.Response.BodyWriter, (int)bytes);
+    }
+
+    // Protobuf takes fields in any order.
+    protected override ValueTask WriteAsync(PiecewiseMessage message, Func<ValueTask> afterValue)
+    {
+        message.Head.WriteTo(Http.Response.BodyWriter);
+        return WriteValuesAsync(message, afterValue);
+    }
+
+    private async ValueTask WriteValuesAsync(PiecewiseMessage message, Func<ValueTask> afterValue)
+    {
+        foreach (var value in message.Values)
+        {
+            var bytes = (int)value.CalculateSize(Cancellation);
+            UnsentBytes += GrpcFrame.WriteField(Http.Response.BodyWriter, message.FieldNumber, bytes, value.Head);
+            await WriteValuesAsync(value, afterValue);
+            await afterValue();
+        }
+    }
+
     private static bool MayHaveWritten(GrpcStatus status) =>
         status.Code is GrpcStatusCode.Ok or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Internal
         || status == EtcdErrors.OutcomeUnknown;

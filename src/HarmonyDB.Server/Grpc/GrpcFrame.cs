@@ -11,6 +11,7 @@ internal static class GrpcFrame
     public const int PrefixBytes = 5;
 
     private const int SmallBytesMax = 1024;
+    private const int MaxVarintBytes = 5;
 
     /// <summary>Finds the first message in what has arrived.</summary>
     /// <returns>False when more must arrive first. Nothing is allocated for a message that may not come.</returns>
@@ -56,18 +57,21 @@ internal static class GrpcFrame
     public static int Write(IBufferWriter<byte> body, IMessage message)
     {
         var bytes = message.CalculateSize();
-        if (bytes > SmallBytesMax)
-        {
-            WritePrefix(body, bytes);
-            message.WriteTo(body);
-            return bytes;
-        }
+        Span<byte> prefix = stackalloc byte[PrefixBytes];
+        SetPrefix(prefix, bytes);
+        Write(body, prefix, message, bytes);
+        return bytes;
+    }
 
-        // In one piece: each one costs the connection's writer a lock and some counting.
-        var frame = body.GetSpan(PrefixBytes + bytes);
-        SetPrefix(frame, bytes);
-        message.WriteTo(frame.Slice(PrefixBytes, bytes));
-        body.Advance(PrefixBytes + bytes);
+    /// <summary>Begins a field whose value is a message of <paramref name="valueBytes"/>, and writes its head.</summary>
+    /// <returns>The size of the head, in bytes.</returns>
+    public static int WriteField(IBufferWriter<byte> body, int fieldNumber, int valueBytes, IMessage head)
+    {
+        Span<byte> prefix = stackalloc byte[2 * MaxVarintBytes];
+        var length = SetVarint(prefix, WireFormat.MakeTag(fieldNumber, WireFormat.WireType.LengthDelimited));
+        length += SetVarint(prefix[length..], (uint)valueBytes);
+        var bytes = head.CalculateSize();
+        Write(body, prefix[..length], head, bytes);
         return bytes;
     }
 
@@ -76,6 +80,34 @@ internal static class GrpcFrame
     {
         SetPrefix(body.GetSpan(PrefixBytes), messageBytes);
         body.Advance(PrefixBytes);
+    }
+
+    private static void Write(IBufferWriter<byte> body, ReadOnlySpan<byte> prefix, IMessage message, int bytes)
+    {
+        if (bytes > SmallBytesMax)
+        {
+            body.Write(prefix);
+            message.WriteTo(body);
+            return;
+        }
+
+        // In one piece: each one costs the connection's writer a lock and some counting.
+        var frame = body.GetSpan(prefix.Length + bytes);
+        prefix.CopyTo(frame);
+        message.WriteTo(frame.Slice(prefix.Length, bytes));
+        body.Advance(prefix.Length + bytes);
+    }
+
+    private static int SetVarint(Span<byte> destination, uint value)
+    {
+        var length = 0;
+        for (; value >= 0x80; value >>= 7)
+        {
+            destination[length++] = (byte)(value | 0x80);
+        }
+
+        destination[length] = (byte)value;
+        return length + 1;
     }
 
     private static void SetPrefix(Span<byte> frame, int messageBytes)

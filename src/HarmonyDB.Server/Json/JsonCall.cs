@@ -113,6 +113,25 @@ internal sealed class JsonCall : RpcCall
 
     public override void Abort() => Http.Abort();
 
+    protected override async ValueTask BeginAsync(PiecewiseMessage message)
+    {
+        await StartAsync();
+        await FlushAsync();
+    }
+
+    protected override async ValueTask WriteAsync(PiecewiseMessage message, Func<ValueTask> afterValue)
+    {
+        using var json = new Utf8JsonWriter(Http.Response.BodyWriter, ProtoJson.WriterOptions);
+        var counted = 0L;
+        await ProtoJson.WriteAsync(json, message, () =>
+        {
+            json.Flush();
+            UnsentBytes += json.BytesCommitted - counted;
+            counted = json.BytesCommitted;
+            return afterValue();
+        });
+    }
+
     private static TMessage Parse<TMessage>(MessageParser<TMessage> parser, ReadOnlySequence<byte> value)
         where TMessage : class, IMessage<TMessage>
     {

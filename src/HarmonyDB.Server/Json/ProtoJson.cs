@@ -4,6 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Json;
 
@@ -22,19 +23,63 @@ internal static class ProtoJson
         json.WriteStartObject();
         foreach (var field in message.Descriptor.Fields.InDeclarationOrder())
         {
-            var value = field.Accessor.GetValue(message);
-            if (field.IsRepeated)
+            WriteField(json, message, field);
+        }
+
+        json.WriteEndObject();
+    }
+
+    /// <summary>Writes a message as one value, and awaits <paramref name="afterValue"/> between its pieces.</summary>
+    public static async ValueTask WriteAsync(Utf8JsonWriter json, PiecewiseMessage message, Func<ValueTask> afterValue)
+    {
+        json.WriteStartObject();
+        foreach (var field in message.Head.Descriptor.Fields.InDeclarationOrder())
+        {
+            if (field.FieldNumber != message.FieldNumber)
             {
-                WriteList(json, field, (IList)value);
+                WriteField(json, message.Head, field);
+                continue;
             }
-            else if (field.HasPresence ? field.Accessor.HasValue(message) : !IsDefault(value))
+
+            var isEmpty = true;
+            foreach (var value in message.Values)
             {
-                json.WritePropertyName(field.Name);
-                WriteValue(json, field, value);
+                if (isEmpty)
+                {
+                    json.WritePropertyName(field.Name);
+                }
+
+                if (isEmpty && field.IsRepeated)
+                {
+                    json.WriteStartArray();
+                }
+
+                isEmpty = false;
+                await WriteAsync(json, value, afterValue);
+                await afterValue();
+            }
+
+            if (!isEmpty && field.IsRepeated)
+            {
+                json.WriteEndArray();
             }
         }
 
         json.WriteEndObject();
+    }
+
+    private static void WriteField(Utf8JsonWriter json, IMessage message, FieldDescriptor field)
+    {
+        var value = field.Accessor.GetValue(message);
+        if (field.IsRepeated)
+        {
+            WriteList(json, field, (IList)value);
+        }
+        else if (field.HasPresence ? field.Accessor.HasValue(message) : !IsDefault(value))
+        {
+            json.WritePropertyName(field.Name);
+            WriteValue(json, field, value);
+        }
     }
 
     private static void WriteList(Utf8JsonWriter json, FieldDescriptor field, IList values)

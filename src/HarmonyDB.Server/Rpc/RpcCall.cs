@@ -9,6 +9,8 @@ namespace HarmonyDB.Server.Rpc;
 /// <summary>One call, as a method sees it, however its messages are written: those that come, those that go, and when to give up.</summary>
 internal abstract class RpcCall
 {
+    private const int PieceBytes = 64 * 1024;
+
     private readonly PartialMessageBudget _arriving;
 
     protected RpcCall(HttpContext http, PartialMessageBudget arriving)
@@ -52,10 +54,10 @@ internal abstract class RpcCall
     /// <summary>Begins an answer of any number of messages. In gRPC its headers leave now, for a caller that waits for them before it says more.</summary>
     public abstract ValueTask StartAsync();
 
-    /// <summary>Puts a message into the answer. It leaves with <see cref="FlushAsync"/>, at the end of the call, or earlier if the answer grows.</summary>
+    /// <summary>Puts a message into the answer. It leaves with <see cref="FlushAsync()"/>, at the end of the call, or earlier if the answer grows.</summary>
     public abstract void Write(IMessage message);
 
-    /// <summary>What was written since the last <see cref="FlushAsync"/>, in bytes.</summary>
+    /// <summary>What was written since the last <see cref="FlushAsync()"/>, in bytes.</summary>
     public long UnsentBytes { get; protected set; }
 
     /// <summary>Whether <see cref="WritePiecesAsync"/> holds no second copy of the message.</summary>
@@ -68,6 +70,32 @@ internal abstract class RpcCall
     public virtual async ValueTask WritePiecesAsync(IMessage whole, IEnumerable<Action<IBufferWriter<byte>>> pieces)
     {
         Write(whole);
+        await FlushAsync();
+    }
+
+    /// <summary>Sends the only message of a response, without holding its encoding in memory.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="sendTimeout">How long the caller may take nothing before the call is aborted.</param>
+    public async Task SendAsync(PiecewiseMessage message, TimeSpan sendTimeout)
+    {
+        await BeginAsync(message);
+        try
+        {
+            await WriteAsync(message, () => UnsentBytes < PieceBytes ? default : FlushAsync(sendTimeout));
+            await FlushAsync(sendTimeout);
+        }
+        catch
+        {
+            // A status cannot follow half a message.
+            Abort();
+            throw;
+        }
+    }
+
+    /// <summary>Sends what was written, and aborts the call if the caller does not take it in time.</summary>
+    public async ValueTask FlushAsync(TimeSpan sendTimeout)
+    {
+        await using var timeout = new SendTimeout(sendTimeout, Abort, UnsentBytes);
         await FlushAsync();
     }
 
@@ -106,6 +134,12 @@ internal abstract class RpcCall
             throw _arriving.Late();
         }
     }
+
+    /// <summary>Writes what precedes a message that is sent in pieces.</summary>
+    protected abstract ValueTask BeginAsync(PiecewiseMessage message);
+
+    /// <summary>Writes a message, and awaits <paramref name="afterValue"/> after each of its values.</summary>
+    protected abstract ValueTask WriteAsync(PiecewiseMessage message, Func<ValueTask> afterValue);
 
     /// <summary>The next message, or null when the caller has said its last.</summary>
     /// <exception cref="IOException">The caller is gone.</exception>

@@ -101,7 +101,8 @@ internal sealed partial class RpcInvoker
                         await method.InvokeAsync(call);
                         if (call.UnsentBytes >= FlushedFromBytes)
                         {
-                            await SendAsync(call);
+                            // The call counts until its response is taken: that of a write can be large, too (S1).
+                            await call.FlushAsync(_limits.SendTimeout);
                         }
 
                         status = GrpcStatus.Ok;
@@ -147,13 +148,6 @@ internal sealed partial class RpcInvoker
         var deadline = CancellationTokenSource.CreateLinkedTokenSource(call.Http.RequestAborted);
         deadline.CancelAfter(timeout);
         return deadline;
-    }
-
-    // The call counts, and has a time limit, until its answer is taken: the answer to a write can be large, too, and who does not read it would keep its memory (S1).
-    private async Task SendAsync(RpcCall call)
-    {
-        await using var timeout = new SendTimeout(_limits.SendTimeout, call.Abort, call.UnsentBytes);
-        await call.FlushAsync();
     }
 
     private async Task<GrpcStatus> InvokeLastingAsync(RpcCall call, RpcMethod method, bool isRequired)

@@ -34,11 +34,11 @@ internal static class EtcdApi
                 .. ElectionReflection.Descriptor.Services, .. HarmonyReflection.Descriptor.Services,
             ],
             [
-                new ReadMethod<Etcd.RangeRequest, RangeResponse>(EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvConversions.Split),
+                new ReadMethod<Etcd.RangeRequest, RangeResponse>(EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvPieces.Of),
                 new ServerStreamingMethod<Etcd.RangeRequest, RangeStreamResponse>(RangeStream, Etcd.RangeRequest.Parser, kv.RangeStreamAsync),
                 new UnaryMethod<Etcd.PutRequest, PutResult, PutResponse>(Put, Etcd.PutRequest.Parser, kv.PutAsync, KvConversions.ToWire),
                 new UnaryMethod<Etcd.DeleteRangeRequest, DeleteRangeResponse>(DeleteRange, Etcd.DeleteRangeRequest.Parser, kv.DeleteRangeAsync),
-                new ReadMethod<Etcd.TxnRequest, TxnResponse>(Txn, Etcd.TxnRequest.Parser, answers, sendTimeout, kv.TxnAsync),
+                new ReadMethod<Etcd.TxnRequest, TxnResponse>(Txn, Etcd.TxnRequest.Parser, answers, sendTimeout, kv.TxnAsync, KvPieces.Of),
                 new UnaryMethod<CompactionRequest, CompactionResponse>(Compact, CompactionRequest.Parser, kv.CompactAsync),
                 new UnaryMethod<LeaseGrantRequest, LeaseGrantResponse>(LeaseGrant, LeaseGrantRequest.Parser, lease.GrantAsync),
                 new UnaryMethod<LeaseRevokeRequest, LeaseRevokeResponse>(LeaseRevoke, LeaseRevokeRequest.Parser, lease.RevokeAsync),

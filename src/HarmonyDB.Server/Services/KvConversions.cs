@@ -8,8 +8,6 @@ namespace HarmonyDB.Server.Services;
 /// <summary>Between the messages of etcd's KV service and the database's requests and results. Keys and values are handed over without a copy.</summary>
 internal static class KvConversions
 {
-    private const int PieceBytes = 64 * 1024;
-
     public static Db.RangeRequest ToRequest(this RangeRequest request, Db.AnswerShare? share = null) => Enum.IsDefined(request.SortOrder) && Enum.IsDefined(request.SortTarget)
         ? new Db.RangeRequest(request.Key.Memory, request.RangeEnd.Memory)
         {
@@ -65,25 +63,6 @@ internal static class KvConversions
         var response = new RangeResponse { Header = result.Header.ToWire(), More = result.More, Count = result.Count };
         response.Kvs.AddRange(result.KeyValues.Select(EtcdConversions.ToWire));
         return response;
-    }
-
-    /// <summary>The same answer in pieces that merged are the whole.</summary>
-    public static IEnumerable<RangeResponse> Split(RangeResponse whole)
-    {
-        var piece = new RangeResponse { Header = whole.Header, More = whole.More, Count = whole.Count };
-        var bytes = 0;
-        foreach (var keyValue in whole.Kvs)
-        {
-            piece.Kvs.Add(keyValue);
-            bytes += keyValue.Key.Length + keyValue.Value.Length;
-            if (bytes >= PieceBytes)
-            {
-                yield return piece;
-                (piece, bytes) = (new RangeResponse(), 0);
-            }
-        }
-
-        yield return piece;
     }
 
     public static PutResponse ToWire(this Db.PutResult result) => new() { Header = result.Header.ToWire(), PrevKv = result.Previous?.ToWire() };

@@ -52,7 +52,7 @@ internal sealed class KvService
             return;
         }
 
-        share.Take(PageKeysMax, PageBytesMax);
+        await share.ReserveAsync(2 * PageBytesMax, stream.Cancellation);
         var sent = 0L;
         await foreach (var page in _database.ScanPagesAsync(read.ToScan(PageKeysMax, PageBytesMax), stream.Cancellation))
         {

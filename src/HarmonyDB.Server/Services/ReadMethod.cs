@@ -1,87 +1,97 @@
-using System.Buffers;
 using Google.Protobuf;
 using HarmonyDB.Client;
+using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Services;
 
-/// <summary>One message in, one out that may be large (S1): what it takes of the node's memory counts until the connection has taken it.</summary>
-internal sealed class ReadMethod<TRequest, TResponse> : RpcMethod
+/// <summary>A unary method whose response may be large. Its memory counts until the connection has taken it (S1).</summary>
+/// <remarks>
+/// A read that finds no room waits for it and runs again. One that would take more than an eighth of the budget runs
+/// again with its ranges deferred, and is sent from its snapshot.
+/// </remarks>
+/// <param name="path">The path of the method.</param>
+/// <param name="parser">Reads the request.</param>
+/// <param name="answers">The budget for all responses.</param>
+/// <param name="sendTimeout">How long a caller may take nothing of a response before the call is aborted.</param>
+/// <param name="handler">Executes the request. It must have no effect if its share has too little room.</param>
+/// <param name="toPieces">Splits a large response; null if it can be sent only whole, and so is in memory twice.</param>
+internal sealed class ReadMethod<TRequest, TResponse>(
+    string path,
+    MessageParser<TRequest> parser,
+    AnswerBudget answers,
+    TimeSpan sendTimeout,
+    Func<TRequest, AnswerShare, CancellationToken, Task<TResponse>> handler,
+    Func<TResponse, Queue<IEnumerable<KeyValue>>, PiecewiseMessage>? toPieces = null) : RpcMethod(path)
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>
 {
-    // A smaller answer leaves with the end of its call, which spares it a flush; it does not count any more while it waits for its caller.
-    private const long FlushedFromBytes = 8 * 1024;
+    // A smaller response is sent whole.
+    private const long MinPiecewiseBytes = 128 * 1024;
 
-    // A smaller answer is sent as a whole.
-    private const long LargeFromBytes = 128 * 1024;
+    // A deferred range holds a page or one large value, and its encoding.
+    private const long MaxDeferredBytes = 4 << 20;
 
-    private readonly MessageParser<TRequest> _parser;
-    private readonly AnswerBudget _answers;
-    private readonly TimeSpan _sendTimeout;
-    private readonly Func<TRequest, AnswerShare, CancellationToken, Task<TResponse>> _handler;
-    private readonly Func<TResponse, IEnumerable<IMessage>>? _split;
+    private long MaxInMemoryBytes => answers.BytesMaximum / (toPieces is null ? 1 : 8);
 
-    /// <param name="path">The path of the method.</param>
-    /// <param name="parser">Reads the request.</param>
-    /// <param name="answers">What the answer's memory counts in.</param>
-    /// <param name="sendTimeout">How long a caller may take nothing of an answer before it is cut off.</param>
-    /// <param name="handler">Answers.</param>
-    /// <param name="split">Makes pieces of a large answer; null when it cannot be sent but as a whole, and so is there twice.</param>
-    public ReadMethod(
-        string path,
-        MessageParser<TRequest> parser,
-        AnswerBudget answers,
-        TimeSpan sendTimeout,
-        Func<TRequest, AnswerShare, CancellationToken, Task<TResponse>> handler,
-        Func<TResponse, IEnumerable<IMessage>>? split = null)
-        : base(path)
-    {
-        _parser = parser;
-        _answers = answers;
-        _sendTimeout = sendTimeout;
-        _handler = handler;
-        _split = split;
-    }
+    private long DeferredBytes => Math.Min(MaxDeferredBytes, MaxInMemoryBytes);
 
     public override async Task InvokeAsync(RpcCall call)
     {
-        var request = await call.ReadOnlyMessageAsync(_parser);
-        var isInPieces = _split is not null && call.SendsPieces;
-        using var share = _answers.Begin(copies: isInPieces ? 1 : 2);
-        TResponse response;
-        using (call.Work(request))
+        var request = await call.ReadOnlyMessageAsync(parser);
+        using var share = answers.Begin(copies: toPieces is null ? 2 : 1);
+        share.MaxBytes = MaxInMemoryBytes;
+        TResponse? response = null;
+        while (response is null)
         {
-            response = await _handler(request, share, call.Cancellation);
+            try
+            {
+                using (call.Work(request))
+                {
+                    response = await handler(request, share, call.Cancellation);
+                }
+            }
+            catch (TooManyRequestsException) when (share.WantedBytes > 0)
+            {
+                await WaitForRoomAsync(share, call.Cancellation);
+            }
         }
 
-        if (share.Bytes < FlushedFromBytes)
+        share.ReturnUnused();
+        if (toPieces is not null && (share.DeferredRanges is not null || share.Bytes >= MinPiecewiseBytes))
         {
-            call.Write(response);
+            await call.SendAsync(toPieces(response, new(share.DeferredRanges ?? [])), sendTimeout);
             return;
         }
 
-        var isLarge = share.Bytes >= LargeFromBytes;
-        await using var timeout = new SendTimeout(_sendTimeout, call.Abort, isLarge && isInPieces ? 0 : share.Bytes);
-        if (isLarge)
+        // A small response leaves with the end of its call, which spares it a flush.
+        call.Write(response);
+        if (share.Bytes >= AnswerBudget.MaxSmallBytes)
         {
-            await call.WritePiecesAsync(response, Pieces(response, timeout, call.Cancellation));
-        }
-        else
-        {
-            call.Write(response);
-            await call.FlushAsync();
+            await call.FlushAsync(sendTimeout);
         }
     }
 
-    // The next piece is asked for when the connection has taken the one before. Protobuf merges what it reads one after the other, so their bytes in a row are a message's.
-    private IEnumerable<Action<IBufferWriter<byte>>> Pieces(TResponse response, SendTimeout timeout, CancellationToken cancellation)
+    private async Task WaitForRoomAsync(AnswerShare share, CancellationToken cancellationToken)
     {
-        foreach (var piece in _split?.Invoke(response) ?? [response])
+        var bytes = share.WantedBytes;
+        if (bytes > share.MaxBytes)
         {
-            cancellation.ThrowIfCancellationRequested();
-            timeout.Restart(piece.CalculateSize());
-            yield return piece.WriteTo;
+            if (share.MaxBytes == answers.BytesMaximum)
+            {
+                throw new GrpcStatusException(
+                    GrpcStatusCode.ResourceExhausted,
+                    $"grpc: trying to send message larger than max ({bytes} vs. {answers.BytesMaximum}); "
+                        + "read less at a time, or raise harmony.server.max-answer-bytes");
+            }
+
+            (share.DeferredRanges, share.MaxBytes, bytes) = ([], answers.BytesMaximum, DeferredBytes);
+        }
+
+        await share.ReserveAsync(bytes, cancellationToken);
+        if (share.DeferredRanges is not null)
+        {
+            share.Take(0, DeferredBytes);
         }
     }
 }

@@ -83,11 +83,13 @@ internal static class KeyspaceReader
     /// <param name="transaction">The snapshot.</param>
     /// <param name="request">What to read; with an empty key only a range has keys.</param>
     /// <param name="origin">The header of the answer; its revision is replaced by the snapshot's.</param>
+    /// <param name="counter">Remembers counts from one page to the next; null to count each time.</param>
     /// <exception cref="CompactedRevisionException">It asks for a revision that is compacted.</exception>
     /// <exception cref="FutureRevisionException">It asks for a revision that is still to come.</exception>
     /// <exception cref="KeyspaceCorruptException">A record that was met is damaged.</exception>
-    public static RangeResult Range(ReadTransaction transaction, RangeRequest request, ResponseHeader origin) =>
-        RangeReader.Range(new KeyspaceView(transaction, State(transaction)), request, origin);
+    public static RangeResult Range(
+        ReadTransaction transaction, RangeRequest request, ResponseHeader origin, RangeCounter? counter = null) =>
+        RangeReader.Range(new KeyspaceView(transaction, State(transaction)), request, origin, counter);
 
     /// <inheritdoc cref="RangeReader.Page"/>
     public static ScanPage Page(ReadTransaction transaction, ScanRequest request, ReadOnlySpan<byte> start, ResponseHeader origin) =>

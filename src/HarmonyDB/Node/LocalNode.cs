@@ -218,6 +218,13 @@ internal sealed class LocalNode
     public TResult Read<TResult>(NodeIncarnation incarnation, Func<ReadTransaction, TResult> read)
     {
         using ReadTransaction transaction = BeginRead(incarnation);
+        return Read(incarnation, transaction, read);
+    }
+
+    /// <summary>Reads a snapshot that the caller holds, and fails as the other overloads do.</summary>
+    public TResult Read<TResult>(
+        NodeIncarnation incarnation, ReadTransaction transaction, Func<ReadTransaction, TResult> read)
+    {
         try
         {
             TResult result = read(transaction);

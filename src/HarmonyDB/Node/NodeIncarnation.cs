@@ -2,6 +2,7 @@ using Akka.Actor;
 using HarmonyDB.Actors;
 using HarmonyDB.Client;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Keyspace;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 
@@ -50,6 +51,9 @@ internal sealed class NodeIncarnation
 
     /// <summary>Cancelled when reading all that it holds is to end: its state was found wrong, or its folder will be closed, and the next node writes to the same file.</summary>
     public CancellationToken EndOfScans => _endOfScans.Token;
+
+    /// <summary>The counts of ranges that are being paged through. A rebuilt store starts without any.</summary>
+    public RangeCounter RangeCounter { get; } = new();
 
     /// <summary>Its actors, once they are made.</summary>
     public Task<NodeActors> Actors => _actors.Task;

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
 using HarmonyDB.Requests;
 using HarmonyDB.Storage.Tree;
 
@@ -80,6 +81,40 @@ internal sealed class NodeReads
             start = page.More ? RangeEnd.JustAfter(page.KeyValues[^1].Key.Span) : start;
         }
         while (page.More);
+    }
+
+    /// <summary>Reads a range from the current snapshot.</summary>
+    public RangeResult Range(RangeRequest request)
+    {
+        NodeIncarnation incarnation = _node.Incarnation;
+        return Read(
+            incarnation,
+            request.Share,
+            snapshot => KeyspaceReader.Range(snapshot, request, _node.Header(0), incarnation.RangeCounter));
+    }
+
+    /// <summary>Runs a transaction that only reads on the current snapshot.</summary>
+    public CommandResult Txn(TxnCommand txn, AnswerShare? share) => Read(
+        _node.Incarnation,
+        share,
+        snapshot => TxnApplier.Read(txn, new KeyspaceView(snapshot, KeyspaceReader.State(snapshot)), share));
+
+    private TResult Read<TResult>(NodeIncarnation incarnation, AnswerShare? share, Func<ReadTransaction, TResult> read)
+    {
+        if (share?.DeferredRanges is not { } ranges)
+        {
+            return _node.Read(incarnation, read);
+        }
+
+        var pinned = new PinnedSnapshot(_node, incarnation);
+        share.Snapshot = pinned;
+        TResult result = pinned.Read(read);
+        for (int i = 0; i < ranges.Count; i++)
+        {
+            ranges[i] = pinned.Guard(ranges[i]);
+        }
+
+        return result;
     }
 
     private async ValueTask<TResult> ConfirmAndReadAsync<TState, TResult>(

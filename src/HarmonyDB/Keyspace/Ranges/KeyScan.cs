@@ -3,7 +3,7 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// Goes through the keys of a range as they were at a revision, in key order. At the newest revision that is a walk of the latest versions; at an older one a
+/// Goes through the keys of a range as they were at a revision, in key order or against it. At the newest revision that is a walk of the latest versions; at an older one a
 /// walk of these and of the keys that were deleted since side by side, in which a key costs little more when it has many versions.
 /// </summary>
 /// <remarks>For one thread, inside its transaction; in a write transaction nothing may be changed meanwhile.</remarks>
@@ -12,6 +12,7 @@ internal ref struct KeyScan
     private readonly KeyspaceView _view;
     private readonly RangeBounds _range;
     private readonly long _revision;
+    private readonly bool _isDescending;
     private Cursor _latest;
     private Cursor _deleted;
     private bool _isOnLatest;
@@ -23,8 +24,10 @@ internal ref struct KeyScan
     /// <param name="view">What is read.</param>
     /// <param name="range">The keys.</param>
     /// <param name="revision">A revision that can be read.</param>
-    public KeyScan(KeyspaceView view, RangeBounds range, long revision)
+    /// <param name="isDescending">Whether to begin with the last key.</param>
+    public KeyScan(KeyspaceView view, RangeBounds range, long revision, bool isDescending = false)
     {
+        _isDescending = isDescending;
         _view = view;
         _range = range;
         _revision = revision;
@@ -48,7 +51,8 @@ internal ref struct KeyScan
                 return false;
             }
 
-            _isCurrentDeleted = _isOnDeleted && (!_isOnLatest || _deleted.Key.SequenceCompareTo(_latest.Key) < 0);
+            _isCurrentDeleted = _isOnDeleted
+                && (!_isOnLatest || _deleted.Key.SequenceCompareTo(_latest.Key) < 0 != _isDescending);
         }
         while (!TryRead());
 
@@ -72,11 +76,11 @@ internal ref struct KeyScan
         }
         else if (_isCurrentDeleted)
         {
-            _isOnDeleted = _deleted.Next() && _range.IsBeforeEnd(_deleted.Key);
+            _isOnDeleted = TryAdvance(ref _deleted);
         }
         else
         {
-            _isOnLatest = _latest.Next() && _range.IsBeforeEnd(_latest.Key);
+            _isOnLatest = TryAdvance(ref _latest);
         }
     }
 
@@ -88,8 +92,20 @@ internal ref struct KeyScan
         }
 
         cursor = tree.OpenCursor();
-        return cursor.SeekCeiling(_range.Start) && _range.IsBeforeEnd(cursor.Key);
+        if (!_isDescending)
+        {
+            return cursor.SeekCeiling(_range.Start) && _range.IsBeforeEnd(cursor.Key);
+        }
+
+        var isOnKey = _range.IsUnbounded ? cursor.SeekLast()
+            : _range.IsSingleKey ? cursor.SeekExact(_range.Start)
+            : cursor.SeekFloor(_range.End) && (_range.IsBeforeEnd(cursor.Key) || cursor.Previous());
+        return isOnKey && _range.Contains(cursor.Key);
     }
+
+    private readonly bool TryAdvance(ref Cursor cursor) => _isDescending
+        ? cursor.Previous() && cursor.Key.SequenceCompareTo(_range.Start) >= 0
+        : cursor.Next() && _range.IsBeforeEnd(cursor.Key);
 
     private bool TryRead()
     {

@@ -35,6 +35,10 @@ internal readonly ref struct RangeBounds
         return new RangeBounds(key, unbounded ? default : rangeEnd, isSingleKey: rangeEnd.IsEmpty, unbounded);
     }
 
+    /// <summary>The keys from <paramref name="start"/> to before <paramref name="end"/>, taken literally.</summary>
+    public static RangeBounds Between(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        new(start, end, isSingleKey: false, isUnbounded: false);
+
     /// <summary>Whether a key is in the range.</summary>
     public bool Contains(ReadOnlySpan<byte> key) => key.SequenceCompareTo(Start) >= 0 && IsBeforeEnd(key);
 

@@ -4,37 +4,53 @@ namespace HarmonyDB.Keyspace;
 
 /// <summary>Answers reads by etcd's rules, in a snapshot or in the midst of a transaction. The answers are copies.</summary>
 /// <remarks>
-/// As in etcd the count is that of the range at the revision, whatever limit and filters; filters come before the sort, the sort before the limit. What is sorted
-/// is only numbers and keys; values are copied once it is known which are wanted, unless they are what is sorted by.
+/// As in etcd the count is that of the range at the revision, whatever the limit and the filters. Filters come before
+/// the sort, and the sort before the limit. A read in key order, ascending or descending, stops at its limit.
 /// </remarks>
 internal static class RangeReader
 {
+    // What a deferred range holds in memory at a time.
+    private const int MaxPageKeys = 1000;
+    private const int MaxPageBytes = 256 * 1024;
+
     /// <summary>Answers a read.</summary>
     /// <param name="view">What is read.</param>
     /// <param name="request">What to read; with an empty key only a range has keys.</param>
     /// <param name="origin">The header of the answer; its revision is replaced by the view's.</param>
+    /// <param name="counter">Remembers counts from one page to the next; null to count each time.</param>
     /// <exception cref="CompactedRevisionException">It asks for a revision that is compacted.</exception>
     /// <exception cref="FutureRevisionException">It asks for a revision that is still to come.</exception>
     /// <exception cref="TooManyRequestsException">The request has a share of a budget, and the answer finds no room in it.</exception>
-    public static RangeResult Range(KeyspaceView view, RangeRequest request, ResponseHeader origin)
+    public static RangeResult Range(
+        KeyspaceView view, RangeRequest request, ResponseHeader origin, RangeCounter? counter = null)
     {
         var header = origin with { Revision = view.State.Revision };
         var revision = RevisionOf(view.State, request.Revision);
-        var range = RangeBounds.Of(request.Key.Span, request.RangeEnd.Span);
+        var deferred = request.Share?.DeferredRanges;
         if (request.CountOnly)
         {
-            return new RangeResult(header, [], More: false, Count(view, range, revision));
+            deferred?.Add([]);
+            return new RangeResult(header, [], More: false, RangeCounter.Count(view, request.Bounds(), revision));
         }
 
-        if (range.IsSingleKey && !HasFilter(request))
+        if (request.RangeEnd.IsEmpty && !request.HasFilter() && deferred is null)
         {
             return view.TryGet(request.Key.Span, revision, out var record)
-                ? new RangeResult(header, [Copy(request.Key.Span, record, request)], More: false, Count: 1)
+                ? new RangeResult(header, [Take(request.Key.Span, record, request)], More: false, Count: 1)
                 : new RangeResult(header, [], More: false, Count: 0);
         }
 
-        var isSorted = request.SortTarget != RangeSortTarget.Key || request.SortOrder == RangeSortOrder.Descend;
-        return isSorted ? Sorted(view, range, revision, request, header) : InKeyOrder(view, range, revision, request, header);
+        // What a read takes of its share decides whether an applied transaction keeps its result, so every member
+        // must take the same. Release 0.1.0 sorts descending reads, and takes what that needs.
+        var isSorted = request.SortTarget != RangeSortTarget.Key
+            || (request.SortOrder == RangeSortOrder.Descend && view.Latest.IsInWriteTransaction);
+        var (keyValues, found, more) = isSorted ? Sorted(view, request, revision) : InKeyOrder(view, request, revision);
+        deferred?.Add(keyValues);
+
+        var count = !request.HasFilter() && (!more || (request.WithoutCount && !isSorted)) ? found
+            : more && counter is not null ? counter.CountPaged(view, request, revision)
+            : RangeCounter.Count(view, request.Bounds(), revision);
+        return new RangeResult(header, deferred is null ? keyValues as List<KeyValue> ?? [.. keyValues] : [], more, count);
     }
 
     /// <summary>Reads the first keys of a range at a revision, without counting the rest.</summary>
@@ -46,20 +62,8 @@ internal static class RangeReader
     public static ScanPage Page(KeyspaceView view, ScanRequest request, ReadOnlySpan<byte> start, ResponseHeader origin)
     {
         var revision = RevisionOf(view.State, request.Revision);
-        var found = new List<KeyValue>();
-        var (bytes, more) = (0L, false);
-        var scan = new KeyScan(view, RangeBounds.Of(start, request.RangeEnd.Span), revision);
-        while (!more && scan.Next())
-        {
-            bytes += scan.Key.Length + (request.KeysOnly ? 0 : scan.Record.Value.Length);
-            more = found.Count > 0 && (bytes > request.PageBytesMaximum || found.Count == request.PageKeysMaximum);
-            if (!more)
-            {
-                found.Add(Copy(scan.Key, scan.Record, request.KeysOnly));
-            }
-        }
-
-        scan.Dispose();
+        var range = new RangeRequest(start.ToArray(), request.RangeEnd) { KeysOnly = request.KeysOnly };
+        var found = Collect(view, range, revision, request.PageKeysMaximum, request.PageBytesMaximum, out var more);
         return new ScanPage(origin with { Revision = revision }, found, more);
     }
 
@@ -83,183 +87,113 @@ internal static class RangeReader
         return asked > 0 ? asked : state.Revision;
     }
 
-    private static long Count(KeyspaceView view, RangeBounds range, long revision)
+    private static (IEnumerable<KeyValue> KeyValues, long Found, bool More) InKeyOrder(
+        KeyspaceView view, RangeRequest request, long revision)
     {
-        if (range.IsSingleKey)
+        var limit = request.MaxKeys();
+        if (request.Share is { DeferredRanges: not null })
         {
-            return view.TryGet(range.Start, revision, out _) ? 1 : 0;
+            var keys = Measure(view, request, revision, limit == long.MaxValue ? limit : limit + 1, withValues: false).Keys;
+            return (Pages(view, request, revision, Math.Min(keys, limit)), Math.Min(keys, limit), keys > limit);
         }
 
-        if (revision == view.State.Revision)
-        {
-            return range.IsEmpty ? 0 : view.Latest.CountRange(range.Start, range.End);
-        }
-
-        var count = 0L;
-        var scan = new KeyScan(view, range, revision);
-        while (scan.Next())
-        {
-            count++;
-        }
-
-        scan.Dispose();
-        return count;
-    }
-
-    private static RangeResult InKeyOrder(KeyspaceView view, RangeBounds range, long revision, RangeRequest request, ResponseHeader header)
-    {
-        var limit = request.Limit > 0 ? request.Limit : long.MaxValue;
-        var hasFilter = HasFilter(request);
         if (request.Share is { } share)
         {
-            Take(share, view, range, revision, request, limit, withValues: !request.KeysOnly);
+            // All of it before the first copy: a read that fails halfway would hold back others, and leave garbage.
+            var (keys, bytes, _) = Measure(view, request, revision, limit, withValues: !request.KeysOnly);
+            share.Take(keys, bytes);
         }
 
-        var found = new List<KeyValue>();
-        var (count, matching) = (0L, 0L);
-        var scan = new KeyScan(view, range, revision);
-        while (scan.Next())
+        var found = Collect(view, request, revision, limit, long.MaxValue, out var more);
+        return (found, found.Count, more);
+    }
+
+    private static IEnumerable<KeyValue> Pages(KeyspaceView view, RangeRequest request, long revision, long keys)
+    {
+        var (rest, left) = (request, keys);
+        while (left > 0)
         {
-            if (!hasFilter && found.Count >= limit && request.WithoutCount)
+            var page = Collect(view, rest, revision, Math.Min(left, MaxPageKeys), MaxPageBytes, out _);
+            foreach (var keyValue in page)
             {
-                scan.Dispose();
-                return new RangeResult(header, found, More: true, found.Count);
+                yield return keyValue;
             }
 
-            if (!hasFilter && found.Count >= limit && revision == view.State.Revision)
-            {
-                // Nothing but the count would come of walking on.
-                count += view.Latest.CountRange(scan.Key, range.End);
-                matching = count;
-                break;
-            }
+            left -= page.Count;
+            rest = rest.IsDescending()
+                ? rest with { RangeEnd = page[^1].Key }
+                : rest with { Key = RangeEnd.JustAfter(page[^1].Key.Span) };
+        }
+    }
 
-            count++;
-            if (!hasFilter || Matches(request, scan.Record))
+    /// <summary>Copies the first keys that pass the filters; at least one, whatever its size.</summary>
+    private static List<KeyValue> Collect(
+        KeyspaceView view, RangeRequest request, long revision, long maxKeys, long maxBytes, out bool more)
+    {
+        var found = new List<KeyValue>();
+        var bytes = 0L;
+        more = false;
+        using var scan = new KeyScan(view, request.Bounds(), revision, request.IsDescending());
+        while (!more && scan.Next())
+        {
+            if (request.Matches(scan.Record))
             {
-                matching++;
-                if (found.Count < limit)
+                bytes += scan.Key.Length + (request.KeysOnly ? 0 : scan.Record.Value.Length);
+                more = found.Count > 0 && (bytes > maxBytes || found.Count == maxKeys);
+                if (!more)
                 {
                     found.Add(Copy(scan.Key, scan.Record, request.KeysOnly));
                 }
             }
         }
 
-        scan.Dispose();
-        return new RangeResult(header, found, More: matching > found.Count, count);
+        return found;
     }
 
-    private static RangeResult Sorted(KeyspaceView view, RangeBounds range, long revision, RangeRequest request, ResponseHeader header)
+    private static (IEnumerable<KeyValue> KeyValues, long Found, bool More) Sorted(
+        KeyspaceView view, RangeRequest request, long revision)
     {
-        // As in etcd: without an order and without filters only the first keys up to the limit, and one more, are sorted.
-        var isAll = request.Limit is <= 0 or long.MaxValue || request.SortOrder != RangeSortOrder.None || HasFilter(request);
+        var isDeferred = request.Share?.DeferredRanges is not null;
+        var copiesValues = request.SortTarget == RangeSortTarget.Value && !isDeferred;
         if (request.Share is { } share)
         {
-            Take(share, view, range, revision, request, isAll ? long.MaxValue : request.Limit + 1, withValues: request.SortTarget == RangeSortTarget.Value);
+            // Which keys will be kept is not known yet, only that none is larger than the largest.
+            var (all, bytes, largest) = Measure(view, request, revision, RangeSorter.MaxCandidates(request), copiesValues);
+            var kept = Math.Min(all, request.MaxKeys());
+            share.Take(kept, kept < all ? Math.Min(bytes, kept * largest) : bytes);
         }
 
-        // The worst of them comes out first, so that no more are held than are wanted.
-        var limit = request.Limit > 0 ? request.Limit : long.MaxValue;
-        var order = Order(request);
-        var best = new PriorityQueue<Candidate, Candidate>(Comparer<Candidate>.Create((a, b) => order.Compare(b, a)));
-        var (count, matching) = (0L, 0L);
-        var scan = new KeyScan(view, range, revision);
-        while (scan.Next())
+        var keys = RangeSorter.Sort(view, request, revision, copiesValues, out var more);
+        return (keys.Select(Read), keys.Count, more);
+
+        KeyValue Read(byte[] key) => isDeferred
+            ? Copy(key, RangeSorter.Find(view, key, revision), request.KeysOnly)
+            : Take(key, RangeSorter.Find(view, key, revision), request);
+    }
+
+    private static (long Keys, long Bytes, long Largest) Measure(
+        KeyspaceView view, RangeRequest request, long revision, long maxKeys, bool withValues)
+    {
+        var (keys, bytes, largest) = (0L, 0L, 0L);
+        using var scan = new KeyScan(view, request.Bounds(), revision, request.IsDescending());
+        while (keys < maxKeys && scan.Next())
         {
-            count++;
-            var record = scan.Record;
-            if (Matches(request, record) && (isAll || matching <= limit))
+            if (request.Matches(scan.Record))
             {
-                matching++;
-                var candidate = new Candidate(
-                    scan.Key.ToArray(), count, record.ModifiedAt, record.CreateRevision, record.Version,
-                    request.SortTarget == RangeSortTarget.Value ? record.Value.ToArray() : null);
-                if (best.Count < limit)
-                {
-                    best.Enqueue(candidate, candidate);
-                }
-                else
-                {
-                    best.EnqueueDequeue(candidate, candidate);
-                }
+                var size = scan.Key.Length + (withValues ? scan.Record.Value.Length : 0);
+                (keys, bytes, largest) = (keys + 1, bytes + size, Math.Max(largest, size));
             }
         }
 
-        scan.Dispose();
-        var found = new List<KeyValue>();
-        foreach (var candidate in best.UnorderedItems.Select(item => item.Element).Order(order))
-        {
-            if (!view.TryGet(candidate.Key, revision, out var record))
-            {
-                throw new KeyspaceCorruptException("A key that was just read is not there.");
-            }
-
-            found.Add(Copy(candidate.Key, record, request));
-        }
-
-        return new RangeResult(header, found, More: matching > found.Count, count);
+        return (keys, bytes, largest);
     }
 
-    private static Comparer<Candidate> Order(RangeRequest request)
-    {
-        var compare = Comparison(request.SortTarget);
-        var isDescending = request.SortOrder == RangeSortOrder.Descend;
-
-        // What is equal stays in key order, either way.
-        return Comparer<Candidate>.Create((a, b) =>
-            (isDescending ? compare(b, a) : compare(a, b)) is var difference and not 0 ? difference : a.Position.CompareTo(b.Position));
-    }
-
-    private static Comparison<Candidate> Comparison(RangeSortTarget target) => target switch
-    {
-        RangeSortTarget.Version => (a, b) => a.Version.CompareTo(b.Version),
-        RangeSortTarget.Create => (a, b) => a.CreateRevision.CompareTo(b.CreateRevision),
-        RangeSortTarget.Mod => (a, b) => a.ModifiedAt.Revision.CompareTo(b.ModifiedAt.Revision),
-        RangeSortTarget.Value => (a, b) => a.Value.AsSpan().SequenceCompareTo(b.Value),
-        _ => (a, b) => a.Key.AsSpan().SequenceCompareTo(b.Key),
-    };
-
-    private static bool HasFilter(RangeRequest request) =>
-        request.MinModRevision != 0 || request.MaxModRevision != 0 || request.MinCreateRevision != 0 || request.MaxCreateRevision != 0;
-
-    private static bool Matches(RangeRequest request, KeyRecord record) =>
-        (request.MinModRevision == 0 || record.ModRevision >= request.MinModRevision)
-        && (request.MaxModRevision == 0 || record.ModRevision <= request.MaxModRevision)
-        && (request.MinCreateRevision == 0 || record.CreateRevision >= request.MinCreateRevision)
-        && (request.MaxCreateRevision == 0 || record.CreateRevision <= request.MaxCreateRevision);
-
-    private static KeyValue Copy(ReadOnlySpan<byte> key, KeyRecord record, RangeRequest request)
+    private static KeyValue Take(ReadOnlySpan<byte> key, KeyRecord record, RangeRequest request)
     {
         request.Share?.Take(1, key.Length + (request.KeysOnly ? 0 : record.Value.Length));
         return Copy(key, record, request.KeysOnly);
     }
 
-    // All of it before the first copy: a read that is refused halfway would have held back others that there was room for, and left its half as garbage (S1).
-    private static void Take(AnswerShare share, KeyspaceView view, RangeBounds range, long revision, RangeRequest request, long limit, bool withValues)
-    {
-        var (keys, bytes, largest) = (0L, 0L, 0L);
-        var scan = new KeyScan(view, range, revision);
-        while (keys < limit && scan.Next())
-        {
-            if (Matches(request, scan.Record))
-            {
-                keys++;
-                var size = scan.Key.Length + (withValues ? scan.Record.Value.Length : 0);
-                bytes += size;
-                largest = Math.Max(largest, size);
-            }
-        }
-
-        scan.Dispose();
-
-        // What is sorted is more than what is held. Which keys those will be is not known yet, only that none is larger than the largest.
-        var held = request.Limit > 0 ? Math.Min(keys, request.Limit) : keys;
-        share.Take(held, held < keys ? Math.Min(bytes, held * largest) : bytes);
-    }
-
     private static KeyValue Copy(ReadOnlySpan<byte> key, KeyRecord record, bool keyOnly) => new(
         key.ToArray(), keyOnly ? default : record.Value.ToArray(), record.CreateRevision, record.ModRevision, record.Version, record.Lease);
-
-    // A class, so that sorting moves references.
-    private sealed record Candidate(byte[] Key, long Position, HistoryKey ModifiedAt, long CreateRevision, long Version, byte[]? Value);
 }

@@ -25,6 +25,9 @@ internal readonly struct TreeView
     /// <summary>Whether it has no entries.</summary>
     public bool IsEmpty => !_isThere || (_writer?.Count ?? _reader.Count) == 0;
 
+    /// <summary>Whether it is read in a write transaction.</summary>
+    public bool IsInWriteTransaction => _writer is not null;
+
     /// <summary>Finds an entry.</summary>
     /// <param name="key">Its key.</param>
     /// <param name="value">Its value, in the store's memory: valid until the transaction ends or, in a write transaction, changes something.</param>
