@@ -65,7 +65,8 @@ public abstract class NodeSystems() : Akka.TestKit.Xunit2.TestKit(
 
     protected override void AfterAll()
     {
-        Task.WhenAll(_systems.Select(system => system.Terminate())).Wait(RemoteSystem.Patience);
+        // Not awaited: a system with a remotely deployed actor takes ten seconds to give up on it.
+        _systems.ForEach(system => system.Terminate());
         Folder.Dispose();
         base.AfterAll();
     }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Remote;
 using Akka.TestKit;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
@@ -26,15 +27,21 @@ public sealed class PeerPortTests : NodeSystems
         TestProbe responses = CreateTestProbe();
         other.ActorOf(Props.Create(() => new Forwarder(responses.Ref, "raft")), "harmony");
 
-        ActorSelection raft = SendOtherMessages(other, address);
+        ActorSelection raft = RaftOf(other, address);
+        var self = new NodeIdentity("n2", $"127.0.0.1:{RemoteSystem.AddressOf(other).Port}", [], Guid.NewGuid(), 0, 0);
+
+        raft.Tell(new JsonObject(), ActorRefs.NoSender);
         raft.Tell(PoisonPill.Instance, ActorRefs.NoSender);
         raft.Tell(new Identify(1), other.ActorOf(Props.Create(() => new Forwarder(responses.Ref, null))));
 
         // Messages are processed in order, so the response to this one comes after any effect of the others.
-        var self = new NodeIdentity("n2", $"127.0.0.1:{RemoteSystem.AddressOf(other).Port}", [], Guid.NewGuid(), 0, 0);
         raft.Tell(new Hello(self, []), ActorRefs.NoSender);
-
         Assert.Equal("n1", (await responses.ExpectMsgAsync<HelloResponse>()).Sender.Name);
+
+        // The deployment is followed by a death watch, for which the node closes the connection.
+        TestProbe closed = Events<DisassociatedEvent>(other);
+        DeployTo(other, address);
+        await closed.ExpectMsgAsync<DisassociatedEvent>();
         await node.Database.PutAsync("a"u8.ToArray(), "2"u8.ToArray());
         Assert.Equal((0, 0), (_jsonObjects, _deployedActors));
     }
@@ -45,19 +52,18 @@ public sealed class PeerPortTests : NodeSystems
         string address = $"127.0.0.1:{FreePort()}";
         Create(NodeConfig(raftAddress: address));
 
-        SendOtherMessages(Create(NodeConfig()), address);
+        ActorSystem other = Create(NodeConfig());
+        RaftOf(other, address).Tell(new JsonObject(), ActorRefs.NoSender);
+        DeployTo(other, address);
 
         await AwaitConditionAsync(() => (_jsonObjects, _deployedActors) == (1, 1));
     }
 
-    private static ActorSelection SendOtherMessages(ActorSystem from, string address)
-    {
-        Address target = Address.Parse($"akka.tcp://harmony@{address}");
-        ActorSelection raft = from.ActorSelection($"{target}/user/harmony/raft");
-        from.ActorOf(Props.Create<Deployed>().WithDeploy(Deploy.None.WithScope(new RemoteScope(target))));
-        raft.Tell(new JsonObject(), ActorRefs.NoSender);
-        return raft;
-    }
+    private static ActorSelection RaftOf(ActorSystem from, string address) =>
+        from.ActorSelection($"akka.tcp://harmony@{address}/user/harmony/raft");
+
+    private static void DeployTo(ActorSystem from, string address) => from.ActorOf(Props.Create<Deployed>()
+        .WithDeploy(Deploy.None.WithScope(new RemoteScope(Address.Parse($"akka.tcp://harmony@{address}")))));
 
     public sealed class JsonObject
     {

@@ -45,13 +45,14 @@ public sealed class PeerTlsTests : NodeSystems
         ActorSystem stranger = Create(Tls(shown, Ours.Pem));
         TestProbe errors = Events<Error>(node);
 
-        await AssertUndeliveredAsync(stranger, RemoteSystem.AddressOf(node));
+        Send(stranger, node);
         await ExpectErrorAsync(errors, "The peer at ", reason);
-        await AssertUndeliveredAsync(node, RemoteSystem.AddressOf(stranger));
+        Send(node, stranger);
         await ExpectErrorAsync(errors, "The peer at ssl.tcp://", reason);
 
         await AssertReachesAsync(node, Create(Tls(Ours.Issue("n1"), Ours.Pem)));
         Assert.Null(CoordinatedShutdown.Get(node).ShutdownReason);
+        await ExpectNoMsgAsync(TimeSpan.Zero);
     }
 
     [Fact]
@@ -61,9 +62,11 @@ public sealed class PeerTlsTests : NodeSystems
         ActorSystem other = Create(Tls(Ours.Issue("n2", hosts: ["other.test"]), Ours.Pem));
         TestProbe errors = Events<Error>(node);
 
-        await AssertUndeliveredAsync(node, RemoteSystem.AddressOf(other));
+        TestProbe letters = Events<DeadLetter>(node);
+        Send(node, other);
 
         await ExpectErrorAsync(errors, "The peer at ", "is not for the host 127.0.0.1");
+        await letters.FishForMessageAsync<DeadLetter>(letter => letter.Message is "secret");
     }
 
     [Theory]
@@ -108,11 +111,12 @@ public sealed class PeerTlsTests : NodeSystems
         await errors.FishForMessageAsync<Error>(error => error.Message.ToString() is { } text
             && text.StartsWith(start, StringComparison.Ordinal) && text.Contains(reason, StringComparison.Ordinal));
 
-    private async Task AssertUndeliveredAsync(ActorSystem from, Address to)
+    // The message goes to the test actor, if it arrives.
+    private void Send(ActorSystem from, ActorSystem to)
     {
-        TestProbe letters = Events<DeadLetter>(from);
-        from.ActorSelection($"{to}/user/any").Tell("secret", ActorRefs.NoSender);
-        await letters.FishForMessageAsync<DeadLetter>(letter => letter.Message is "secret");
+        IActorRef inbox = to.ActorOf(Props.Create(() => new Forwarder(TestActor, null)));
+        from.ActorSelection(RemoteSystem.PathOf(to, inbox.Path.ToStringWithoutAddress()))
+            .Tell("secret", ActorRefs.NoSender);
     }
 
     private Config Tls(TestCertificate shown, string trustedPem, string more = "")
