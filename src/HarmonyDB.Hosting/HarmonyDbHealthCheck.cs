@@ -7,14 +7,18 @@ namespace HarmonyDB.Hosting;
 internal sealed class HarmonyDbHealthCheck : IHealthCheck
 {
     private static readonly byte[] AnyKey = "health"u8.ToArray();
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1.5);
 
     private readonly IHarmonyDb _database;
+    private readonly Func<string?> _shortage;
 
-    /// <summary>Creates the check; the host does.</summary>
-    public HarmonyDbHealthCheck(IHarmonyDb database)
+    /// <summary>Creates the check.</summary>
+    /// <param name="database">What it reads from.</param>
+    /// <param name="shortage">The members that the database is waiting for, with the remedy; null if none.</param>
+    public HarmonyDbHealthCheck(IHarmonyDb database, Func<string?> shortage)
     {
-        _database = database.WithTimeout(Patience);
+        _database = database.WithTimeout(Timeout);
+        _shortage = shortage;
     }
 
     /// <inheritdoc/>
@@ -31,7 +35,7 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         }
         catch (HarmonyException failure)
         {
-            return HealthCheckResult.Degraded(failure.Message, failure);
+            return HealthCheckResult.Degraded(_shortage() ?? failure.Message, failure);
         }
     }
 }

@@ -13,6 +13,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     private static readonly TimeSpan TerminateTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Lazy<HarmonyDb> _database;
+    private readonly ActorSystem? _hostSystem;
     private readonly CancellationToken _stopping;
     private ActorSystem? _own;
     private bool _isStopping;
@@ -26,6 +27,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
         HarmonyDbHostOptions options, ActorSystem? system, ILoggerFactory? loggers, CancellationToken stopping)
     {
         _stopping = stopping;
+        _hostSystem = system;
         _database = new Lazy<HarmonyDb>(() => Start(options, system, loggers));
     }
 
@@ -33,6 +35,19 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
     /// <exception cref="DataFolder.DataFolderException">The data folder is another node's, or damaged.</exception>
     public HarmonyDb Database => _database.Value;
+
+    /// <summary>False if <c>WithHarmonyDb</c> starts and stops the databases of the host's ActorSystem instead.</summary>
+    public bool IsUsed => _hostSystem is null || HostedDatabases.Of(_hostSystem) is null;
+
+    /// <summary>The ActorSystem of the database, which is started if need be.</summary>
+    public ActorSystem System
+    {
+        get
+        {
+            _ = _database.Value;
+            return _own ?? _hostSystem!;
+        }
+    }
 
     /// <summary>Stops what was started: the database, and the ActorSystem if it is its own.</summary>
     /// <exception cref="TimeoutException">The database, or then the ActorSystem, has not stopped in time. Both do once they can.</exception>

@@ -20,10 +20,9 @@ internal sealed class HarmonyDbHostedService : IHostedService
     /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        Task<NodeStopReason> completion = _host.Database.Completion;
-        if (_options.StopsHostOnFailure)
+        if (_host.IsUsed && _host.Database is var database && _options.StopsHostOnFailure)
         {
-            completion.ContinueWith(StopHost, CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
+            StopOnFailure(database, _lifetime);
         }
 
         return Task.CompletedTask;
@@ -32,13 +31,16 @@ internal sealed class HarmonyDbHostedService : IHostedService
     /// <inheritdoc/>
     public Task StopAsync(CancellationToken cancellationToken) => _host.StopAsync().WaitAsync(cancellationToken);
 
-    private void StopHost(Task<NodeStopReason> completion)
-    {
-        if (completion.Result.Failed)
+    /// <summary>Stops the host, with an exit code, when the node fails.</summary>
+    public static void StopOnFailure(HarmonyDb node, IHostApplicationLifetime? lifetime) => node.Completion.ContinueWith(
+        completion =>
         {
-            // For those who start the process again only after a failure, as systemd does with Restart=on-failure.
-            Environment.ExitCode = Environment.ExitCode == 0 ? 1 : Environment.ExitCode;
-            _lifetime.StopApplication();
-        }
-    }
+            if (completion.Result.Failed)
+            {
+                // For supervisors that restart a process only after a failure, as systemd's Restart=on-failure does.
+                Environment.ExitCode = Environment.ExitCode == 0 ? 1 : Environment.ExitCode;
+                lifetime?.StopApplication();
+            }
+        },
+        TaskScheduler.Default);
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -13,22 +14,32 @@ public static class HarmonyDbServices
     /// Adds a node that starts and stops with the host. <see cref="IHarmonyDb"/> and <see cref="HarmonyDB.HarmonyDb"/> are singletons then; whoever asks for one first starts the
     /// node. When the host stops, a leader hands over, what waits is answered, and the data folder is free. The node logs to the host's loggers, under the category <c>HarmonyDB</c>.
     /// </summary>
+    /// <remarks>If the host's ActorSystem uses <c>WithHarmonyDb</c>, this only registers the services of its databases.</remarks>
+    /// <exception cref="InvalidOperationException">It was called before.</exception>
     /// <param name="services">The host's services.</param>
     /// <param name="configure">Says how; without it the node lives in the <see cref="ActorSystem"/> among the services.</param>
     public static IServiceCollection AddHarmonyDb(this IServiceCollection services, Action<HarmonyDbHostOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
+        if (services.Any(service => service.ServiceType == typeof(HarmonyDbHost)))
+        {
+            throw new InvalidOperationException(
+                "AddHarmonyDb was called twice. For several databases, use WithHarmonyDb and give each a Name.");
+        }
+
         var options = new HarmonyDbHostOptions();
         configure?.Invoke(options);
 
         // Resolved only when it is needed: its factory may itself ask for the database.
         services.AddSingleton(provider => new HarmonyDbHost(
             options,
-            options.Configuration is null ? provider.GetService<ActorSystem>() : null,
+            options.Configuration is null ? DatabaseServices.HostSystem(provider) : null,
             provider.GetService<ILoggerFactory>(),
             provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None));
-        services.AddSingleton(provider => provider.GetRequiredService<HarmonyDbHost>().Database);
-        services.AddSingleton<IHarmonyDb>(provider => provider.GetRequiredService<HarmonyDbHost>().Database);
+        DatabaseServices.Register(services);
+
+        // Overrides an earlier registration of the application's.
+        services.AddSingleton(provider => DatabaseServices.Resolve(provider, null).Database);
         services.AddSingleton(options);
         services.AddHostedService<HarmonyDbHostedService>();
         return services;
@@ -40,6 +51,14 @@ public static class HarmonyDbServices
     public static IHealthChecksBuilder AddHarmonyDb(this IHealthChecksBuilder builder, string name = "harmonydb")
     {
         ArgumentNullException.ThrowIfNull(builder);
-        return builder.AddCheck<HarmonyDbHealthCheck>(name);
+        return builder.Add(new HealthCheckRegistration(
+            name,
+            provider => new HarmonyDbHealthCheck(
+                provider.GetRequiredService<IHarmonyDb>(),
+                () => provider.GetService<HarmonyDbHost>() is null
+                    ? null
+                    : DatabaseServices.Resolve(provider, null).Shortage.Describe()),
+            failureStatus: null,
+            tags: null));
     }
 }

@@ -99,8 +99,14 @@ public sealed record HarmonyServerOptions
     public static HarmonyServerOptions From(HarmonyDb database)
     {
         ArgumentNullException.ThrowIfNull(database);
-        var settings = database.Settings;
-        var listen = ListenOf(settings);
+        _ = ListenOf(database.Settings);
+        return From(database.Settings, database.LoggerFactory);
+    }
+
+    /// <summary>Those that settings say. If they name no address, it is 127.0.0.1:2379.</summary>
+    internal static HarmonyServerOptions From(HarmonySettings settings, ILoggerFactory loggers)
+    {
+        var listen = settings.Server.Listen ?? new DnsEndPoint("127.0.0.1", 2379);
         return new HarmonyServerOptions
         {
             Host = listen.Host,
@@ -115,7 +121,7 @@ public sealed record HarmonyServerOptions
             MaxAnswerBytes = settings.Server.AnswerBytesMaximum,
             MaxPendingRequests = settings.Limits.PendingRequestsMaximum,
             MaxPendingBytes = settings.Limits.PendingBytesMaximum,
-            LoggerFactory = database.LoggerFactory,
+            LoggerFactory = loggers,
         };
     }
 

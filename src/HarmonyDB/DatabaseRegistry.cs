@@ -17,10 +17,10 @@ namespace HarmonyDB;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
 {
-    private readonly ConcurrentDictionary<string, Lazy<IHarmonyDb>> _databases = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Lazy<OpenDatabase>> _databases = new(StringComparer.Ordinal);
 
     /// <summary>A database of a system, started if need be. A failure to start is remembered.</summary>
-    public static IHarmonyDb Open(ActorSystem system, string? database, ILoggerFactory? loggers)
+    public static OpenDatabase Open(ActorSystem system, string? database, ILoggerFactory? loggers)
     {
         ArgumentNullException.ThrowIfNull(system);
         DatabaseRegistry registry = new Provider().Apply(system);
@@ -31,17 +31,26 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
     /// <summary>The same, on a node that holds data.</summary>
     /// <exception cref="ConfigurationProblemException">This node holds none.</exception>
     public static HarmonyDb OpenMember(ActorSystem system, string? database, ILoggerFactory? loggers) =>
-        Open(system, database, loggers) as HarmonyDb ?? throw new ConfigurationProblemException(
+        Open(system, database, loggers).Database as HarmonyDb ?? throw new ConfigurationProblemException(
             $"This node holds no data, because {DatabaseSetup.From((ExtendedActorSystem)system, database).WhyDataless}. "
             + "Use HarmonyDb.Connect, or IHarmonyDb, which work on every node.");
 
-    private IHarmonyDb Start(string? database, ILoggerFactory? loggers)
+    /// <summary>The names of the databases' root actors, under <c>/user</c>.</summary>
+    public static IEnumerable<string> ActorNamesOf(ActorSystem system) => new Provider().Apply(system)._databases.Keys;
+
+    private OpenDatabase Start(string? database, ILoggerFactory? loggers)
     {
+        loggers = HostSetup.Of(system)?.Prepare(system) ?? loggers;
         var setup = DatabaseSetup.From(system, database);
-        return setup.WhyDataless is null ? StartMember(setup, loggers) : StartDataless(setup, loggers);
+        (IHarmonyDb started, Func<long, ResponseHeader> header) =
+            setup.WhyDataless is null ? StartMember(setup, loggers) : StartDataless(setup, loggers);
+        var shortage = new MemberShortage(system, setup, () => header(0).ClusterId != 0);
+        ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
+        shortage.Remind(new NodeLog(factory.CreateLogger(DatabaseScope.CategoryOf(database)), database));
+        return new OpenDatabase(started, setup.Settings, factory, shortage);
     }
 
-    private HarmonyDb StartMember(DatabaseSetup setup, ILoggerFactory? loggers)
+    private (IHarmonyDb, Func<long, ResponseHeader>) StartMember(DatabaseSetup setup, ILoggerFactory? loggers)
     {
         var node = LocalNode.Start(system, loggers, setup);
         var database = new HarmonyDb(node);
@@ -59,10 +68,10 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
             node.Completion.ContinueWith(_ => server.Tell(PoisonPill.Instance), TaskScheduler.Default);
         }
 
-        return database;
+        return (database, node.Header);
     }
 
-    private DatalessDatabase StartDataless(DatabaseSetup setup, ILoggerFactory? loggers)
+    private (IHarmonyDb, Func<long, ResponseHeader>) StartDataless(DatabaseSetup setup, ILoggerFactory? loggers)
     {
         HarmonySettings settings = setup.Settings;
         NodeRequirements.Prepare(system, setup, loggers).HoldsNoData(setup.WithOwnPaths(setup.WhyDataless!));
@@ -73,14 +82,15 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
                 .Where(member => member.HasRole(settings.Discovery.Role) && member.Status != MemberStatus.Down)
                 .Select(member => PeerAddress.Normalize($"{member.Address.Host}:{member.Address.Port}")));
         OnShutdown(_ => node.StopAsync());
-        return new DatalessDatabase(node, settings.Limits.RequestTimeout);
+        return (new DatalessDatabase(node, settings.Limits.RequestTimeout), node.Header);
     }
 
     // In a late phase, so that shards, persistent actors and the application's own tasks can still read and write.
     private void OnShutdown(Func<CoordinatedShutdown.Reason?, Task> stop)
     {
         var shutdown = CoordinatedShutdown.Get(system);
-        shutdown.AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "harmony-stop", async () =>
+        string phase = HostSetup.Of(system)?.StopPhase ?? CoordinatedShutdown.PhaseBeforeActorSystemTerminate;
+        shutdown.AddTask(phase, "harmony-stop", async () =>
         {
             await stop(shutdown.ShutdownReason).ConfigureAwait(false);
             return Done.Instance;
@@ -92,3 +102,11 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         public override DatabaseRegistry CreateExtension(ExtendedActorSystem system) => new(system);
     }
 }
+
+/// <summary>A database that was started, on a node with or without data.</summary>
+/// <param name="Database">Its API.</param>
+/// <param name="Settings">The settings that it runs with.</param>
+/// <param name="Loggers">Where it logs.</param>
+/// <param name="Shortage">The members that it is waiting for.</param>
+internal sealed record OpenDatabase(
+    IHarmonyDb Database, HarmonySettings Settings, ILoggerFactory Loggers, MemberShortage Shortage);

@@ -118,7 +118,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// <param name="loggers">As for <see cref="GetNamed"/>.</param>
     /// <inheritdoc cref="Get" path="/exception"/>
     public static IHarmonyDb Connect(ActorSystem system, string? database = null, ILoggerFactory? loggers = null) =>
-        DatabaseRegistry.Open(system, database, loggers);
+        DatabaseRegistry.Open(system, database, loggers).Database;
 
     /// <summary>Stops the node: what waits is answered, the store is made durable, the data folder is free afterwards.</summary>
     /// <exception cref="TimeoutException">It has not stopped within 10 s, as when its disk stands still.</exception>

@@ -28,10 +28,9 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
     /// <exception cref="ArgumentException">The name is invalid.</exception>
     public static DatabaseSetup From(ExtendedActorSystem system, string? database)
     {
-        if (database is not null && !NamePattern().IsMatch(database))
+        if (ProblemOfName(database) is { } problem)
         {
-            throw new ArgumentException(
-                $"\"{database}\" cannot name a database. Use 1 to 32 letters, digits, '-' and '_'.", nameof(database));
+            throw new ArgumentException(problem, nameof(database));
         }
 
         Config given = database is null ? system.Settings.Config : SectionOf(system.Settings.Config, database);
@@ -49,6 +48,11 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
             Problems = [.. setup.Problems.Distinct()],
         };
     }
+
+    /// <summary>Why a text cannot name a database; null if it can.</summary>
+    public static string? ProblemOfName(string? database) => database is null || NamePattern().IsMatch(database)
+        ? null
+        : $"\"{database}\" cannot name a database. Use 1 to 32 letters, digits, '-' and '_'.";
 
     /// <summary>A text that names settings under <c>harmony</c>, with the paths that they have for this database.</summary>
     public string WithOwnPaths(string text) =>

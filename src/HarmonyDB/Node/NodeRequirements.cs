@@ -30,11 +30,9 @@ internal static class NodeRequirements
     public static NodeLog Prepare(ExtendedActorSystem system, DatabaseSetup setup, ILoggerFactory? loggers)
     {
         HarmonySettings settings = setup.Settings;
-        bool hasPeers = HasPeers(settings) || setup.WhyDataless is not null;
-        string[] problems = [.. setup.Problems.Concat(ProblemsOf(system, setup, hasPeers)).Distinct()];
-        if (problems.Length > 0)
+        if (ProblemsOf(system, setup) is [_, ..] problems)
         {
-            throw new ConfigurationProblemException([.. problems.Select(setup.WithOwnPaths)]);
+            throw new ConfigurationProblemException(problems);
         }
 
         // Not in code: Akka.NET forgets serializers that were added there when another extension brings its defaults.
@@ -43,7 +41,7 @@ internal static class NodeRequirements
 
         // Sockets complete on the thread pool, which adds threads beyond its minimum only about once a second.
         ThreadPool.GetMinThreads(out int workers, out int completionPorts);
-        if ((hasPeers || settings.Joins) && workers < settings.MinPoolThreads)
+        if ((NeedsRemoting(setup) || settings.Joins) && workers < settings.MinPoolThreads)
         {
             ThreadPool.SetMinThreads(settings.MinPoolThreads, completionPorts);
         }
@@ -54,6 +52,10 @@ internal static class NodeRequirements
         RetryGateGuard.Start(system, TimeProvider.System, log);
         return log;
     }
+
+    /// <summary>All that is wrong with a database's setup in its system, each with its remedy.</summary>
+    public static IReadOnlyList<string> ProblemsOf(ExtendedActorSystem system, DatabaseSetup setup) =>
+        [.. setup.Problems.Concat(SystemProblemsOf(system, setup)).Distinct().Select(setup.WithOwnPaths)];
 
     /// <summary>Tells of the system's settings that a node runs with, but should not.</summary>
     public static void Warn(Config config, HarmonySettings settings, NodeLog log)
@@ -101,18 +103,20 @@ internal static class NodeRequirements
         long frameBytes = RemotingFrames.SizeBytes(system.Settings.Config);
         int largest = Math.Max(SnapshotSending.ChunkBytes, Math.Max(settings.Limits.RequestBytesMaximum, settings.Raft.AppendBytesMaximum));
         long needed = largest + LimitSettings.RequestOverheadBytes;
-        return frameBytes >= needed
-            ? null
-            : frameBytes == 0
+        return system.Provider.DefaultAddress.Host is null
             ? NoRemoting
+            : frameBytes >= needed
+            ? null
             : $"akka.remote.dot-netty.tcp.maximum-frame-size is {frameBytes} bytes; harmony.limits, harmony.raft and snapshots need at least {needed}. Raise it, or lower them.";
     }
 
     private static bool HasPeers(HarmonySettings settings) => settings.Members.Count > 1 || settings.Discovery.IsOn;
 
-    private static IEnumerable<string> ProblemsOf(ExtendedActorSystem system, DatabaseSetup setup, bool hasPeers)
+    private static bool NeedsRemoting(DatabaseSetup setup) => HasPeers(setup.Settings) || setup.WhyDataless is not null;
+
+    private static IEnumerable<string> SystemProblemsOf(ExtendedActorSystem system, DatabaseSetup setup)
     {
-        HarmonySettings settings = setup.Settings;
+        (HarmonySettings settings, bool hasPeers) = (setup.Settings, NeedsRemoting(setup));
         if (system.Name != settings.ActorSystemName)
         {
             yield return $"This ActorSystem is \"{system.Name}\", but harmony.cluster.actor-system is "
@@ -134,7 +138,7 @@ internal static class NodeRequirements
         }
 
         Address own = system.Provider.DefaultAddress;
-        if (hasPeers && (PeerProblemOf(system, settings) ?? (own.Host is null ? NoRemoting : null)) is { } problem)
+        if (hasPeers && PeerProblemOf(system, settings) is { } problem)
         {
             yield return problem;
         }

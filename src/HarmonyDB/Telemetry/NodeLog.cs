@@ -125,6 +125,10 @@ internal sealed partial class NodeLog
     [LoggerMessage(EventId = 9, Level = LogLevel.Information, Message = "Without a cluster; {Intention} {Members}")]
     public partial void MembersFound(string intention, string members);
 
+    /// <summary>The cluster has not bootstrapped, because members are missing.</summary>
+    [LoggerMessage(EventId = 42, Level = LogLevel.Warning, Message = "{Text}")]
+    public partial void WaitsForMembers(string text);
+
     /// <summary>A node without data has started.</summary>
     [LoggerMessage(
         EventId = 27,

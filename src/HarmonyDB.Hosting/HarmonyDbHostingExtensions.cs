@@ -1,0 +1,65 @@
+using Akka.Hosting;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>Embeds HarmonyDB in an ActorSystem of Akka.Hosting.</summary>
+public static class HarmonyDbHostingExtensions
+{
+    /// <summary>
+    /// Adds a database. The node takes its name and address from the ActorSystem, and the members from Akka.Cluster or
+    /// <see cref="HarmonyDbOptions.Members"/>; with neither it is a single local node. It starts before the
+    /// application's actors and stops after them, and adds the health check <c>akka.harmonydb[.NAME]</c>.
+    /// </summary>
+    /// <remarks>
+    /// Call it on every node, with or without data, and once for each database. Bad or conflicting settings fail the
+    /// host's start with one <see cref="ConfigurationProblemException"/> that lists them all; nothing is changed on
+    /// disk. <see cref="IHarmonyDb"/> is a service, keyed by name for a named database, if the callback of
+    /// <c>AddAkka</c> returns its builder; if it returns nothing, also call <c>services.AddHarmonyDb()</c>.
+    /// </remarks>
+    /// <param name="builder">The ActorSystem's builder.</param>
+    /// <param name="configure">Sets the options.</param>
+    /// <returns>The same builder.</returns>
+    public static AkkaConfigurationBuilder WithHarmonyDb(
+        this AkkaConfigurationBuilder builder, Action<HarmonyDbOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        var options = new HarmonyDbOptions();
+        configure?.Invoke(options);
+        HostedDatabases.Of(builder).Add(options);
+        return builder;
+    }
+
+    /// <summary>
+    /// Calls Akka.Hosting's <c>AddAkka</c>, and registers the services of the databases that
+    /// <see cref="WithHarmonyDb"/> adds. The compiler chooses this overload for a callback that returns its builder.
+    /// </summary>
+    /// <remarks>Akka.Hosting runs the callback after the container is built, too late to register a service.</remarks>
+    /// <param name="services">The host's services.</param>
+    /// <param name="actorSystemName">The name of the ActorSystem.</param>
+    /// <param name="builder">Configures the ActorSystem.</param>
+    /// <returns>The same services.</returns>
+    public static IServiceCollection AddAkka(
+        this IServiceCollection services,
+        string actorSystemName,
+        Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return services.AddAkka(actorSystemName, (akka, _) => builder(akka));
+    }
+
+    /// <inheritdoc cref="AddAkka(IServiceCollection, string, Func{AkkaConfigurationBuilder, AkkaConfigurationBuilder})"/>
+    public static IServiceCollection AddAkka(
+        this IServiceCollection services,
+        string actorSystemName,
+        Func<AkkaConfigurationBuilder, IServiceProvider, AkkaConfigurationBuilder> builder)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(builder);
+        DatabaseServices.Register(services);
+        services.AddHealthChecks();
+        return AkkaHostingExtensions.AddAkka(services, actorSystemName, (akka, provider) => builder(akka, provider));
+    }
+}

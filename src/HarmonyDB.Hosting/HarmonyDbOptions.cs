@@ -1,0 +1,69 @@
+using System.Text.Json;
+using Akka.Configuration;
+using HarmonyDB.Configuration;
+using HarmonyDB.Messages;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>One database of an ActorSystem. An option that is set overrides the HOCON setting that it names.</summary>
+public sealed class HarmonyDbOptions
+{
+    /// <summary>
+    /// The database's name: 1 to 32 letters, digits, '-' and '_'. It is the key of its <c>IHarmonyDb</c> service, and
+    /// its settings are under <c>harmony.databases.NAME</c>. Null, the default, is the unnamed database.
+    /// </summary>
+    public string? Name { get; set; }
+
+    /// <summary>
+    /// <c>data-dir</c>: where this node keeps its data, relative to the working directory. Default:
+    /// <c>harmony-data</c>, or <c>harmony-data-NAME</c>. A node without data does not create it.
+    /// </summary>
+    public string? DataDirectory { get; set; }
+
+    /// <summary>
+    /// <c>cluster.members</c>: the <c>host:port</c> of each member's remoting, in the same order on every node. A node
+    /// that is not listed holds no data. If it is empty, the default, the members come from Akka.Cluster.
+    /// </summary>
+    public IReadOnlyList<string> Members { get; set; } = [];
+
+    /// <summary><c>cluster.role</c>: the Akka.Cluster role of the nodes that hold data. Default: <c>harmony</c>.</summary>
+    public string? Role { get; set; }
+
+    /// <summary>
+    /// <c>cluster.expected-members</c>: how many nodes with the role vote; 1, 3, 5 or 7. A new cluster waits until as
+    /// many are up. Default: 3.
+    /// </summary>
+    public int? ExpectedMembers { get; set; }
+
+    /// <summary>
+    /// Further settings, as HOCON relative to the database's section, such as <c>limits.request-timeout = 10s</c>.
+    /// </summary>
+    public string? Hocon { get; set; }
+
+    /// <inheritdoc cref="HarmonyDbHostOptions.StopsHostOnFailure"/>
+    public bool StopsHostOnFailure { get; set; } = true;
+
+    /// <summary>The path of a database's section.</summary>
+    internal static string SectionOf(string? name) => name is null ? "harmony" : $"{DatabaseSetup.Databases}.{name}";
+
+    /// <summary>A text as a HOCON string.</summary>
+    internal static string Quote(string text) => JsonSerializer.Serialize(text);
+
+    /// <summary>The options as settings in the database's section.</summary>
+    /// <exception cref="ConfigurationProblemException"><see cref="Hocon"/> cannot be parsed.</exception>
+    internal Config ToConfig()
+    {
+        IEnumerable<string> members = Members.Select(address => PeerAddress.Normalize(address ?? "")).Select(address =>
+            $"{{ name = {Quote(DiscoverySettings.NameOf(address))}, raft-address = {Quote(address)} }}");
+        string options = $"""
+            {(DataDirectory is null ? "" : $"data-dir = {Quote(DataDirectory)}")}
+            {(Role is null ? "" : $"cluster.role = {Quote(Role)}")}
+            {(ExpectedMembers is null ? "" : $"cluster.expected-members = {ExpectedMembers}")}
+            {(Members.Count == 0 ? "" : $"cluster.members = [{string.Join(", ", members)}]")}
+            """;
+        Config section = HarmonyConfig.Parse(options).WithFallback(HarmonyConfig.Parse(Hocon ?? ""));
+        return section.IsEmpty
+            ? Config.Empty
+            : Enumerable.Reverse(SectionOf(Name).Split('.')).Aggregate(section, (inner, key) => inner.Root.AtKey(key));
+    }
+}

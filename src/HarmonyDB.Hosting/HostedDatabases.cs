@@ -1,0 +1,171 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.DependencyInjection;
+using Akka.Hosting;
+using Akka.Hosting.Logging;
+using HarmonyDB.Configuration;
+using HarmonyDB.Node;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>The databases that <c>WithHarmonyDb</c> added to one ActorSystem: checks them together, and starts them.</summary>
+internal sealed class HostedDatabases : Setup, IExtension
+{
+    private static readonly TimeSpan TerminateTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly AkkaConfigurationBuilder _builder;
+    private readonly SystemSettings _systemSettings;
+    private readonly List<HarmonyDbOptions> _databases = [];
+    private readonly List<string> _problems = [];
+    private readonly List<(string? Name, string User)> _required = [];
+    private readonly Lock _preparing = new();
+    private bool _isPrepared;
+
+    private HostedDatabases(AkkaConfigurationBuilder builder)
+    {
+        _builder = builder;
+        _systemSettings = new SystemSettings(builder);
+        builder.AddSetup(this).AddSetup(new HostSetup(Prepare, ShutdownOrder.StopDatabases)).WithExtension<Starter>();
+    }
+
+    /// <summary>The names of the databases; null is the unnamed one.</summary>
+    public IReadOnlyList<string?> Names => [.. _databases.Select(database => database.Name)];
+
+    /// <summary>Those of a builder.</summary>
+    public static HostedDatabases Of(AkkaConfigurationBuilder builder) =>
+        builder.Setups.OfType<HostedDatabases>().FirstOrDefault() ?? new HostedDatabases(builder);
+
+    /// <summary>Those of a system; null if <c>WithHarmonyDb</c> was not called.</summary>
+    public static HostedDatabases? Of(ActorSystem system) => SetupOf<HostedDatabases>(system);
+
+    /// <summary>A database's name, for messages.</summary>
+    public static string Describe(string? name) => name is null ? "the unnamed database" : $"the database \"{name}\"";
+
+    /// <summary>Adds a database. What is wrong with it is reported at the start, with all other problems.</summary>
+    public void Add(HarmonyDbOptions options)
+    {
+        string? name = options.Name;
+        if ((DatabaseSetup.ProblemOfName(name) ?? (Names.Contains(name) ? AddedTwice(name) : null)) is { } problem)
+        {
+            _problems.Add(problem);
+            return;
+        }
+
+        try
+        {
+            _builder.AddHocon(options.ToConfig(), HoconAddMode.Prepend);
+        }
+        catch (ConfigurationProblemException e)
+        {
+            _problems.Add($"HarmonyDbOptions.Hocon of {Describe(name)}: {e.Message}");
+        }
+
+        _databases.Add(options);
+        _systemSettings.AddFor(name);
+        _builder.WithHealthCheck(
+            name is null ? "akka.harmonydb" : $"akka.harmonydb.{name}",
+            (system, _, cancellationToken) =>
+            {
+                OpenDatabase open = DatabaseRegistry.Open(system, name, null);
+                return new HarmonyDbHealthCheck(open.Database, open.Shortage.Describe)
+                    .CheckHealthAsync(new HealthCheckContext(), cancellationToken);
+            },
+            tags: ["akka", "harmonydb", "ready"]);
+    }
+
+    /// <summary>Reports a problem at the start, unless a database was added by then.</summary>
+    /// <param name="name">The database.</param>
+    /// <param name="user">The call that needs it.</param>
+    public void Require(string? name, string user) => _required.Add((name, user));
+
+    private static string AddedTwice(string? name) =>
+        $"The host adds {Describe(name)} twice. Remove one call of WithHarmonyDb or AddHarmonyDb, or give each "
+        + "database its own HarmonyDbOptions.Name.";
+
+    private static T? SetupOf<T>(ActorSystem system)
+        where T : Setup => system.Settings.Setup.Get<T>() is { HasValue: true } setup ? setup.Value : null;
+
+    private static T? ServiceOf<T>(ActorSystem system)
+        where T : class => SetupOf<DependencyResolverSetup>(system)?.DependencyResolver.GetService(typeof(T)) as T;
+
+    private ILoggerFactory? Prepare(ExtendedActorSystem system)
+    {
+        lock (_preparing)
+        {
+            if (!_isPrepared && ProblemsOf(system) is [_, ..] problems)
+            {
+                throw new ConfigurationProblemException(problems);
+            }
+
+            _isPrepared = true;
+            return SetupOf<LoggerFactorySetup>(system)?.LoggerFactory;
+        }
+    }
+
+    private string[] ProblemsOf(ExtendedActorSystem system)
+    {
+        // Only now, so that they rank below all of the application's settings, in whatever order those were added.
+        foreach (string? name in Names)
+        {
+            system.Settings.InjectTopLevelFallback(HarmonyConfig.Parse($$"""
+                {{HarmonyDbOptions.SectionOf(name)}} {
+                  data-dir = "harmony-data{{(name is null ? "" : $"-{name}")}}"
+                  cluster.actor-system = "{{system.Name}}"
+                }
+                """));
+        }
+
+        DatabaseSetup[] setups = [.. Names.Select(name => DatabaseSetup.From(system, name))];
+        bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;
+        IEnumerable<string> problems =
+        [
+            .. _problems,
+            .. hasOwnSystem && Names.Contains(null) ? [AddedTwice(null)] : Array.Empty<string>(),
+            .. from need in _required
+               where !Names.Contains(need.Name)
+               select $"{need.User} needs {Describe(need.Name)}. Add it with WithHarmonyDb.",
+            .. setups.SelectMany(setup => NodeRequirements.ProblemsOf(system, setup)),
+            .. from setup in setups
+               where setup is { WhyDataless: null, Settings.DataDirectory.Length: > 0 }
+               group $"{HarmonyDbOptions.SectionOf(setup.Settings.DatabaseName)}.data-dir"
+                   by Path.TrimEndingDirectorySeparator(setup.Settings.DataDirectory) into same
+               where same.Count() > 1
+               select $"{string.Join(" and ", same)} are the same, {same.Key}. Give each database its own directory.",
+            .. _systemSettings.ConflictsOf(system, setups),
+        ];
+        return [.. problems.Distinct()];
+    }
+
+    private HostedDatabases Start(ExtendedActorSystem system)
+    {
+        try
+        {
+            Prepare(system);
+            ShutdownOrder.StopActorsFirst(system);
+            foreach (HarmonyDbOptions options in _databases)
+            {
+                if (HarmonyDb.Connect(system, options.Name) is HarmonyDb node && options.StopsHostOnFailure)
+                {
+                    HarmonyDbHostedService.StopOnFailure(node, ServiceOf<IHostApplicationLifetime>(system));
+                }
+            }
+
+            return this;
+        }
+        catch
+        {
+            // The host never gets this system, and so cannot wait until it has freed its port and directories.
+            system.Terminate().Wait(TerminateTimeout);
+            throw;
+        }
+    }
+
+    // An extension starts with the ActorSystem: before all of the application's actors, wherever those were added.
+    private sealed class Starter : ExtensionIdProvider<HostedDatabases>
+    {
+        public override HostedDatabases CreateExtension(ExtendedActorSystem system) => Of(system)!.Start(system);
+    }
+}

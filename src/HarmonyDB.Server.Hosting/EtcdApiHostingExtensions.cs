@@ -1,0 +1,49 @@
+using Akka;
+using Akka.Actor;
+using Akka.Hosting;
+using HarmonyDB.Configuration;
+using HarmonyDB.Server;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>Serves an embedded database to etcd's clients.</summary>
+public static class EtcdApiHostingExtensions
+{
+    /// <summary>
+    /// Serves a database of <c>WithHarmonyDb</c> to <c>etcdctl</c>, <c>harmony</c> and all other etcd v3 clients, on a
+    /// node with or without data. Its settings under <c>server</c> apply: an address other than loopback needs TLS, or
+    /// <c>server.insecure = on</c>. If the port is taken, the host's start fails with a <see cref="ListenException"/>.
+    /// </summary>
+    /// <param name="builder">The ActorSystem's builder.</param>
+    /// <param name="clientUrl">
+    /// <c>server.client-urls</c>: where the server listens, and what clients are told. Null, the default, leaves that
+    /// to the settings; if they name no address, it listens at 127.0.0.1:2379.
+    /// </param>
+    /// <param name="database">The database's name; null for the unnamed one.</param>
+    /// <returns>The same builder.</returns>
+    public static AkkaConfigurationBuilder WithEtcdApi(
+        this AkkaConfigurationBuilder builder, string? clientUrl = null, string? database = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        HostedDatabases.Of(builder).Require(database, nameof(WithEtcdApi));
+        if (clientUrl is not null && DatabaseSetup.ProblemOfName(database) is null)
+        {
+            string path = $"{HarmonyDbOptions.SectionOf(database)}.server.client-urls";
+            builder.AddHocon(HarmonyConfig.Parse($"{path} = [{HarmonyDbOptions.Quote(clientUrl)}]"), HoconAddMode.Prepend);
+        }
+
+        return builder.AddStartup((system, _) => ServeAsync(system, database));
+    }
+
+    private static async Task ServeAsync(ActorSystem system, string? database)
+    {
+        OpenDatabase open = DatabaseRegistry.Open(system, database, null);
+        HarmonyServer server = await HarmonyServer
+            .StartAsync(open.Database, HarmonyServerOptions.From(open.Settings, open.Loggers)).ConfigureAwait(false);
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceUnbind, "harmony-etcd-api", async () =>
+        {
+            await server.DisposeAsync().ConfigureAwait(false);
+            return Done.Instance;
+        });
+    }
+}

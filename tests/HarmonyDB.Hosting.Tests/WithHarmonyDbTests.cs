@@ -1,0 +1,269 @@
+using System.Net;
+using System.Net.Sockets;
+using Akka.Actor;
+using Akka.Cluster.Hosting;
+using Akka.Cluster.Hosting.SBR;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Server;
+using HarmonyDB.Testing;
+using HarmonyDB.Tests;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Xunit;
+using static HarmonyDB.Hosting.Tests.TestHosts;
+
+namespace HarmonyDB.Hosting.Tests;
+
+/// <summary>Databases in an ActorSystem of Akka.Hosting.</summary>
+public sealed class WithHarmonyDbTests : IAsyncLifetime
+{
+    private const int Timeout = 120_000;
+
+    private static readonly byte[] Key = "k"u8.ToArray();
+
+    private readonly TestHosts _hosts = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _hosts.DisposeAsync();
+
+    [Fact(Timeout = Timeout)]
+    public async Task WithoutRemoting_EachDatabaseIsALocalNode_InItsDefaultDirectory()
+    {
+        string before = Environment.CurrentDirectory;
+        Environment.CurrentDirectory = _hosts.Root;
+        IHost host;
+        try
+        {
+            host = await _hosts.StartAsync(akka => akka
+                .WithHarmonyDb()
+                .WithHarmonyDb(db => db.Name = "orders")
+                .WithHarmonyDb(db => db.Name = "late")
+                .AddHocon("harmony.databases.late.data-dir = appended", HoconAddMode.Append));
+        }
+        finally
+        {
+            Environment.CurrentDirectory = before;
+        }
+
+        await host.Services.GetRequiredKeyedService<IHarmonyDb>("orders").PutAsync(Key, Key);
+
+        Assert.Null(await Database(host).GetAsync(Key));
+        Assert.NotNull(await host.Services.GetRequiredKeyedService<HarmonyDb>("orders").GetAsync(Key));
+        Assert.Equal(
+            ["appended", "harmony-data", "harmony-data-orders"],
+            Directory.GetDirectories(_hosts.Root).Select(Path.GetFileName).Order());
+        Assert.Equal(HealthStatus.Healthy, (await HealthAsync(host, "akka.harmonydb.orders")).Status);
+        Assert.Contains(_hosts.Log.Events, e => e.Category == "HarmonyDB.orders");
+        var unknown = Assert.Throws<InvalidOperationException>(() => host.Services.GetKeyedService<IHarmonyDb>("order"));
+        Assert.Contains("\"orders\"", unknown.Message, StringComparison.Ordinal);
+    }
+
+    [Fact(Timeout = Timeout)]
+    public async Task InAkkaCluster_NodesWaitForTheirMembersAndSaySo_AndAllUseTheDatabase()
+    {
+        IReadOnlyList<int> ports = FreePorts.Take(5);
+        var etcd = new Uri($"http://127.0.0.1:{ports[4]}");
+        IHost first = await StartAsync(0, "harmony");
+        IHost web = await _hosts.StartAsync(akka =>
+            InCluster(akka.WithHarmonyDb(_hosts.In("web")), ports[3], ports[0], "web").WithEtcdApi(etcd.ToString()));
+
+        const string Shortage = "role \"harmony\": 1 of 3 are up. Start 2 more with that role, or set "
+            + "harmony.cluster.expected-members = 1";
+        await Poll.UntilAsync("both health checks name the shortage", async () =>
+            (await Task.WhenAll(HealthAsync(first), HealthAsync(web))).All(health =>
+                health.Status == HealthStatus.Degraded && health.Description!.Contains(Shortage, StringComparison.Ordinal)));
+        await Poll.UntilAsync("the log does", () => _hosts.Log.Events.Any(e => e.Id.Name == "WaitsForMembers"));
+
+        await Task.WhenAll(StartAsync(1, "harmony"), StartAsync(2, "harmony"));
+        await Database(web).PutAsync(Key, Key);
+
+        Assert.NotNull(await Database(first).GetAsync(Key));
+        using var http = new HttpClient();
+        using var range = new StringContent("""{"key":"aw=="}""");
+        using HttpResponseMessage response = await http.PostAsync(new Uri(etcd, "/v3/kv/range"), range);
+        Assert.Contains("\"value\":\"aw==\"", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Equal(["0", "1", "2"], Directory.GetDirectories(_hosts.Root).Select(Path.GetFileName).Order());
+        Assert.All([first, web], host =>
+        {
+            var config = host.Services.GetRequiredService<ActorSystem>().Settings.Config;
+            Assert.Equal("harmony", config.GetString("akka.cluster.split-brain-resolver.keep-majority.role"));
+            Assert.Equal(17 << 20, config.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size"));
+        });
+
+        Task<IHost> StartAsync(int node, string role) => _hosts.StartAsync(
+            akka => InCluster(akka, ports[node], ports[0], role).WithHarmonyDb(_hosts.In($"{node}")));
+    }
+
+    [Fact(Timeout = Timeout)]
+    public async Task ListedMembers_HoldTheData_AndTheResolverGetsNoRole()
+    {
+        IReadOnlyList<int> ports = FreePorts.Take(2);
+        IHost[] nodes = await Task.WhenAll(ports.Select(port => _hosts.StartAsync(akka => akka
+            .WithRemoting("127.0.0.1", port)
+            .WithHarmonyDb(_hosts.In($"{port}", db => db.Members = [$"127.0.0.1:{ports[0]}"])))));
+
+        await Database(nodes[1]).PutAsync(Key, Key);
+
+        Assert.NotNull(await nodes[0].Services.GetRequiredService<HarmonyDb>().GetAsync(Key));
+        Assert.Throws<ConfigurationProblemException>(nodes[1].Services.GetRequiredService<HarmonyDb>);
+        Assert.False(nodes[0].Services.GetRequiredService<ActorSystem>().Settings.Config
+            .HasPath("akka.cluster.split-brain-resolver.keep-majority.role"));
+    }
+
+    [Fact(Timeout = Timeout)]
+    public async Task BadSettings_FailTheHostWithOneError_BeforeAnyActorOrFile()
+    {
+        int port = FreePorts.Take(1)[0];
+        bool hasActors = false;
+        IHost host = _hosts.Build(akka => akka
+            .WithActors((_, _) => hasActors = true)
+            .WithRemoting(new RemoteOptions { HostName = "127.0.0.1", Port = port, MaxFrameSize = 128_000 })
+            .WithClustering(new() { Roles = ["harmony"], SplitBrainResolver = new KeepMajorityOption { Role = "web" } })
+            .AddHocon("akka.remote.use-passive-connections = on", HoconAddMode.Prepend)
+            .WithHarmonyDb(_hosts.In("a"))
+            .WithHarmonyDb(_hosts.In("b"))
+            .WithHarmonyDb(_hosts.In("a", db => (db.Name, db.ExpectedMembers) = ("orders", 2)))
+            .WithHarmonyDb(_hosts.In("c", db => (db.Name, db.Hocon) = ("broken", "raft {")))
+            .WithHarmonyDb(db => db.Name = "a/b")
+            .WithEtcdApi(database: "absent")
+            .AddHocon("akka.remote.dot-netty.tcp.connection-timeout = 9s", HoconAddMode.Append));
+
+        var failure = await Assert.ThrowsAsync<ConfigurationProblemException>(() => host.StartAsync());
+
+        string[] expected =
+        [
+            "the unnamed database twice",
+            "Hocon of the database \"broken\"",
+            "\"a/b\" cannot name a database",
+            "WithEtcdApi needs the database \"absent\"",
+            "akka.remote.dot-netty.tcp.maximum-frame-size is 128000",
+            "harmony.databases.orders.cluster.expected-members is 2",
+            "harmony.data-dir and harmony.databases.orders.data-dir are the same",
+            "akka.remote.dot-netty.tcp.connection-timeout is 9s",
+            "akka.remote.use-passive-connections is on",
+            "akka.cluster.split-brain-resolver.keep-majority.role is \"web\"",
+        ];
+        Assert.All(expected, text => Assert.Contains(text, failure.Message, StringComparison.Ordinal));
+        Assert.All(failure.Problems, problem => Assert.Contains(expected, problem.Contains));
+        Assert.False(hasActors);
+        Assert.Empty(Directory.GetFileSystemEntries(_hosts.Root));
+        using var free = new TcpListener(IPAddress.Loopback, port);
+        free.Start();
+    }
+
+    [Fact(Timeout = Timeout)]
+    public async Task FailedStart_FailsTheHostWithItsReason_AndFreesTheOtherDatabases()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_hosts.Root, "file"), "");
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+
+        await Assert.ThrowsAsync<DataFolderException>(() => _hosts.StartAsync(akka => akka
+            .WithHarmonyDb(_hosts.In("a")).WithHarmonyDb(_hosts.In("file", db => db.Name = "b"))));
+        await Assert.ThrowsAsync<ListenException>(() => _hosts.StartAsync(akka => akka
+            .WithHarmonyDb(_hosts.In("a")).WithEtcdApi($"http://{taken.LocalEndpoint}")));
+
+        await Database(await _hosts.StartAsync(akka => akka.WithHarmonyDb(_hosts.In("a")))).PutAsync(Key, Key);
+    }
+
+    [Theory(Timeout = Timeout)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Actors_CanWriteFromTheirStartToTheirStop(bool addsServicesFirst)
+    {
+        var written = new TaskCompletionSource<long>();
+        IHost host = _hosts.BuildWith(services =>
+        {
+            _ = addsServicesFirst ? services.AddHarmonyDb() : services;
+            services.AddAkka("shop", akka =>
+            {
+                akka.WithActors((system, _, resolver) => system.ActorOf(resolver.Props<WritingActor>(written)));
+                akka.WithHarmonyDb(_hosts.In("a"));
+            });
+            _ = addsServicesFirst ? services : services.AddHarmonyDb();
+        });
+
+        await host.StartAsync();
+        await host.StopAsync();
+
+        Assert.Equal(3, await written.Task);
+        Assert.False((await host.Services.GetRequiredService<HarmonyDb>().Completion).Failed);
+    }
+
+    [Fact(Timeout = Timeout)]
+    public async Task NodeFails_TheHostStops_WithAnExitCode()
+    {
+        IHost host = await _hosts.StartAsync(akka => akka.WithHarmonyDb(_hosts.In("a")));
+        await Database(host).PutAsync(Key, Key);
+        try
+        {
+            host.Services.GetRequiredService<ActorSystem>().ActorSelection("/user/harmony/log").Tell(PoisonPill.Instance);
+            await host.WaitForShutdownAsync();
+
+            Assert.Equal(1, Environment.ExitCode);
+            Assert.Equal(HealthStatus.Unhealthy, (await HealthAsync(host)).Status);
+        }
+        finally
+        {
+            Environment.ExitCode = 0;
+        }
+    }
+
+    [Theory(Timeout = Timeout)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ResolvingInsideTheCallback_FailsAtOnce(bool usesAddHarmonyDb)
+    {
+        IHost host = _hosts.BuildWith(services => (usesAddHarmonyDb ? services.AddHarmonyDb() : services)
+            .AddAkka("shop", (akka, provider) =>
+            {
+                _ = usesAddHarmonyDb ? akka : akka.WithHarmonyDb(_hosts.In("a"));
+                provider.GetRequiredService<IHarmonyDb>();
+                return akka;
+            }));
+
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync());
+
+        Assert.Contains("callback of AddAkka", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void AddHarmonyDb_Twice_Throws() =>
+        Assert.Throws<InvalidOperationException>(() => new ServiceCollection().AddHarmonyDb().AddHarmonyDb());
+
+    [Fact]
+    public void Hosting_DoesNotNeedAspNetCore() => Assert.DoesNotContain(
+        typeof(HarmonyDbOptions).Assembly.GetReferencedAssemblies(),
+        assembly => assembly.Name is "HarmonyDB.Server" || assembly.Name!.Contains("AspNetCore", StringComparison.Ordinal));
+
+    private static IHarmonyDb Database(IHost host) => host.Services.GetRequiredService<IHarmonyDb>();
+
+    private static async Task<HealthReportEntry> HealthAsync(IHost host, string name = "akka.harmonydb") =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Name == name))
+            .Entries[name];
+
+    private sealed class WritingActor(IHarmonyDb database, TaskCompletionSource<long> written) : ReceiveActor
+    {
+        protected override void PreStart() => Write();
+
+        protected override void PostStop()
+        {
+            try
+            {
+                written.SetResult(Write());
+            }
+            catch (HarmonyException e)
+            {
+                written.SetException(e);
+            }
+        }
+
+        private long Write() => database.PutAsync(Key, Key).GetAwaiter().GetResult().Header.Revision;
+    }
+}
