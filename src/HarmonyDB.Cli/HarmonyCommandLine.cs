@@ -4,9 +4,12 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands;
+using HarmonyDB.Cli.Commands.Bench;
+using HarmonyDB.Cli.Commands.Coordination;
 using HarmonyDB.Cli.Commands.Export;
 using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Commands.Leases;
+using HarmonyDB.Cli.Commands.Maintenance;
 using HarmonyDB.Cli.Commands.Members;
 using HarmonyDB.Cli.Commands.Snapshots;
 using HarmonyDB.Cli.Commands.StoreTools;
@@ -50,6 +53,8 @@ internal sealed class HarmonyCommandLine
         Add(lease, new LeaseTimeToLiveCommand(host, _globals));
         Add(lease, new LeaseListCommand(host, _globals));
         Add(lease, new LeaseKeepAliveCommand(host, _globals));
+        Add(_root, new LockCommand(host, _globals));
+        Add(_root, new ElectCommand(host, _globals));
         Add(_root, new CompactCommand(host, _globals));
         Add(_root, new ImportCommand(host, _globals));
         Add(_root, new ExportCommand(host, _globals));
@@ -59,9 +64,17 @@ internal sealed class HarmonyCommandLine
         Add(member, new MemberListCommand(host, _globals));
         Add(member, new MemberAddCommand(host, _globals));
         Add(member, new MemberPromoteCommand(host, _globals));
+        Add(member, new MemberUpdateCommand(host, _globals));
         Add(member, new MemberRemoveCommand(host, _globals));
         Add(member, new MemberReplaceCommand(host, _globals));
         Add(_root, new MoveLeaderCommand(host, _globals));
+        var alarm = new Command("alarm", "List and clear alarms.");
+        _root.Add(alarm);
+        Add(alarm, new AlarmCommand(host, _globals, disarms: false));
+        Add(alarm, new AlarmCommand(host, _globals, disarms: true));
+        Add(_root, new DefragCommand(host, _globals));
+        Add(_root, new HashKvCommand(host, _globals));
+        Add(_root, new BenchCommand(host, _globals));
         var upgrade = new Command("upgrade", "Upgrades of a running cluster.");
         _root.Add(upgrade);
         Add(upgrade, new UpgradeFinalizeCommand(host, _globals));
@@ -141,7 +154,7 @@ internal sealed class HarmonyCommandLine
         {
             return await result.InvokeAsync(configuration, cancellationToken);
         }
-        catch (IOException exception)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // Of help, remarks and progress: results and files have clearer words.
             _host.Terminal.WriteError(exception.Message);

@@ -32,7 +32,7 @@ internal sealed class NodeProcessSetup
             _output.Drain(MaxDrainTime / 4);
             writeError(bytes);
         });
-        Console.SetOut(_output);
+        Console.SetOut(new EscapingWriter(_output));
         Console.SetError(_error);
 
         // Setting a colour writes to the terminal directly, and would block there.

@@ -8,7 +8,7 @@ namespace HarmonyDB.Cli.Tests;
 public sealed class CommandLineTests
 {
     [Theory]
-    [InlineData("put a", "'VALUE' missing")]
+    [InlineData("put a", "VALUE is missing")]
     [InlineData("pu a b", "'pu'")]
     [InlineData("get a --timeout 5", "'5' is not a duration")]
     [InlineData("get a --endpoints ftp://x:1", "'ftp://x:1' is not an endpoint")]
@@ -24,7 +24,7 @@ public sealed class CommandLineTests
     [InlineData("put caf\ufffd 1", "KEY has bytes that are not UTF-8")]
     [InlineData("put a caf\ufffd", "with --hex")]
     [InlineData("import f --key-field 0", "counts from 1")]
-    [InlineData("import f --key-field x", "counts from 1")]
+    [InlineData("import f --value-field -1", "counts from 1")]
     [InlineData("import f --concurrency 0", "--concurrency")]
     [InlineData("import f --prefix caf\ufffd/", "--prefix has bytes that are not UTF-8")]
     [InlineData("import f --delimiter \ufffd", "--delimiter has bytes that are not UTF-8")]

@@ -30,6 +30,9 @@ internal sealed class CommandRun
 
     public bool IsInteractive { get; set; }
 
+    /// <summary>Whether the command talks to real nodes instead of <see cref="ClientFor"/>.</summary>
+    public bool UsesSockets { get; set; }
+
     /// <summary>Cancelled by Ctrl+C.</summary>
     public CancellationToken Stopping { get; set; }
 
@@ -74,6 +77,7 @@ internal sealed class CommandRun
         LastTls = options.Tls;
         LastEndpoints = [.. options.Endpoints.Select(endpoint => new Uri(endpoint))];
         LastTimeout = options.RequestTimeout;
-        return new EtcdClient(options with { RequestTimeout = TimeSpan.FromMinutes(1) }, ClientFor(LastEndpoints[0]));
+        options = options with { RequestTimeout = TimeSpan.FromMinutes(1) };
+        return UsesSockets ? new EtcdClient(options) : new EtcdClient(options, ClientFor(LastEndpoints[0]));
     }
 }

@@ -174,6 +174,7 @@ internal sealed class FakeCluster : HttpMessageHandler
         EtcdMethods.MemberAdd => [Add(Etcd.MemberAddRequest.Parser.ParseFrom(request))],
         EtcdMethods.MemberPromote => [Promote(Etcd.MemberPromoteRequest.Parser.ParseFrom(request))],
         EtcdMethods.MemberRemove => [Remove(Etcd.MemberRemoveRequest.Parser.ParseFrom(request).ID)],
+        EtcdMethods.MemberUpdate => [Update(Etcd.MemberUpdateRequest.Parser.ParseFrom(request))],
         EtcdMethods.MoveLeader => [Move(Etcd.MoveLeaderRequest.Parser.ParseFrom(request).TargetID)],
         _ => throw new GrpcStatusException(GrpcStatusCode.Unimplemented, path),
     };
@@ -272,6 +273,13 @@ internal sealed class FakeCluster : HttpMessageHandler
 
         var index = Members.FindIndex(m => m.Id == request.ID);
         Members[index] = Members[index] with { IsLearner = false };
+        return new() { Members = { WireMembers } };
+    }
+
+    private Etcd.MemberUpdateResponse Update(Etcd.MemberUpdateRequest request)
+    {
+        int index = Members.FindIndex(m => m.Id == request.ID);
+        Members[index] = Members[index] with { RaftAddress = request.PeerURLs[0]["tcp://".Length..] };
         return new() { Members = { WireMembers } };
     }
 

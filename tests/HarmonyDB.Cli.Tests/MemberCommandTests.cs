@@ -59,11 +59,11 @@ public sealed class MemberCommandTests
     }
 
     [Fact]
-    public async Task Remove_WhatIsNoId_IsAUsageErrorThatSaysWhereIdsAre()
+    public async Task Remove_UnknownName_IsNotFoundAndListsTheNames()
     {
         var run = await CommandRun.OfAsync(new FakeCluster(), "member", "remove", "n2");
-        Assert.Equal(ExitCode.Usage, run.ExitCode);
-        Assert.Contains("harmony member list", run.Error, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.NotFound, run.ExitCode);
+        Assert.Contains("one of n1", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -17,7 +17,7 @@ public sealed class SnapshotCommandTests : IDisposable
         client.Snapshot.Add([1, 2, 3]);
         var run = await CommandRun.OfAsync(client, "snapshot", "save", Path.Combine(_folder, "a.snapshot"));
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("no snapshot", run.Error, StringComparison.Ordinal);
+        Assert.Contains("not a valid snapshot", run.Error, StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(_folder));
     }
 

@@ -1,3 +1,4 @@
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Server.Client;
 
@@ -29,6 +30,13 @@ internal sealed record CommandHost(
         StandardOutputStream.Open,
         TimeProvider.System,
         OutputReader.Gone);
+
+    /// <summary>Opens standard output for binary data.</summary>
+    /// <exception cref="CommandException">It is a terminal.</exception>
+    public Stream OpenBinaryOutput() => Terminal.IsInteractive
+        ? throw new CommandException(
+            ExitCode.Usage, "binary data is not written to a terminal", "redirect the output, or name a file")
+        : OpenOutput();
 
     /// <summary>Creates a client for some nodes; <paramref name="timeout"/> bounds each request.</summary>
     /// <exception cref="ArgumentException">A TLS file cannot be used.</exception>

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Globalization;
 
 namespace HarmonyDB.Cli.CommandLine;
@@ -5,7 +6,28 @@ namespace HarmonyDB.Cli.CommandLine;
 /// <summary>Durations as the command line writes them: <c>250ms</c>, <c>5s</c>, <c>2m</c>.</summary>
 internal static class Durations
 {
-    /// <summary>Parses a positive duration of at most one hour; a number without a unit is refused, since nobody can guess it.</summary>
+    /// <summary>Creates an option that takes a duration.</summary>
+    public static Option<TimeSpan> Option(string name, string description) => new(name)
+    {
+        Description = description,
+        HelpName = "DURATION",
+        CustomParser = result =>
+        {
+            string text = result.Tokens[0].Value;
+            if (!TryParse(text, out TimeSpan duration))
+            {
+                result.AddError($"'{text}' is not a duration; write it as 500ms, 5s or 1m (at most 60m).");
+            }
+
+            return duration;
+        },
+    };
+
+    /// <summary>The value of such an option, or <paramref name="standard"/> if it was not given.</summary>
+    public static TimeSpan GetValue(this ParseResult result, Option<TimeSpan> option, TimeSpan standard) =>
+        result.GetResult(option) is null ? standard : result.GetValue(option);
+
+    /// <summary>Parses a positive duration of at most one hour. The unit is required.</summary>
     public static bool TryParse(string text, out TimeSpan duration)
     {
         duration = default;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Server.Client;
@@ -42,13 +41,8 @@ internal sealed class GlobalOptions
                 return text;
             },
         };
-        _timeout = new Option<TimeSpan>("--timeout")
-        {
-            Description = "How long to wait for each answer, such as 500ms, 5s or 1m. [default: 5s]",
-            HelpName = "DURATION",
-            Recursive = true,
-            CustomParser = ParseTimeout,
-        };
+        _timeout = Durations.Option("--timeout", "The deadline of each request, such as 500ms or 1m. [default: 5s]");
+        _timeout.Recursive = true;
         _writeOut = new Option<string>("--write-out", "-w")
         {
             Description = "table for people; json for programs, with keys and values in base64 as etcd has them.",
@@ -92,7 +86,7 @@ internal sealed class GlobalOptions
     }
 
     /// <summary>The bound of each request.</summary>
-    public TimeSpan Timeout(ParseResult result) => result.GetResult(_timeout) is null ? DefaultTimeout : result.GetValue(_timeout);
+    public TimeSpan Timeout(ParseResult result) => result.GetValue(_timeout, DefaultTimeout);
 
     /// <summary>How results are to be printed.</summary>
     public OutputFormat Format(ParseResult result) => result.GetValue(_writeOut) == "json" ? OutputFormat.Json : OutputFormat.Table;
@@ -151,16 +145,5 @@ internal sealed class GlobalOptions
         }
 
         return endpoints;
-    }
-
-    private static TimeSpan ParseTimeout(ArgumentResult result)
-    {
-        if (Durations.TryParse(result.Tokens[0].Value, out var timeout))
-        {
-            return timeout;
-        }
-
-        result.AddError($"'{result.Tokens[0].Value}' is not a duration; write it as 500ms, 5s or 1m (at most 60m).");
-        return default;
     }
 }

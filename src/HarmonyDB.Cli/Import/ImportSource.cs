@@ -65,6 +65,12 @@ internal sealed class ImportSource(Func<Stream> open, ImportOptions options, Imp
 
         ReadOnlySpan<byte> sample = text.Buffered.Span;
         RejectOwnFormats(sample);
+        if (options.Delimiter is null && JsonLayout.FollowsComment(sample))
+        {
+            throw new CommandException(
+                ExitCode.Usage, "the input is JSON below a comment or a code fence", "remove the lines around the JSON");
+        }
+
         IEnumerable<ImportItem> items = options.Delimiter is null && JsonLayout.Detect(sample) is { } layout
             ? new JsonRecordReader(text, layout, options, warnings).Read()
             : new TableRecordReader(text, options, warnings).Read();

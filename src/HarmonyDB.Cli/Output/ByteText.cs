@@ -17,7 +17,10 @@ internal static class ByteText
     /// </summary>
     public static string ForLine(ReadOnlySpan<byte> bytes) => TryDecode(bytes, out var text) && !HasControl(text, "") ? text : Quote(bytes);
 
-    /// <summary>For a value that is all of the output: as <see cref="ForLine"/>, but line breaks and tabs stand for themselves too.</summary>
+    /// <inheritdoc cref="ForLine(ReadOnlySpan{byte})"/>
+    public static string ForLine(string text) => HasControl(text, "") ? Quote(Encoding.UTF8.GetBytes(text)) : text;
+
+    /// <summary>For a value that is all of the output: as <see cref="ForLine(string)"/>, but line breaks and tabs stand for themselves too.</summary>
     public static string ForWhole(ReadOnlySpan<byte> bytes) => TryDecode(bytes, out var text) && !HasControl(text, "\n\r\t") ? text : Quote(bytes);
 
     /// <summary>As <see cref="ForWhole"/>, but a lone CR, which overwrites the line, is escaped too.</summary>

@@ -18,8 +18,19 @@ internal static class JsonReport
         Header(json, result.Header);
     });
 
-    /// <summary>The answer to a read.</summary>
-    public static string Range(RangeResult result) => Write(json => Fields(json, result));
+    /// <summary>The beginning of a read's result, up to its first key.</summary>
+    public static string RangeStart(ResponseHeader header) => Done(header)[..^1] + ",\"kvs\":[";
+
+    /// <summary>One page of keys, separated by commas.</summary>
+    public static string RangePage(IEnumerable<KeyValue> pairs) =>
+        string.Join(',', pairs.Select(pair => Write(json => Fields(json, pair))));
+
+    /// <summary>The end of a read's result.</summary>
+    public static string RangeEnd(bool more, long count) => "]," + Write(json =>
+    {
+        json.WriteBoolean("more", more);
+        Number(json, "count", count);
+    })[1..];
 
     /// <summary>The answer to a transaction.</summary>
     public static string Txn(TxnResult result) => Write(json => Fields(json, result));
@@ -287,6 +298,20 @@ internal static class JsonReport
         Number(json, "revision", header.Revision);
         Number(json, "raft_term", header.RaftTerm);
         json.WriteEndObject();
+    }
+
+    /// <summary>An array with one object for each item.</summary>
+    internal static void Objects<T>(Utf8JsonWriter json, string name, IEnumerable<T> items, Action<T> writeFields)
+    {
+        json.WriteStartArray(name);
+        foreach (T item in items)
+        {
+            json.WriteStartObject();
+            writeFields(item);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
     }
 
     /// <summary>An array of strings.</summary>

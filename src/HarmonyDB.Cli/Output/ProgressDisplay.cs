@@ -18,11 +18,16 @@ internal static class ProgressDisplay
         Terminal terminal, string title, long totalBytes, Func<Action<TransferProgress>, Task<T>> work, string unit = "records") =>
         terminal.IsInteractive ? RunWithBarAsync(terminal, title, totalBytes, work, unit) : RunWithLinesAsync(terminal, title, work, unit);
 
+    /// <summary>Runs work that reports no progress, with a spinner on a terminal.</summary>
+    public static Task<T> SpinAsync<T>(Terminal terminal, string title, Func<Task<T>> work) =>
+        terminal.IsInteractive ? terminal.Ansi.Status().StartAsync(Markup.Escape(title), _ => work()) : work();
+
     private static Task<T> RunWithBarAsync<T>(
         Terminal terminal, string title, long totalBytes, Func<Action<TransferProgress>, Task<T>> work, string unit)
     {
         var clock = Stopwatch.StartNew();
         return terminal.Ansi.Progress()
+            .AutoClear(true)
             .Columns(new TaskDescriptionColumn(), new ProgressBarColumn(), new PercentageColumn(), new ElapsedTimeColumn())
             .StartAsync(async context =>
             {

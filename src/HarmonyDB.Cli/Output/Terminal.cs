@@ -5,18 +5,24 @@ using Spectre.Console.Rendering;
 
 namespace HarmonyDB.Cli.Output;
 
-/// <summary>The output and error streams of a command. Colours, boxes and moving things appear only when the output is a terminal.</summary>
-/// <remarks>Not safe for concurrent use.</remarks>
+/// <summary>
+/// Standard output and standard error. Control characters are escaped on both. Colors, boxes and progress bars appear
+/// only on a terminal.
+/// </summary>
+/// <remarks>Not thread-safe.</remarks>
 internal sealed class Terminal
 {
-    /// <summary>Wide enough that nothing is folded when a program reads it.</summary>
+    // Wide enough that no cell is wrapped when a program reads the table.
     private const int UnboundedWidth = 2000;
+
+    private readonly string _newLine;
 
     public Terminal(TextWriter output, TextWriter error, bool isInteractive)
     {
-        Out = output;
-        Error = error;
+        Out = new EscapingWriter(output, allowsCr: !isInteractive);
+        Error = new EscapingWriter(error);
         IsInteractive = isInteractive;
+        _newLine = output.NewLine;
         Ansi = AnsiConsole.Create(new AnsiConsoleSettings
         {
             Ansi = isInteractive ? AnsiSupport.Detect : AnsiSupport.No,
@@ -30,69 +36,97 @@ internal sealed class Terminal
         }
     }
 
-    /// <summary>Results.</summary>
+    /// <summary>Standard output, for results.</summary>
     public TextWriter Out { get; }
 
-    /// <summary>Errors and remarks.</summary>
+    /// <summary>Standard error, for errors, warnings and progress.</summary>
     public TextWriter Error { get; }
 
-    /// <summary>Whether a person looks at the output.</summary>
+    /// <summary>Whether standard output is a terminal.</summary>
     public bool IsInteractive { get; }
 
-    /// <summary>The output as Spectre sees it.</summary>
+    /// <summary>Whether standard input is a terminal.</summary>
+    public bool IsInputInteractive { get; init; }
+
+    /// <summary>Standard output for Spectre.Console. It escapes nothing.</summary>
     public IAnsiConsole Ansi { get; }
 
     /// <summary>The streams of this process.</summary>
     public static Terminal System()
     {
         Console.OutputEncoding = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false);
-        return new Terminal(Console.Out, Console.Error, !Console.IsOutputRedirected);
+        return new Terminal(Console.Out, Console.Error, !Console.IsOutputRedirected)
+        {
+            IsInputInteractive = !Console.IsInputRedirected,
+        };
     }
+
+    /// <summary>Prints a part of a result.</summary>
+    /// <exception cref="CommandException">The output cannot be written.</exception>
+    public void Write(string text) => Guard(() => Out.Write(text));
 
     /// <summary>Prints a line of results.</summary>
     /// <exception cref="CommandException">The output cannot be written.</exception>
-    public void WriteLine(string line) => Write(() => Out.WriteLine(line));
+    public void WriteLine(string line) => Guard(() => Out.WriteLine(line));
 
-    /// <summary>Prints a line that is no result: if it cannot be written, the command goes on without it.</summary>
-    public void WriteNotice(string line) => Tell(Out, line);
+    /// <summary>Prints a line on standard output. If that fails, the command continues.</summary>
+    public void WriteNotice(string line) => TryWrite(Out, line);
 
-    /// <summary>Says something beside the results, if the error stream takes it.</summary>
-    public void WriteRemark(string line) => Tell(Error, line);
+    /// <summary>Prints a line on standard error. If that fails, the command continues.</summary>
+    public void WriteRemark(string line) => TryWrite(Error, line);
 
-    /// <summary>Says what went wrong, if the error stream takes it; the exit code says it, too.</summary>
-    public void WriteError(string what) => Tell(Error, "error: " + what);
+    /// <summary>Prints what went wrong.</summary>
+    public void WriteError(string what) => TryWrite(Error, "error: " + what);
 
-    /// <summary>Says what to do about it; nothing when there is nothing to say.</summary>
+    /// <summary>Prints what the user can do about an error, unless it is empty.</summary>
     public void WriteRemedy(string remedy)
     {
         if (remedy.Length > 0)
         {
-            Tell(Error, "  try: " + remedy);
+            TryWrite(Error, "  try: " + remedy);
         }
     }
 
-    /// <summary>Prints a table: boxed on a terminal, bare aligned columns elsewhere. Cells are taken literally.</summary>
-    /// <param name="columns">Headings; one that begins with <c>&gt;</c> is aligned to the right.</param>
-    /// <param name="rows">Cells, as many in each row as there are headings.</param>
+    /// <summary>Prints a table: in a box if that fits the terminal, otherwise as aligned columns.</summary>
+    /// <param name="columns">The headings. One that begins with <c>&gt;</c> is right-aligned.</param>
+    /// <param name="rows">The cells, one for each heading. They are never read as markup.</param>
     /// <exception cref="CommandException">The output cannot be written.</exception>
     public void WriteTable(IReadOnlyList<string> columns, IEnumerable<IReadOnlyList<string>> rows)
     {
-        var table = new Table { Border = IsInteractive ? TableBorder.Rounded : TableBorder.None };
-        foreach (var column in columns)
+        string[] headings = [.. columns.Select(column => column.TrimStart('>'))];
+        string[][] cells = [.. rows.Select(row => row.Select(cell => ByteText.ForLine(cell)).ToArray())];
+        int[] widths = [.. headings.Select((heading, i) => cells.Select(row => row[i]).Append(heading).Max(Width))];
+        int contentWidth = widths.Sum();
+        bool isBoxed = IsInteractive && contentWidth + (3 * widths.Length) < Ansi.Profile.Width;
+        int gap = contentWidth + (2 * (widths.Length - 1)) <= Math.Min(80, Ansi.Profile.Width) ? 2 : 1;
+        if (!IsInteractive || (!isBoxed && contentWidth + widths.Length <= Ansi.Profile.Width))
         {
-            var isNumber = column.StartsWith('>');
-            table.AddColumn(new TableColumn(new Text(isNumber ? column[1..] : column)) { Alignment = isNumber ? Justify.Right : Justify.Left });
+            WriteLine(string.Join(_newLine, cells.Prepend(headings).Select(Align)));
+            return;
         }
 
-        foreach (var row in rows)
+        // Spectre wraps the cells that do not fit.
+        var table = new Table { Border = isBoxed || widths.Length <= 4 ? TableBorder.Rounded : TableBorder.None };
+        foreach ((int i, string heading) in headings.Index())
         {
-            table.AddRow(row.Select(cell => (IRenderable)new Text(cell)));
+            table.AddColumn(new TableColumn(new Text(heading)) { Alignment = IsNumber(i) ? Justify.Right : Justify.Left });
         }
 
-        Write(() => Ansi.Write(table));
+        Array.ForEach(cells, row => table.AddRow(row.Select(cell => (IRenderable)new Text(cell))));
+        Guard(() => Ansi.Write(table));
+
+        bool IsNumber(int column) => columns[column].StartsWith('>');
+
+        string Align(string[] row) => string.Join(new string(' ', gap), row.Select((cell, i) =>
+        {
+            string padding = new(' ', widths[i] - Width(cell));
+            return IsNumber(i) ? padding + cell : cell + padding;
+        })).TrimEnd();
     }
 
-    private static void Write(Action write)
+    private static int Width(string cell) => new Segment(cell).CellCount();
+
+    private static void Guard(Action write)
     {
         try
         {
@@ -101,11 +135,14 @@ internal sealed class Terminal
         catch (IOException exception)
         {
             throw new CommandException(
-                ExitCode.Failed, $"the output cannot be written: {exception.Message}", "another place for it; what the command was to change may be changed already", exception);
+                ExitCode.Failed,
+                $"the output cannot be written: {exception.Message}",
+                "redirect it elsewhere; the command's change may have been made already",
+                exception);
         }
     }
 
-    private static void Tell(TextWriter writer, string line)
+    private static void TryWrite(TextWriter writer, string line)
     {
         try
         {
@@ -113,7 +150,7 @@ internal sealed class Terminal
         }
         catch (IOException)
         {
-            // Nobody can be told.
+            // There is nowhere left to report it.
         }
     }
 }

@@ -99,9 +99,7 @@ internal sealed class PlaygroundCommand : ICommand
     }
 
     private Task<IReadOnlyList<EndpointReport>> WaitForLeaderAsync(PlaygroundCluster cluster, CancellationToken cancellationToken) =>
-        _host.Terminal.IsInteractive
-            ? _host.Terminal.Ansi.Status().StartAsync("Waiting for a leader", _ => cluster.WaitForLeaderAsync(cancellationToken))
-            : cluster.WaitForLeaderAsync(cancellationToken);
+        ProgressDisplay.SpinAsync(_host.Terminal, "Waiting for a leader", () => cluster.WaitForLeaderAsync(cancellationToken));
 
     private void Print(PlaygroundLayout layout, PlaygroundCluster cluster, IReadOnlyList<EndpointReport> reports, bool isTemporary)
     {

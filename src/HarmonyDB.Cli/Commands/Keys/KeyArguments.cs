@@ -38,6 +38,19 @@ internal sealed class KeyArguments
         }
     });
 
+    /// <summary>Checks an argument that may be empty only if it is a prefix.</summary>
+    public void CheckKeyOrPrefix(Command command, Argument<string> key, Option<bool> prefix)
+    {
+        Check(command, key, allowEmpty: true);
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(key) is { Tokens: [{ Value: "" }] } && !result.GetValue(prefix))
+            {
+                result.AddError("KEY is empty; keys have at least one byte. With --prefix it matches every key.");
+            }
+        });
+    }
+
     /// <summary>The bytes of an argument that was checked.</summary>
     public byte[] Bytes(ParseResult result, Argument<string> argument) =>
         ByteText.TryParse(result.GetValue(argument) ?? "", result.GetValue(Hex), out var bytes)

@@ -1,75 +1,76 @@
-using HarmonyDB.Cli.Errors;
+using System.Globalization;
+using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Keys;
 
-/// <summary>Prints the answer to a read.</summary>
-internal sealed class KeyValuePrinter
+/// <summary>Prints a range of keys page by page, so that its size does not matter.</summary>
+internal sealed class KeyValuePrinter(CommandHost host, OutputFormat format, bool isHex)
 {
-    private readonly Terminal _terminal;
-    private readonly bool _isHex;
+    private Terminal Terminal => host.Terminal;
 
-    public KeyValuePrinter(Terminal terminal, bool isHex)
+    /// <summary>Prints one line for each key: the key, a tab and the value. A terminal gets one page as a table.</summary>
+    public async Task PrintAsync(PagedRead read, RangeRequest request, CancellationToken cancellationToken)
     {
-        _terminal = terminal;
-        _isHex = isHex;
-    }
-
-    /// <summary>Prints the value of a single key and nothing else.</summary>
-    public int PrintValue(RangeResult result, string key)
-    {
-        if (result.KeyValues is not [var pair])
+        long total = request.CountOnly ? 0 : read.IsLimited ? request.Limit : read.Count;
+        bool isJson = format == OutputFormat.Json;
+        if (request.CountOnly && !isJson)
         {
-            throw new CommandException(ExitCode.NotFound, $"there is no key {key}", $"harmony get --prefix {key}");
+            Terminal.WriteLine(read.Count.ToString(CultureInfo.InvariantCulture));
+            return;
         }
 
-        _terminal.WriteLine(_isHex ? Hex(pair.Value.Span) : ByteText.ForWhole(pair.Value.Span));
-        return ExitCode.Success;
-    }
-
-    /// <summary>Prints a table on a terminal; elsewhere one line per key: the key, and after a tab its value.</summary>
-    public int PrintRange(RangeResult result, RangeRequest request)
-    {
-        if (request.CountOnly)
+        long printed = 0;
+        CancellationToken? readerGone = null;
+        Terminal.Write(isJson ? JsonReport.RangeStart(read.Header) : "");
+        await foreach (IReadOnlyList<KeyValue> page in read.PagesAsync(cancellationToken))
         {
-            _terminal.WriteLine(result.Count.ToString(System.Globalization.CultureInfo.InvariantCulture));
-            return ExitCode.Success;
-        }
-
-        if (_terminal.IsInteractive && result.KeyValues.Count > 0)
-        {
-            PrintTable(result, request.KeysOnly);
-        }
-        else
-        {
-            foreach (var pair in result.KeyValues)
+            if (isJson)
             {
-                _terminal.WriteLine(request.KeysOnly ? Line(pair.Key.Span) : Line(pair.Key.Span) + "\t" + Line(pair.Value.Span));
+                Terminal.Write((printed > 0 ? "," : "") + JsonReport.RangePage(page));
+            }
+            else if (page.Count > 0)
+            {
+                Print(page, request.KeysOnly, asTable: Terminal.IsInteractive && page.Count == total);
+            }
+
+            // As with "| head": the remaining pages have no reader.
+            printed += page.Count;
+            if (printed < total && (readerGone ??= host.OutputReaderGone()).IsCancellationRequested)
+            {
+                return;
             }
         }
 
-        if (result.More || _terminal.IsInteractive)
+        if (isJson)
         {
-            _terminal.Error.WriteLine($"{ByteText.Number(result.KeyValues.Count)} of {ByteText.Number(result.Count)} keys at revision {result.Header.Revision}");
+            Terminal.WriteLine(JsonReport.RangeEnd(read.IsLimited, read.Count));
+        }
+        else if (read.IsLimited || Terminal.IsInteractive)
+        {
+            Terminal.WriteRemark(
+                $"{ByteText.Number(printed)} of {ByteText.Number(read.Count)} keys at revision {read.Revision}");
+        }
+    }
+
+    private void Print(IReadOnlyList<KeyValue> page, bool keysOnly, bool asTable)
+    {
+        if (asTable)
+        {
+            Terminal.WriteTable(
+                keysOnly ? ["key", ">version", ">revision"] : ["key", "value", ">version", ">revision"],
+                page.Select(pair => (string[])
+                    [.. Cells(pair), ByteText.Number(pair.Version), ByteText.Number(pair.ModRevision)]));
+        }
+        else
+        {
+            Terminal.WriteLine(string.Join(Environment.NewLine, page.Select(pair => string.Join('\t', Cells(pair)))));
         }
 
-        return ExitCode.Success;
+        string[] Cells(KeyValue pair) => keysOnly ? [Text(pair.Key)] : [Text(pair.Key), Text(pair.Value)];
     }
 
-    private static string Hex(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(bytes);
-
-    private void PrintTable(RangeResult result, bool keysOnly)
-    {
-        string[] columns = keysOnly ? ["key", ">version", ">revision"] : ["key", "value", ">version", ">revision"];
-        _terminal.WriteTable(columns, result.KeyValues.Select(pair =>
-        {
-            var version = ByteText.Number(pair.Version);
-            var revision = ByteText.Number(pair.ModRevision);
-            string[] row = keysOnly ? [Line(pair.Key.Span), version, revision] : [Line(pair.Key.Span), Line(pair.Value.Span), version, revision];
-            return (IReadOnlyList<string>)row;
-        }));
-    }
-
-    private string Line(ReadOnlySpan<byte> bytes) => _isHex ? Hex(bytes) : ByteText.ForLine(bytes);
+    private string Text(ReadOnlyMemory<byte> bytes) =>
+        isHex ? Convert.ToHexStringLower(bytes.Span) : ByteText.ForLine(bytes.Span);
 }

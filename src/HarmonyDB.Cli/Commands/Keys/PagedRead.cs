@@ -28,6 +28,9 @@ internal sealed class PagedRead
     /// <summary>The number of keys in the range, whatever the limit.</summary>
     public long Count => _first.Count;
 
+    /// <summary>The first key; null if there is none.</summary>
+    public KeyValue? First => _first.KeyValues is [var first, ..] ? first : null;
+
     /// <summary>Whether the request's limit leaves keys out.</summary>
     public bool IsLimited => !_request.CountOnly && _request.Limit > 0 && _request.Limit < Count;
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
-using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Keys;
@@ -41,13 +40,9 @@ internal sealed class RangeCommand : ICommand
         var to = _keys.Bytes(arguments, _to);
         var request = _options.Request(arguments, _keys.Bytes(arguments, _from), to.Length == 0 ? RangeEnd.ToLastKey : to);
         using var client = _globals.Connect(arguments);
-        var result = await client.RangeAsync(request, cancellationToken);
-        if (_globals.Format(arguments) == OutputFormat.Json)
-        {
-            _host.Terminal.WriteLine(JsonReport.Range(result));
-            return ExitCode.Success;
-        }
-
-        return new KeyValuePrinter(_host.Terminal, arguments.GetValue(_keys.Hex)).PrintRange(result, request);
+        var read = await PagedRead.StartAsync(client, request, cancellationToken);
+        var printer = new KeyValuePrinter(_host, _globals.Format(arguments), arguments.GetValue(_keys.Hex));
+        await printer.PrintAsync(read, request, cancellationToken);
+        return ExitCode.Success;
     }
 }

@@ -14,6 +14,7 @@ internal sealed class ReadOptions
         Description = "Read what the asked node has, without asking the leader: works without a quorum, may be stale.",
     };
 
+    private readonly Option<long> _revision = RevisionOption("Read this revision instead of the latest.");
     private readonly Option<bool> _keysOnly = new("--keys-only") { Description = "Leave values out." };
     private readonly Option<bool> _countOnly = new("--count-only") { Description = "Print only the number of keys." };
 
@@ -29,6 +30,7 @@ internal sealed class ReadOptions
     public void AddTo(Command command)
     {
         command.Add(_limit);
+        command.Add(_revision);
         command.Add(_serializable);
         command.Add(_keysOnly);
         command.Add(_countOnly);
@@ -46,6 +48,7 @@ internal sealed class ReadOptions
     public RangeRequest Request(ParseResult result, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> rangeEnd) => new(key, rangeEnd)
     {
         Limit = result.GetValue(_limit),
+        Revision = result.GetValue(_revision),
         Serializable = result.GetValue(_serializable),
         KeysOnly = result.GetValue(_keysOnly),
         CountOnly = result.GetValue(_countOnly),

@@ -43,15 +43,8 @@ internal sealed class WatchCommand : ICommand
             _revision,
             _keys.Hex,
         };
-        _keys.Check(command, _key, allowEmpty: true);
+        _keys.CheckKeyOrPrefix(command, _key, _prefix);
         _revision.Expect(revision => revision >= 0, "--rev is a revision, so it is 0, for the changes to come, or more.");
-        command.Validators.Add(result =>
-        {
-            if (result.GetValue(_key) is "" && !result.GetValue(_prefix))
-            {
-                result.AddError("KEY is empty; keys have at least one byte. With --prefix it stands for every key.");
-            }
-        });
         return command;
     }
 

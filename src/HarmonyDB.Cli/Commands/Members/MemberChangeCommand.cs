@@ -2,6 +2,7 @@ using System.CommandLine;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Members;
 
@@ -49,6 +50,10 @@ internal abstract class MemberChangeCommand : ICommand
             return "";
         },
     };
+
+    /// <summary>Returns the ID of the member that an argument names.</summary>
+    private protected async Task<ulong> ResolveAsync(EtcdClient client, string member, CancellationToken cancellationToken) =>
+        MemberId.Resolve(member, await client.MembersAsync(cancellationToken), Host.Terminal);
 
     /// <summary>Prints the members, after a line that says what happened.</summary>
     private protected void Print(ParseResult arguments, string line, IReadOnlyList<Member> members)

@@ -14,6 +14,11 @@ internal static class MemberLists
         this EtcdClient client, CancellationToken cancellationToken) =>
         (await client.MemberListAsync(new Etcd.MemberListRequest(), cancellationToken)).Members.ToMembers();
 
+    /// <summary>The first client URL of a member that keeps the TLS of <paramref name="contacted"/>.</summary>
+    public static Uri? ClientUrl(this Member member, Uri contacted) => member.ClientUrls
+        .Select(text => Uri.TryCreate(text, UriKind.Absolute, out Uri? url) ? url : null)
+        .FirstOrDefault(url => url?.Scheme == Uri.UriSchemeHttps || url?.Scheme == contacted.Scheme);
+
     /// <summary>The request that adds a member whose remoting listens at <paramref name="raftAddress"/>.</summary>
     public static Etcd.MemberAddRequest Adding(string raftAddress, bool isLearner) =>
         new() { PeerURLs = { RemoteConversions.PeerUrl(raftAddress) }, IsLearner = isLearner };

@@ -7,7 +7,7 @@ namespace HarmonyDB.Cli.Commands.Members;
 /// <summary><c>harmony member promote</c>: gives a learner that has caught up a vote.</summary>
 internal sealed class MemberPromoteCommand : MemberChangeCommand
 {
-    private readonly Argument<ulong> _id = MemberId.Argument("ID", "The learner.");
+    private readonly Argument<string> _id = MemberId.Argument("The learner.");
 
     public MemberPromoteCommand(CommandHost host, GlobalOptions globals)
         : base(host, globals)
@@ -23,8 +23,8 @@ internal sealed class MemberPromoteCommand : MemberChangeCommand
     /// <inheritdoc/>
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        ulong id = arguments.GetRequiredValue(_id);
         using var client = Globals.ConnectEtcd(arguments);
+        ulong id = await ResolveAsync(client, arguments.GetRequiredValue(_id), cancellationToken);
         var response = await client.MemberPromoteAsync(new() { ID = id }, cancellationToken);
         Print(arguments, $"member {MemberId.Text(id)} votes", response.Members.ToMembers());
         return ExitCode.Success;

@@ -7,7 +7,7 @@ namespace HarmonyDB.Cli.Commands.Members;
 /// <summary><c>harmony member remove</c>: takes a member out for good.</summary>
 internal sealed class MemberRemoveCommand : MemberChangeCommand
 {
-    private readonly Argument<ulong> _id = MemberId.Argument("ID", "The member to remove.");
+    private readonly Argument<string> _id = MemberId.Argument("The member to remove.");
 
     public MemberRemoveCommand(CommandHost host, GlobalOptions globals)
         : base(host, globals)
@@ -26,8 +26,8 @@ internal sealed class MemberRemoveCommand : MemberChangeCommand
     /// <inheritdoc/>
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        ulong id = arguments.GetRequiredValue(_id);
         using var client = Globals.ConnectEtcd(arguments);
+        ulong id = await ResolveAsync(client, arguments.GetRequiredValue(_id), cancellationToken);
         var response = await client.MemberRemoveAsync(new() { ID = id }, cancellationToken);
         Print(arguments, $"member {MemberId.Text(id)} removed", response.Members.ToMembers());
         return ExitCode.Success;

@@ -12,7 +12,7 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly Argument<ulong> _id = MemberId.Argument("ID", "The member to replace.");
+    private readonly Argument<string> _id = MemberId.Argument("The member to replace.");
     private readonly Argument<string> _address = AddressArgument();
     private readonly Option<string> _wait = new("--wait")
     {
@@ -40,7 +40,7 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
     /// <inheritdoc/>
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        (ulong old, string address) = (arguments.GetRequiredValue(_id), arguments.GetRequiredValue(_address));
+        string address = arguments.GetRequiredValue(_address);
         if (!Durations.TryParse(arguments.GetValue(_wait) ?? "", out TimeSpan patience))
         {
             throw new CommandException(ExitCode.Usage, $"--wait '{arguments.GetValue(_wait)}' is not a duration", "--wait 10m");
@@ -48,6 +48,7 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
 
         using var client = Globals.ConnectEtcd(arguments);
         IReadOnlyList<Member> members = await client.MembersAsync(cancellationToken);
+        ulong old = MemberId.Resolve(arguments.GetRequiredValue(_id), members, Host.Terminal);
         if (members.All(m => m.Id != old))
         {
             throw new CommandException(ExitCode.NotFound, $"there is no member {MemberId.Text(old)}", "harmony member list");

@@ -9,7 +9,8 @@ namespace HarmonyDB.Cli.Commands.Members;
 /// <summary><c>harmony move-leader</c>: another member leads from now on.</summary>
 internal sealed class MoveLeaderCommand : MemberChangeCommand
 {
-    private readonly Argument<ulong> _id = MemberId.Argument("ID", "The voter that is to lead; without it, whichever takes over soonest.");
+    private readonly Argument<string> _id =
+        MemberId.Argument("The voter that becomes the leader; by default the most up-to-date one.");
 
     public MoveLeaderCommand(CommandHost host, GlobalOptions globals)
         : base(host, globals)
@@ -32,9 +33,10 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
     /// <inheritdoc/>
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        ulong target = arguments.GetValue(_id);
         (Uri endpoint, ulong leader) = await FindLeaderAsync(arguments, cancellationToken);
         using var client = Globals.ConnectEtcd(arguments, [endpoint]);
+        IReadOnlyList<Member> members = await client.MembersAsync(cancellationToken);
+        ulong target = arguments.GetValue(_id) is { } member ? MemberId.Resolve(member, members, Host.Terminal) : 0;
         await client.MoveLeaderAsync(endpoint, new() { TargetID = target }, cancellationToken);
         if (Globals.Format(arguments) == OutputFormat.Json)
         {
@@ -72,14 +74,9 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
 
         using var any = Globals.ConnectEtcd(arguments, [new Uri(newest.Endpoint)]);
         Member? leader = (await any.MembersAsync(cancellationToken)).FirstOrDefault(member => member.Id == id);
-        bool mayBeClear = newest.Endpoint.StartsWith("http://", StringComparison.Ordinal);
-        foreach (string text in leader?.ClientUrls ?? [])
+        if (leader?.ClientUrl(new Uri(newest.Endpoint)) is { } url)
         {
-            // Whoever asked for TLS is not led out of it.
-            if (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && (url.Scheme == Uri.UriSchemeHttps || (mayBeClear && url.Scheme == Uri.UriSchemeHttp)))
-            {
-                return (url, id);
-            }
+            return (url, id);
         }
 
         throw new CommandException(

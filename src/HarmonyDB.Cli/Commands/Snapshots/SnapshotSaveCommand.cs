@@ -1,81 +1,120 @@
 using System.CommandLine;
+using System.Security.Cryptography;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.StoreTools;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Server.Client;
 using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Cli.Commands.Snapshots;
 
-/// <summary><c>harmony snapshot save</c>: what a node holds, in a file, while it runs.</summary>
-internal sealed class SnapshotSaveCommand : ICommand
+/// <summary><c>harmony snapshot save</c>: downloads a snapshot from the first endpoint that delivers one.</summary>
+internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
-    private readonly CommandHost _host;
-    private readonly GlobalOptions _globals;
-    private readonly Argument<string> _file = new("FILE") { Description = "The file to write. One that exists is not overwritten." };
+    private readonly Argument<string> _file = new("FILE") { Description = "A new file, or - for standard output." };
 
-    public SnapshotSaveCommand(CommandHost host, GlobalOptions globals)
-    {
-        _host = host;
-        _globals = globals;
-    }
+    private bool _hasWrittenOutput;
 
     /// <inheritdoc/>
-    public string[] Examples => ["harmony snapshot save monday.snapshot", "harmony snapshot save --endpoints n2:2379 monday.snapshot"];
+    public string[] Examples =>
+    [
+        "harmony snapshot save monday.snapshot",
+        "harmony snapshot save - | gzip > monday.snapshot.gz",
+    ];
 
     /// <inheritdoc/>
     public string Notes =>
-        "The node goes on serving. It is the first endpoint's state, which may lag behind the leader's. FILE appears when it is whole, verified and flushed.";
+        "The node keeps serving. A follower's snapshot may lag behind the leader. If an endpoint fails, the next one "
+        + "is tried. FILE appears when it is complete, verified and flushed.";
 
     /// <inheritdoc/>
-    public Command Describe() => new("save", "Writes everything that a node holds to a file.") { _file };
+    public Command Describe() => new("save", "Save a snapshot of a running node.") { _file };
 
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        var path = Path.GetFullPath(arguments.GetRequiredValue(_file));
-        if (File.Exists(path))
+        string? path = arguments.GetRequiredValue(_file) is not "-" and var file ? NewFile.FullPath(file) : null;
+        await using Stream? output = path is null ? host.OpenBinaryOutput() : null;
+        using EtcdClient client = globals.ConnectEtcd(arguments);
+        for (int i = 0; ; i++)
         {
-            throw new CommandException(ExitCode.Usage, $"{path} exists already", "harmony snapshot save with another name");
-        }
-
-        try
-        {
-            var content = await SaveAsync(path, arguments, cancellationToken);
-            _host.Terminal.WriteLine(_globals.Format(arguments) == OutputFormat.Json
-                ? JsonReport.Snapshot(content)
-                : $"{ByteText.Number(content.Keys)} keys at revision {content.Revision} saved to {path}: {ByteText.Size(content.FileBytes)}");
-            return ExitCode.Success;
-        }
-        catch (InvalidDataException exception)
-        {
-            throw new CommandException(ExitCode.Failed, $"what came is no snapshot: {exception.Message}", "harmony snapshot save once more", exception);
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandException(ExitCode.Failed, exception.Message, "a folder that this user may write to, with space for the snapshot", exception);
+            try
+            {
+                await (output is null
+                    ? SaveAsync(client, client.Endpoints[i], path!, globals.Format(arguments), cancellationToken)
+                    : DownloadAsync(client, client.Endpoints[i], output, cancellationToken));
+                return ExitCode.Success;
+            }
+            catch (EtcdException exception) when (i + 1 < client.Endpoints.Count && !(output is not null && _hasWrittenOutput))
+            {
+                host.Terminal.WriteRemark($"warning: {RequestFailure.Of(exception)!.Message}; trying the next endpoint");
+            }
+            catch (InvalidDataException exception)
+            {
+                throw new CommandException(
+                    ExitCode.Failed, $"the download is not a valid snapshot: {exception.Message}", "run the command again", exception);
+            }
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+            {
+                throw new CommandException(
+                    ExitCode.Failed, exception.Message, "use a writable directory with space for the snapshot", exception);
+            }
         }
     }
 
-    private async Task<SnapshotContent> SaveAsync(string path, ParseResult arguments, CancellationToken cancellationToken)
+    private async Task SaveAsync(
+        EtcdClient client, Uri endpoint, string path, OutputFormat format, CancellationToken cancellationToken)
     {
         var disk = new SystemDisk();
-        return await StoreReplacement.WriteAsync(disk, path, async temporary =>
+        SnapshotContent content = await StoreReplacement.WriteAsync(disk, path, async temporary =>
         {
-            using var client = _globals.Connect(arguments);
             await using (var file = new DiskFileStream(disk, temporary))
             {
-                await foreach (var part in client.SnapshotAsync(cancellationToken))
-                {
-                    file.Write(part.Data.Span);
-                }
-
+                await DownloadAsync(client, endpoint, file, cancellationToken);
                 file.FlushToDevice();
             }
 
-            // What cannot be restored is found out now, and not on the day that it is needed.
-            return SnapshotFile.Inspect(temporary, Path.GetDirectoryName(path)!, cancellationToken);
+            // A snapshot that cannot be restored is found now, and not on the day it is needed.
+            return await ProgressDisplay.SpinAsync(host.Terminal, "verifying", () => Task.Run(
+                () => SnapshotFile.Inspect(temporary, Path.GetDirectoryName(path)!, cancellationToken)));
         });
+        host.Terminal.WriteLine(format == OutputFormat.Json
+            ? JsonReport.Snapshot(content)
+            : $"{ByteText.Number(content.Keys)} keys at revision {content.Revision} saved to {path}: "
+                + ByteText.Size(content.FileBytes));
+    }
+
+    /// <summary>Copies the stream, and checks that it ends with the SHA-256 of what came before.</summary>
+    private async Task DownloadAsync(EtcdClient client, Uri endpoint, Stream target, CancellationToken cancellationToken)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        await using var chunks = client.SnapshotAsync(endpoint, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        bool hasChunk = await chunks.MoveNextAsync();
+        long total = hasChunk ? chunks.Current.Blob.Length + (long)chunks.Current.RemainingBytes : 0;
+        ReadOnlyMemory<byte> last = await ProgressDisplay.RunAsync(host.Terminal, "downloading", total, CopyAsync, "%");
+        if (!last.Span.SequenceEqual(hash.GetHashAndReset()))
+        {
+            throw new InvalidDataException("its checksum is missing or wrong");
+        }
+
+        async Task<ReadOnlyMemory<byte>> CopyAsync(Action<TransferProgress> report)
+        {
+            ReadOnlyMemory<byte> tail = default;
+            for (long copied = 0; hasChunk; hasChunk = await chunks.MoveNextAsync())
+            {
+                ReadOnlyMemory<byte> chunk = chunks.Current.Blob.Memory;
+                byte[] unhashed = [.. tail.Span, .. chunk.Span];
+                tail = unhashed.AsMemory(Math.Max(0, unhashed.Length - SHA256.HashSizeInBytes));
+                hash.AppendData(unhashed, 0, unhashed.Length - tail.Length);
+                _hasWrittenOutput = true;
+                target.Write(chunk.Span);
+                copied += chunk.Length;
+                report(new TransferProgress(Math.Min(100, 100 * copied / Math.Max(1, total)), copied));
+            }
+
+            return tail;
+        }
     }
 }

@@ -44,7 +44,7 @@ internal sealed class StoreBackupCommand(CommandHost host, GlobalOptions globals
         var target = arguments.GetRequiredValue(_target);
         if (target == "-")
         {
-            await using var output = Host.OpenOutput();
+            await using var output = Host.OpenBinaryOutput();
             await Task.Run(() => store.Backup(output, null, cancellationToken), cancellationToken);
             return ExitCode.Success;
         }

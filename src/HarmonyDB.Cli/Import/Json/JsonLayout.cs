@@ -38,6 +38,18 @@ internal sealed record JsonLayout(bool IsLines, bool IsEtcdResponse)
         return new JsonLayout(!isResponse && !spansLines, isResponse);
     }
 
+    /// <summary>Whether JSON follows lines that begin with <c>//</c>, <c>#</c> or a Markdown code fence.</summary>
+    public static bool FollowsComment(ReadOnlySpan<byte> sample)
+    {
+        ReadOnlySpan<byte> rest = sample;
+        while (rest is [(byte)'/' or (byte)'#' or (byte)'`', ..] && rest.IndexOf((byte)'\n') is > 0 and int end)
+        {
+            rest = rest[end..].TrimStart(Space);
+        }
+
+        return rest.Length < sample.Length && Detect(rest) is not null;
+    }
+
     private static bool IsObject(ReadOnlySpan<byte> text) =>
         text.TrimStart(Space) is [(byte)'{', .. var rest] && rest.TrimStart(Space) is [(byte)'"' or (byte)'\'', ..];
 
