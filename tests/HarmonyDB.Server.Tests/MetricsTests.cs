@@ -42,7 +42,7 @@ public sealed class MetricsTests : IDisposable
         Assert.Contains(lines, l => l.StartsWith("harmonydb_log_cut_bytes_total ", StringComparison.Ordinal));
         Assert.Contains(lines, l => l.StartsWith("harmonydb_store_apply_duration_seconds_count ", StringComparison.Ordinal));
 
-        var documented = File.ReadAllText(Path.Combine(FindRoot(), "docs", "operations.md"));
+        var documented = File.ReadAllText(Path.Combine(FindRoot(), "docs", "monitoring.md"));
         var names = new ConcurrentBag<string>(); // Other tests' nodes tell it of theirs, on their own threads.
         using var listener = new MeterListener
         {

@@ -9,7 +9,7 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// What an operator must see of a node, as events with fixed ids and named fields; docs/operations.md lists them. An id keeps its meaning for good. What is of use
+/// What an operator must see of a node, as events with fixed ids and named fields; docs/monitoring.md lists them. An id keeps its meaning for good. What is of use
 /// to developers alone goes to Akka's log at debug level.
 /// </summary>
 /// <remarks>Safe for use from any thread, as the logger behind it is.</remarks>

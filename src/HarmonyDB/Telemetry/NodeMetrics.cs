@@ -4,7 +4,7 @@ using HarmonyDB.Replication;
 
 namespace HarmonyDB.Telemetry;
 
-/// <summary>The instruments of the meter <c>HarmonyDB</c> (System.Diagnostics.Metrics); docs/operations.md lists them. Safe for use from any thread.</summary>
+/// <summary>The instruments of the meter <c>HarmonyDB</c> (System.Diagnostics.Metrics); docs/monitoring.md lists them. Safe for use from any thread.</summary>
 internal sealed class NodeMetrics
 {
     /// <summary>Name of the meter.</summary>
