@@ -157,4 +157,10 @@ public sealed record NodeStatus
 
     /// <summary>The members of the cluster; empty while it is not born.</summary>
     public required IReadOnlyList<Member> Members { get; init; }
+
+    /// <summary>
+    /// The leader's report on each member, itself included. It is renewed twice a second and sent to the followers.
+    /// Empty while this node knows no leader or has no report from it; leaders of release 0.1.0 send none.
+    /// </summary>
+    public IReadOnlyList<MemberProgress> MemberProgress { get; init; } = [];
 }

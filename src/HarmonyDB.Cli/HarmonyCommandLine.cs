@@ -12,6 +12,7 @@ using HarmonyDB.Cli.Commands.Leases;
 using HarmonyDB.Cli.Commands.Maintenance;
 using HarmonyDB.Cli.Commands.Members;
 using HarmonyDB.Cli.Commands.Snapshots;
+using HarmonyDB.Cli.Commands.Status;
 using HarmonyDB.Cli.Commands.StoreTools;
 using HarmonyDB.Cli.Commands.Txn;
 using HarmonyDB.Cli.Errors;

@@ -426,6 +426,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
             ClusterVersion = incarnation.Files.Keyspace.ClusterVersion,
             SupportedClusterVersion = ClusterVersion.Newest,
             IsDiskFull = view.IsDiskFull,
+            MemberProgress = view.Progress,
             Alarms = AlarmAdministration.KnownTo(incarnation, view),
             StoreBytes = statistics.FileBytes,
             StoreBytesInUse = (statistics.PageCount - statistics.FreePageCount) * statistics.PageSizeBytes,

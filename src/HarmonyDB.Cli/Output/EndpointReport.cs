@@ -27,6 +27,9 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
     /// <summary>The newest cluster version that the member supports.</summary>
     public uint SupportedClusterVersion => Math.Max(1, Status?.SupportedClusterVersion ?? 0);
 
+    /// <summary>The members, as the node knows them.</summary>
+    public IReadOnlyList<Client.Member> Members { get; init; } = [];
+
     /// <summary>Whether it responded and knows a leader.</summary>
     public bool IsHealthy => Status is { Header.MemberId: not 0, Leader: not 0 };
 
@@ -43,8 +46,8 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
         {
             var status = await client.StatusAsync(endpoint, cancellationToken);
             var list = await client.MemberListAsync(new MemberListRequest(), cancellationToken);
-            var name = list.Members.FirstOrDefault(member => member.ID == status.Header.MemberId)?.Name ?? "";
-            return new EndpointReport(address, name, status, null);
+            Client.NodeStatus node = status.ToStatus(list.Members);
+            return new EndpointReport(address, node.Name, status, null) { Members = node.Members };
         }
         catch (EtcdException exception)
         {

@@ -87,18 +87,56 @@ internal sealed class Terminal
         }
     }
 
-    /// <summary>Prints a table: in a box if that fits the terminal, otherwise as aligned columns.</summary>
+    /// <summary>
+    /// Prints a table: in a box if that fits the terminal, otherwise as aligned columns. One that is too wide for the
+    /// terminal loses its empty columns, and continues below with its first column repeated. In a pipe a row is a line.
+    /// </summary>
     /// <param name="columns">The headings. One that begins with <c>&gt;</c> is right-aligned.</param>
     /// <param name="rows">The cells, one for each heading. They are never read as markup.</param>
     /// <exception cref="CommandException">The output cannot be written.</exception>
     public void WriteTable(IReadOnlyList<string> columns, IEnumerable<IReadOnlyList<string>> rows)
     {
-        string[] headings = [.. columns.Select(column => column.TrimStart('>'))];
         string[][] cells = [.. rows.Select(row => row.Select(cell => ByteText.ForLine(cell)).ToArray())];
-        int[] widths = [.. headings.Select((heading, i) => cells.Select(row => row[i]).Append(heading).Max(Width))];
+        int[] widths = Widths(columns, cells);
+        int[] all = [.. Enumerable.Range(0, columns.Count)];
+        if (!IsInteractive || columns.Count <= 4 || Fits(all))
+        {
+            WriteCells(columns, cells, mayBox: true);
+            return;
+        }
+
+        List<List<int>> parts = [[0]];
+        foreach (int i in all.Skip(1).Where(i => cells.Any(row => row[i].Length > 0)))
+        {
+            if (parts[^1].Count > 1 && !Fits([.. parts[^1], i]))
+            {
+                parts.Add([0]);
+            }
+
+            parts[^1].Add(i);
+        }
+
+        foreach (List<int> part in parts)
+        {
+            Write(part == parts[0] ? "" : _newLine);
+            WriteCells(Pick(columns), [.. cells.Select(Pick)], mayBox: parts.Count == 1);
+
+            string[] Pick(IReadOnlyList<string> row) => [.. part.Select(i => row[i])];
+        }
+
+        bool Fits(int[] part) => part.Sum(i => widths[i] + 2) - 2 <= Ansi.Profile.Width;
+    }
+
+    private static int[] Widths(IReadOnlyList<string> columns, string[][] cells) =>
+        [.. columns.Select((column, i) => cells.Select(row => row[i]).Append(column.TrimStart('>')).Max(Width))];
+
+    private void WriteCells(IReadOnlyList<string> columns, string[][] cells, bool mayBox)
+    {
+        string[] headings = [.. columns.Select(column => column.TrimStart('>'))];
+        int[] widths = Widths(columns, cells);
         int contentWidth = widths.Sum();
-        bool isBoxed = IsInteractive && contentWidth + (3 * widths.Length) < Ansi.Profile.Width;
-        int gap = contentWidth + (2 * (widths.Length - 1)) <= Math.Min(80, Ansi.Profile.Width) ? 2 : 1;
+        bool isBoxed = IsInteractive && mayBox && contentWidth + (3 * widths.Length) < Ansi.Profile.Width;
+        int gap = contentWidth + (2 * (widths.Length - 1)) <= (IsInteractive ? Ansi.Profile.Width : 80) ? 2 : 1;
         if (!IsInteractive || (!isBoxed && contentWidth + widths.Length <= Ansi.Profile.Width))
         {
             WriteLine(string.Join(_newLine, cells.Prepend(headings).Select(Align)));
@@ -106,7 +144,7 @@ internal sealed class Terminal
         }
 
         // Spectre wraps the cells that do not fit.
-        var table = new Table { Border = isBoxed || widths.Length <= 4 ? TableBorder.Rounded : TableBorder.None };
+        var table = new Table { Border = isBoxed || (mayBox && widths.Length <= 4) ? TableBorder.Rounded : TableBorder.None };
         foreach ((int i, string heading) in headings.Index())
         {
             table.AddColumn(new TableColumn(new Text(heading)) { Alignment = IsNumber(i) ? Justify.Right : Justify.Left });

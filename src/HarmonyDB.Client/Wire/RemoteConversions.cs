@@ -115,7 +115,14 @@ internal static class RemoteConversions
         ClusterVersion = (int)Math.Max(1, status.ClusterVersion),
         SupportedClusterVersion = (int)Math.Max(1, status.SupportedClusterVersion),
         Members = [.. members.Select(ToMember)],
+        MemberProgress = status.ToProgress(),
     };
+
+    public static IReadOnlyList<MemberProgress> ToProgress(this Etcd.StatusResponse status) =>
+    [
+        .. status.MemberProgress.Select(
+            m => MemberProgress.FromWire(m.ID, m.Lag, m.LastContactMs, m.Down, m.SupportedClusterVersion)),
+    ];
 
     // The answer has them only as text; what is none, such as that there is no leader, is passed over.
     private static IEnumerable<Alarm> ToAlarms(string error)

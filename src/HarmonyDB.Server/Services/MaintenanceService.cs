@@ -41,6 +41,14 @@ internal sealed class MaintenanceService
             DowngradeInfo = new DowngradeInfo(),
             IsLearner = status.Members.Any(member => member.Id == status.Header.MemberId && member.IsLearner),
         };
+        response.MemberProgress.AddRange(status.MemberProgress.Select(member => new MemberProgress
+        {
+            ID = member.MemberId,
+            Lag = member.Lag ?? -1,
+            LastContactMs = member.LastContactMilliseconds,
+            Down = member.IsDown,
+            SupportedClusterVersion = (uint)member.SupportedClusterVersion,
+        }));
         if (status.Leader == 0)
         {
             response.Errors.Add(EtcdErrors.NoLeader.Message);

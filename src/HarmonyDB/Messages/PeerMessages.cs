@@ -11,6 +11,9 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
 {
     /// <summary>The newest cluster version that the sender supports.</summary>
     public int SupportedVersion { get; init; } = ClusterVersion.Newest;
+
+    /// <summary>The leader's report on all members, on one heartbeat in a while; otherwise null.</summary>
+    public IReadOnlyList<Client.MemberProgress>? Progress { get; init; }
 }
 
 /// <summary>Who a node is, told to a listed peer.</summary>

@@ -29,6 +29,7 @@ internal static class RaftMessageCodec
                 break;
             case Heartbeat heartbeat:
                 wire.Heartbeat = new HeartbeatMessage { LeaderCommit = heartbeat.LeaderCommit.Value, Round = heartbeat.Round };
+                wire.Heartbeat.Report = frame.Progress is { } progress ? ToWire(progress) : null;
                 break;
             case HeartbeatResponse response:
                 wire.HeartbeatResponse = new HeartbeatResponseMessage { Round = response.Round };
@@ -119,8 +120,27 @@ internal static class RaftMessageCodec
         return new PeerFrame(wire.ClusterId, message)
         {
             SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
+            Progress = wire.Heartbeat?.Report is { } report ? [.. report.Members.Select(FromWire)] : null,
         };
     }
+
+    private static MemberReportMessage ToWire(IReadOnlyList<Client.MemberProgress> progress) => new()
+    {
+        Members =
+        {
+            progress.Select(member => new MemberProgressMessage
+            {
+                MemberId = member.MemberId,
+                Lag = member.Lag ?? -1,
+                LastContactMs = member.LastContactMilliseconds,
+                IsDown = member.IsDown,
+                SupportedVersion = (uint)member.SupportedClusterVersion,
+            }),
+        },
+    };
+
+    private static Client.MemberProgress FromWire(MemberProgressMessage wire) =>
+        Client.MemberProgress.FromWire(wire.MemberId, wire.Lag, wire.LastContactMs, wire.IsDown, wire.SupportedVersion);
 
     private static AppendEntriesMessage ToWire(AppendEntries append)
     {

@@ -33,6 +33,11 @@ internal sealed class NodeGauges : IDisposable
             "harmonydb.raft.proposals.pending", () => Pending(view()), "{entry}", "Log entries of this node that are not known to be committed.");
         Gauge(
             "harmonydb.cluster.version", () => files()?.Keyspace.ClusterVersion ?? 0, null, "The cluster version.");
+        Gauge(
+            "harmonydb.cluster.members.down",
+            () => view().Progress.Count(member => member.IsDown),
+            "{member}",
+            "Members that the leader reports as down.");
         Gauge("harmonydb.revision", () => files()?.Keyspace.Revision ?? 0, null, "The revision that this node has applied.");
         Gauge("harmonydb.store.size", () => Store(files(), s => s.FileBytes), "By", "Length of the store's file.");
         Gauge(

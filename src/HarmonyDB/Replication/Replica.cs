@@ -28,6 +28,7 @@ internal sealed partial class Replica
     private readonly SnapshotReceiving _receiving;
     private readonly MemberChanges _changes;
     private readonly MemberVersions _versions;
+    private readonly MemberMonitor _monitor;
     private readonly ClientUrlPublisher _clientUrls;
     private readonly DiskSpace _space;
     private readonly Removal _removal;
@@ -66,6 +67,7 @@ internal sealed partial class Replica
         _receiving = new SnapshotReceiving(Emit, Send);
         _space = new DiskSpace(Emit);
         _versions = new MemberVersions(Emit);
+        _monitor = new MemberMonitor(Emit, 3 * raft.ElectionTimeoutMaximum);
         _clientUrls = new ClientUrlPublisher(Emit);
         _removal = new Removal(Emit);
         _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum, options.ReplacesEmptiedAfter);
@@ -88,6 +90,7 @@ internal sealed partial class Replica
         LeaseUntil = _node?.LeaseUntil,
         Peers = _node is { Role: Role.Leader } ? _peersShown : [],
         SupportedVersions = _versions.Supported,
+        Progress = _monitor.Report(_node),
     };
 
     /// <summary>When the next <see cref="Tick"/> has something to do; one that comes later is safe.</summary>
@@ -174,12 +177,17 @@ internal sealed partial class Replica
         }
 
         // A heartbeat interval too late: this node stood still, and what it should have heard may be waiting behind this event.
-        _node.Tick(now, isLate: now - _node.NextDeadline > _lateAfter);
+        bool isLate = now - _node.NextDeadline > _lateAfter;
+        _node.Tick(now, isLate);
         _sending.Tick(_node, now);
         if (now >= _peersShownFrom)
         {
             // Who has fallen silent is a matter of seconds: it need not cost anything with each event.
             (_peersShown, _peersShownFrom) = (_node.Peers, now + PeersShownInterval);
+            if (!isLate && Configuration is { } members)
+            {
+                _monitor.Observe(_node, members, _identity.SupportedVersion, now);
+            }
         }
 
         if (Configuration is { } configuration)
@@ -208,6 +216,7 @@ internal sealed partial class Replica
             case PeerFrame frame when _node is not null && Admits(frame.ClusterId, frame.Message.From, frame.Message.To, from)
                 && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration):
                 _node.Step(frame.Message);
+                _monitor.Heard(frame, _node, Configuration, _now);
                 _leaderHeardAt = frame.Message.From == _node.Leader ? _now : _leaderHeardAt;
                 break;
             case SnapshotChunk chunk when _node is not null && !_writes.IsInstalling && Admits(chunk.ClusterId, chunk.From, chunk.To, from):
@@ -436,8 +445,11 @@ internal sealed partial class Replica
         }
     }
 
-    private PeerFrame Frame(RaftMessage message) =>
-        new(_identity.ClusterId, message) { SupportedVersion = _identity.SupportedVersion };
+    private PeerFrame Frame(RaftMessage message) => new(_identity.ClusterId, message)
+    {
+        SupportedVersion = _identity.SupportedVersion,
+        Progress = _monitor.Attachment(message),
+    };
 
     private void Send(MemberId to, IPeerMessage message)
     {

@@ -111,6 +111,9 @@ internal enum NoticeKind
     /// <summary>The cluster and its members.</summary>
     Membership,
 
+    /// <summary>A member is down, or is back.</summary>
+    Contact,
+
     /// <summary>A copy of the store on its way to a member.</summary>
     Snapshot,
 

@@ -28,6 +28,9 @@ internal sealed record ReplicaView(
     /// <summary>Of a leader: how its peers stood a short while ago; else none.</summary>
     public IReadOnlyList<PeerStatus> Peers { get; init; } = [];
 
+    /// <summary>The leader's latest report on all members; empty if there is none.</summary>
+    public IReadOnlyList<Client.MemberProgress> Progress { get; init; } = [];
+
     /// <summary>The newest cluster version that each of the other members supported when it was last heard.</summary>
     public IReadOnlyDictionary<MemberId, int> SupportedVersions { get; init; } = ImmutableDictionary<MemberId, int>.Empty;
 

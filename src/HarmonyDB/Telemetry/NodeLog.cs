@@ -55,6 +55,9 @@ internal sealed partial class NodeLog
             case NoticeKind.DiskSpace:
                 DiskSpace(level, notice.Text);
                 break;
+            case NoticeKind.Contact:
+                MemberContact(level, notice.Text);
+                break;
             case NoticeKind.Refusal:
                 PeerRefused(notice.Text);
                 break;
@@ -203,6 +206,9 @@ internal sealed partial class NodeLog
 
     [LoggerMessage(EventId = 14, Message = "{Text}")]
     private partial void Membership(LogLevel level, string text);
+
+    [LoggerMessage(EventId = 70, Message = "{Text}")]
+    private partial void MemberContact(LogLevel level, string text);
 
     [LoggerMessage(EventId = 15, Message = "{Text}")]
     private partial void Snapshot(LogLevel level, string text);

@@ -1,0 +1,81 @@
+using HarmonyDB.Cli.Commands.Members;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
+
+namespace HarmonyDB.Cli.Commands.Status;
+
+/// <summary>The result of <c>harmony status --cluster</c>.</summary>
+/// <param name="node">The node that was asked.</param>
+/// <param name="members">All members.</param>
+internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHealth> members)
+{
+    private readonly NodeStatus _status = node.Status!.ToStatus([]);
+
+    /// <summary>Prints it.</summary>
+    /// <returns>The exit code.</returns>
+    public int Print(Terminal terminal, OutputFormat format)
+    {
+        if (format == OutputFormat.Json)
+        {
+            terminal.WriteLine(Json());
+        }
+        else
+        {
+            terminal.WriteTable(
+                ["name", "id", "role", "state", ">lag", ">version", "last contact", "alarms"], members.Select(Row));
+            terminal.WriteLine(
+                $"cluster {_status.Header.ClusterId:x}: version {_status.ClusterVersion}, "
+                + $"term {_status.Header.RaftTerm}, revision {_status.Header.Revision}");
+        }
+
+        MemberHealth[] down = [.. members.Where(member => member.Progress.IsDown)];
+        Array.ForEach(down, member => terminal.WriteError(member.DescribeDown()));
+        if (!node.IsHealthy)
+        {
+            int voters = members.Count(member => !member.Member.IsLearner);
+            terminal.WriteError(voters == 0
+                ? $"{node.Endpoint} is not a member of a cluster yet"
+                : $"{node.Endpoint} knows no leader; an election needs {(voters / 2) + 1} of the {voters} voters");
+        }
+
+        return node.IsHealthy && down is [] ? ExitCode.Success : ExitCode.Unavailable;
+    }
+
+    private IReadOnlyList<string> Row(MemberHealth member) =>
+    [
+        member.Member.Name,
+        MemberId.Text(member.Member.Id),
+        member.Role,
+        member.Progress.IsDown ? "down" : "up",
+        member.Progress.Lag is { } lag ? $"{lag}" : "-",
+        member.Progress.SupportedClusterVersion is > 0 and var version ? $"{version}" : "-",
+        member.LastContact,
+        string.Join(',', Alarms(member)),
+    ];
+
+    private IEnumerable<string> Alarms(MemberHealth member) => _status.Alarms
+        .Where(alarm => alarm.MemberId == member.Member.Id)
+        .Select(alarm => alarm.Kind.ToString().ToUpperInvariant());
+
+    private string Json() => JsonReport.Write(json =>
+    {
+        JsonReport.Number(json, "cluster_id", _status.Header.ClusterId);
+        json.WriteNumber("cluster_version", _status.ClusterVersion);
+        JsonReport.Number(json, "leader", _status.Leader);
+        JsonReport.Number(json, "raftTerm", _status.Header.RaftTerm);
+        JsonReport.Number(json, "revision", _status.Header.Revision);
+        JsonReport.Objects(json, "members", members, member =>
+        {
+            JsonReport.Number(json, "ID", member.Member.Id);
+            json.WriteString("name", member.Member.Name);
+            json.WriteString("role", member.Role);
+            json.WriteBoolean("down", member.Progress.IsDown);
+            JsonReport.Number(json, "lag", member.Progress.Lag ?? -1);
+            JsonReport.Number(json, "last_contact_ms", (long?)member.Progress.LastContact?.TotalMilliseconds ?? -1);
+            json.WriteNumber("supported_cluster_version", member.Progress.SupportedClusterVersion);
+            JsonReport.Strings(json, "alarms", Alarms(member));
+        });
+    });
+}

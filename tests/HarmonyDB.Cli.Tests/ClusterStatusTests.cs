@@ -1,0 +1,69 @@
+using System.Text.Json;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
+using Xunit;
+
+namespace HarmonyDB.Cli.Tests;
+
+public sealed class ClusterStatusTests(RealCluster cluster) : IClassFixture<RealCluster>
+{
+    [Fact]
+    public async Task MemberStops_AFollowerAloneReportsIt()
+    {
+        await RealCluster.UntilAsync(async () => (await cluster.RunAsync("status", "--cluster")).ExitCode == 0);
+        int leader = (int)(await cluster.Database.StatusAsync()).Leader - 1;
+        (int asked, int stopped) = ((leader + 1) % 3, (leader + 2) % 3);
+        await cluster.Nodes[stopped].StopAsync();
+
+        CommandRun plain = null!, all = null!, json = null!;
+        await RealCluster.UntilAsync(async () =>
+        {
+            (plain, all, json) = (cluster.Command(asked), cluster.Command(asked), cluster.Command(asked));
+            await plain.RunAsync("status");
+            await all.RunAsync("status", "--cluster");
+            await json.RunAsync("status", "--cluster", "-w", "json");
+            return new[] { plain, all, json }.All(run => run.Error.Split('\n') is [var line, ""]
+                && line.Contains($"member n{stopped + 1} is down: the leader", StringComparison.Ordinal));
+        });
+
+        Assert.Equal((0, ExitCode.Unavailable), (plain.ExitCode, all.ExitCode));
+        Assert.Matches($@"n{stopped + 1}\s+{stopped + 1}\s+follower\s+down\s", all.Output);
+        Assert.Matches(@"leader\s+up\s+0\s+2\s+now", all.Output);
+        Assert.All(all.Output.Split('\n'), line => Assert.InRange(line.Length, 0, 80));
+        JsonElement member = JsonDocument.Parse(json.Output).RootElement.GetProperty("members")[stopped];
+        Assert.True(member.GetProperty("down").GetBoolean());
+    }
+
+    [Fact]
+    public async Task NoLeader_MembersAreAskedDirectly()
+    {
+        var alone = new FakeCluster();
+        alone.Status!.Leader = 0;
+        alone.Members.Add(new Member(0xb2, "n2", "h:4053", ["http://h:2"], IsLearner: false));
+        var run = new CommandRun { ClientFor = uri => uri.Port == 2 ? new FakeCluster { Status = null } : alone };
+        await run.RunAsync("status", "--cluster", "--endpoints", "h:2,h:1");
+
+        Assert.Equal(ExitCode.Unavailable, run.ExitCode);
+        Assert.Matches(@"n1\s+a1\s+follower\s+up", run.Output);
+        Assert.Equal(
+            "error: member n2 is down: h:2: connection refused\n"
+            + "error: http://h:1 knows no leader; an election needs 2 of the 2 voters\n",
+            run.Error);
+    }
+
+    [Fact]
+    public void WideTable_OnATerminal_ContinuesBelowWithin80Columns()
+    {
+        using var output = new StringWriter { NewLine = "\n" };
+        var terminal = new Terminal(output, TextWriter.Null, isInteractive: true);
+        terminal.Ansi.Profile.Width = 80;
+        string[] row = ["key", .. "abcdef".Select(letter => new string(letter, 20)), ""];
+        terminal.WriteTable(["k", "a", "b", "c", "d", "e", "f", "empty"], [row]);
+
+        string[] lines = output.ToString().Split('\n');
+        Assert.Equal(string.Join("  ", row[..4]), lines[1]);
+        Assert.Equal(string.Join("  ", ["key", .. row[4..7]]), lines[4]);
+        Assert.DoesNotContain("empty", output.ToString(), StringComparison.Ordinal);
+    }
+}
