@@ -1,4 +1,5 @@
 using HarmonyDB.Faults.BitFlips;
+using HarmonyDB.Faults.ClockSteps;
 using HarmonyDB.Faults.CrashImages;
 using HarmonyDB.Faults.Dataless;
 using HarmonyDB.Faults.DiskFull;
@@ -49,6 +50,8 @@ const string Usage = """
                     --rounds N (10)  --writers N (8)
       dataless      a node without data works on while the leader is killed or stopped; no caller may see an error
                     --rounds N (50)
+      clock-steps   wall clocks step back and forward during an outage; a leader must emerge within 5 s (needs root and cc)
+                    --rounds N (4)
       upgrade       replaces three nodes of release 0.1.0 one by one under clients, with leader kills and a rollback
                     --seed N (random)
       system-calls  holds the system calls of log and store against what the simulated disk records (needs strace)
@@ -121,6 +124,8 @@ try
             return await MembershipProgram.RunAsync(arguments.Number("--rounds", 10, 1, 100), arguments.Number("--writers", 8, 1, 1_000), stopping.Token);
         case "dataless":
             return await DatalessRun.RunAsync(arguments.Number("--rounds", 50, 1, 10_000), stopping.Token);
+        case "clock-steps":
+            return await ClockStepsProgram.RunAsync(arguments.Number("--rounds", 4, 1, 1_000), stopping.Token);
         case "upgrade":
             return await UpgradeRun.RunAsync(seed, stopping.Token);
         case "unreadable-sectors":

@@ -10,6 +10,7 @@ namespace HarmonyDB.Cli.Input;
 internal sealed class InputBuffer(Stream source, CancellationToken cancellationToken) : Stream
 {
     private const int ChunkBytes = 64 << 10;
+    private const string ForwardOnly = "The input can only be read, from start to end.";
 
     // Separate from the buffer: an abandoned read may still write to it.
     private readonly byte[] _chunk = new byte[ChunkBytes];
@@ -33,12 +34,12 @@ internal sealed class InputBuffer(Stream source, CancellationToken cancellationT
 
     public override bool CanWrite => false;
 
-    public override long Length => throw new NotSupportedException();
+    public override long Length => throw new NotSupportedException(ForwardOnly);
 
     public override long Position
     {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
+        get => throw new NotSupportedException(ForwardOnly);
+        set => throw new NotSupportedException(ForwardOnly);
     }
 
     /// <summary>Waits for more bytes. Returns false at the end of the source.</summary>
@@ -102,11 +103,11 @@ internal sealed class InputBuffer(Stream source, CancellationToken cancellationT
     {
     }
 
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException(ForwardOnly);
 
-    public override void SetLength(long value) => throw new NotSupportedException();
+    public override void SetLength(long value) => throw new NotSupportedException(ForwardOnly);
 
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException(ForwardOnly);
 
     protected override void Dispose(bool disposing)
     {

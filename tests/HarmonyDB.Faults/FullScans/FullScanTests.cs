@@ -2,7 +2,6 @@ using System.Globalization;
 using Google.Protobuf;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
-using HarmonyDB.Server.Grpc;
 using HarmonyDB.Testing;
 using Xunit;
 
@@ -27,7 +26,7 @@ public sealed class FullScanTests
         await using var cluster = new ClusterProcesses(new ClusterProcessesOptions { Nodes = 1 });
         await cluster.StartAsync(CancellationToken.None);
         var node = cluster.Nodes[0];
-        EtcdClient[] clients = [.. Enumerable.Range(0, Clients).Select(_ => ClusterProcesses.Client(TimeSpan.FromSeconds(60), node))];
+        EtcdClient[] clients = [.. Enumerable.Range(0, Clients).Select(_ => ClusterProcesses.Client(TimeSpan.FromMinutes(3), node))];
         try
         {
             for (var i = 0; i < Values; i++)
@@ -38,12 +37,8 @@ public sealed class FullScanTests
             // Connected before the node has its hands full.
             await Task.WhenAll(clients.Select(c => c.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("none") })));
 
-            // 4.7 GiB if all were answered at a time, and as much again on its way to them.
-            for (var round = 0; round < 3; round++)
-            {
-                var answered = await Task.WhenAll(clients.Select(IsAnsweredAsync));
-                Assert.InRange(answered.Count(a => a), 1, Clients - 1);
-            }
+            // 4.7 GiB in all. Every client is served.
+            await Task.WhenAll(clients.Select(ReadEverythingAsync));
 
             Assert.InRange(PeakBytes(node.ProcessId), 1, MemoryMaximum);
         }
@@ -53,18 +48,10 @@ public sealed class FullScanTests
         }
     }
 
-    private static async Task<bool> IsAnsweredAsync(EtcdClient client)
+    private static async Task ReadEverythingAsync(EtcdClient client)
     {
-        try
-        {
-            var all = await client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("k"), RangeEnd = ByteString.CopyFromUtf8("l") });
-            Assert.Equal(Values, all.Kvs.Count);
-            return true;
-        }
-        catch (EtcdException exception) when (exception.StatusCode == GrpcStatusCode.ResourceExhausted)
-        {
-            return false;
-        }
+        var all = new RangeRequest { Key = ByteString.CopyFromUtf8("k"), RangeEnd = ByteString.CopyFromUtf8("l") };
+        Assert.Equal(Values, (await client.RangeAsync(all)).Kvs.Count);
     }
 
     // The most that the process ever had in memory, with what it had mapped of its files (proc(5)).

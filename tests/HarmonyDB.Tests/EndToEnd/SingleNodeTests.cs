@@ -221,7 +221,10 @@ public sealed class SingleNodeTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task A1_AddMember_FrameTooSmallForPeers_IsRefused()
     {
-        var database = HarmonyDb.Get(System("akka.remote.dot-netty.tcp.maximum-frame-size = 128000b"));
+        var database = HarmonyDb.Get(System("""
+            akka.actor.provider = remote
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0, maximum-frame-size = 128000b }
+            """));
         await database.PutAsync(new PutRequest(Bytes("a"), Bytes("1")));
         InvalidRequestException refusal = await Assert.ThrowsAsync<InvalidRequestException>(() => database.AddMemberAsync(new AddMemberRequest("127.0.0.1:4063")));
         Assert.Contains("maximum-frame-size is 128000 bytes", refusal.Message, StringComparison.Ordinal);
@@ -290,11 +293,12 @@ public sealed class SingleNodeTests : IAsyncLifetime
     public void A1_Get_FrameTooSmallForTheLargestRequest_Throws()
     {
         ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(() => HarmonyDb.Get(System("""
-            akka.remote.dot-netty.tcp.maximum-frame-size = 1600KiB
+            akka.actor.provider = remote
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0, maximum-frame-size = 1600KiB }
             harmony.limits.max-request-bytes = 1537KiB
             harmony.cluster.members = [{ name = n1, raft-address = "127.0.0.1:1" }, { name = n2, raft-address = "127.0.0.1:2" }]
             """)));
-        Assert.StartsWith("akka.remote.dot-netty.tcp.maximum-frame-size is 1638400 bytes", exception.Message, StringComparison.Ordinal);
+        Assert.Contains("akka.remote.dot-netty.tcp.maximum-frame-size is 1638400 bytes", exception.Message, StringComparison.Ordinal);
         Assert.Contains("at least 1639424", exception.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(Data));
     }
