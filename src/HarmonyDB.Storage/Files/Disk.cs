@@ -61,4 +61,7 @@ public abstract class Disk
 
     /// <summary>Name of the file system that holds a directory, such as <c>xfs</c>, for messages to an operator; "unknown" where it cannot be told.</summary>
     public virtual string FileSystemOf(string directory) => "unknown";
+
+    /// <summary>Bytes that this process can still allocate in a directory; <see cref="long.MaxValue"/> if unknown.</summary>
+    public virtual long FreeBytesOf(string directory) => long.MaxValue;
 }

@@ -187,17 +187,12 @@ public sealed class SystemDisk : Disk
     }
 
     /// <inheritdoc/>
-    public override string FileSystemOf(string directory)
-    {
-        try
-        {
-            return new DriveInfo(Path.GetFullPath(directory)).DriveFormat;
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            return base.FileSystemOf(directory);
-        }
-    }
+    public override string FileSystemOf(string directory) =>
+        ReadDrive(directory, drive => drive.DriveFormat, base.FileSystemOf(directory));
+
+    /// <inheritdoc/>
+    public override long FreeBytesOf(string directory) =>
+        ReadDrive(directory, drive => drive.AvailableFreeSpace, base.FreeBytesOf(directory));
 
     /// <summary>The user that owns a file or directory, if it is not the one this process runs as; null where it is, or where the system cannot tell.</summary>
     /// <param name="path">Full path.</param>
@@ -206,6 +201,18 @@ public sealed class SystemDisk : Disk
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         return SystemCalls.TryGetOwner(path, out var owner, out var self) && owner != self ? (owner, self) : null;
+    }
+
+    private static T ReadDrive<T>(string directory, Func<DriveInfo, T> read, T unknown)
+    {
+        try
+        {
+            return read(new DriveInfo(Path.GetFullPath(directory)));
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return unknown;
+        }
     }
 
     /// <summary>Throws the failure that latched this disk, if any.</summary>

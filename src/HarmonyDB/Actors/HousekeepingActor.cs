@@ -2,6 +2,7 @@ using Akka.Actor;
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.DataFolder;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
@@ -30,6 +31,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     private readonly AutoCompaction _compaction;
     private readonly SessionExpiry _sessions;
     private readonly StreamUpkeep _streams;
+    private readonly SpaceMonitor _space;
     private readonly HashComparison _comparison = new();
     private readonly OwnAlarms _alarms = new();
     private readonly NodeLog _log = NodeLog.Of(Context);
@@ -53,6 +55,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         _compaction = new AutoCompaction(settings.Compaction);
         _sessions = new SessionExpiry(settings.SessionsExpireAfter);
         _streams = new StreamUpkeep(settings.UploadTimeout);
+        _space = new SpaceMonitor(settings.QuotaBytes);
         _checkedAt = _scannedAt = settings.Clock();
 
         Receive<LeaderKnown>(leader =>
@@ -103,6 +106,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         {
             (applied, state, alarms) = (read.Mark, KeyspaceReader.State(read), AlarmSet.Read(read));
             streamCommands = _streams.Due(now, read);
+            CheckSpace(now, read, alarms);
         }
 
         foreach (AlarmCommand change in _alarms.Due(now, _settings.Members().Self, _settings.Health(), alarms, _leader is { IsSelf: true }))
@@ -116,6 +120,22 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         if (_leader is { IsSelf: true } && !_isProposing && Due(now, state, streamCommands) is { Commands.Count: > 0 } batch)
         {
             Propose(batch);
+        }
+    }
+
+    private void CheckSpace(TimeSpan now, ReadTransaction read, AlarmSet alarms)
+    {
+        StoreSpace space = _settings.Space();
+        (long keys, long changes) = HistorySize.Count(read);
+        if (_space.ShouldWarn(now, space, keys, changes))
+        {
+            _log.HistoryFillsStore(space.UsedBytes >> 20, changes, keys);
+        }
+
+        if (_space.QuotaAlarm(space, _settings.Members().Self, alarms) is { } alarm && _leader is not null)
+        {
+            _log.QuotaExceeded(space.FileBytes, _settings.QuotaBytes);
+            _client.Tell(new SubmitCommand(new Command { Alarm = alarm }, AlarmTimeout));
         }
     }
 
@@ -310,6 +330,12 @@ internal sealed record HousekeepingSettings(
 {
     /// <summary>How this node is.</summary>
     public Func<MemberHealth> Health { get; init; } = () => new MemberHealth(false, false, []);
+
+    /// <summary>Measures the store.</summary>
+    public Func<StoreSpace> Space { get; init; } = () => new StoreSpace(0, 0, long.MaxValue);
+
+    /// <summary>The quota of the store's file in bytes; 0 for none.</summary>
+    public long QuotaBytes { get; init; }
 
     /// <summary>Keeps callers from reading a state that was found wrong.</summary>
     public Action StopServing { get; init; } = () => { };

@@ -245,11 +245,6 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     // Here, where no other write transaction is open. What is applied meanwhile waits for one step, which is a flush.
     private CompactionProgress? Defragment(DefragmentStore step)
     {
-        if (_isFull)
-        {
-            return null;
-        }
-
         try
         {
             return _files.Store.CompactStep(step.PagesMax, step.IsFirst);

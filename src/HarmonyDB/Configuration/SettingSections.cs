@@ -127,6 +127,9 @@ public sealed record StoreSettings
     /// <summary>Most concurrent read transactions.</summary>
     public required int ReadersMaximum { get; init; }
 
+    /// <summary>Size of the store's file, in bytes, above which the node raises a NOSPACE alarm; 0 for no quota.</summary>
+    public long QuotaBytes { get; init; }
+
     internal static StoreSettings From(SettingsReader reader)
     {
         var settings = new StoreSettings
@@ -136,6 +139,7 @@ public sealed record StoreSettings
             CheckpointBytes = reader.Bytes("harmony.store.checkpoint-bytes", 1 << 20, 16L << 30),
             UnwrittenBytesMaximum = reader.Bytes("harmony.store.max-unwritten-bytes", 1 << 20, 16L << 30),
             ReadersMaximum = reader.Number("harmony.store.max-readers", 16, 65536),
+            QuotaBytes = reader.Bytes("harmony.store.quota-bytes", 0, 1L << 50),
         };
         if (!int.IsPow2(settings.PageSizeBytes))
         {
@@ -178,7 +182,7 @@ public sealed record LimitSettings
 
     internal static LimitSettings From(SettingsReader reader) => new()
     {
-        KeyBytesMaximum = (int)reader.Bytes("harmony.limits.max-key-bytes", 1, 1 << 10),
+        KeyBytesMaximum = (int)reader.Bytes("harmony.limits.max-key-bytes", 1, 32 << 10),
         RequestBytesMaximum = (int)reader.Bytes("harmony.limits.max-request-bytes", 1 << 10, RequestBytesLargest),
         RequestTimeout = reader.Duration("harmony.limits.request-timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)),
         PendingRequestsMaximum = reader.Number("harmony.limits.max-pending-requests", 1, 1_000_000),

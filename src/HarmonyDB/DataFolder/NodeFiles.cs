@@ -155,6 +155,15 @@ internal sealed class NodeFiles : IDisposable
         }
     }
 
+    /// <summary>Measures the store and the space that is left for it.</summary>
+    /// <exception cref="ObjectDisposedException">The folder was closed.</exception>
+    public StoreSpace MeasureSpace()
+    {
+        StoreStatistics store = ReadStatistics();
+        long free = Math.Min(_disk.FreeBytesOf(_directory), long.MaxValue / 2);
+        return new StoreSpace(store.FileBytes, store.UsedPageCount * store.PageSizeBytes, free);
+    }
+
     /// <summary>How full the store is; of the new one, when a snapshot takes its place.</summary>
     /// <exception cref="ObjectDisposedException">The folder was closed.</exception>
     public StoreStatistics ReadStatistics()

@@ -3,15 +3,18 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The file <c>reserve</c>: allocated space that is given up when the disk is full, so that what is under way can be finished, votes can be saved, the log can be
-/// shortened and the node can start. While it cannot be had back, the node takes no writes. Its content means nothing; it is not flushed.
+/// The file <c>reserve</c>: allocated space that is released when the disk is full. It has two shares, so that the store
+/// can apply what is committed and leave the log room for a compaction. Until both are held again the node accepts no
+/// new data. The file's content means nothing, and is not flushed.
 /// </summary>
 /// <remarks>Safe for use from any thread: the log and the store give it up, each from its own.</remarks>
 internal sealed class SpaceReserve : IDisposable
 {
+    private const int Shares = 2;
+
     private readonly Lock _gate = new();
     private readonly IDiskFile _file;
-    private readonly long _bytes;
+    private readonly long _shareBytes;
 
     // Asked for with every append, which is no time to ask the file system. What is below the size wanted counts as nothing.
     private volatile bool _isHeld;
@@ -19,19 +22,31 @@ internal sealed class SpaceReserve : IDisposable
     /// <summary>Opens it; takes nothing yet.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="directory">The data folder, which the caller has locked.</param>
-    /// <param name="bytes">How much to hold: what one more log segment needs.</param>
+    /// <param name="shareBytes">The size of one share: what a log segment needs.</param>
     /// <exception cref="DiskFullException">There is not even room for the name of the file.</exception>
-    public SpaceReserve(Disk disk, string directory, long bytes)
+    public SpaceReserve(Disk disk, string directory, long shareBytes)
     {
         _file = disk.Open(PathIn(directory), DiskFileMode.OpenOrCreate);
-        _bytes = bytes;
-        _isHeld = _file.LengthBytes >= bytes;
+        _shareBytes = shareBytes;
+        _isHeld = _file.LengthBytes >= Shares * shareBytes;
     }
 
-    /// <summary>Whether the space is held.</summary>
+    /// <summary>Whether all of the space is held.</summary>
     public bool IsHeld => _isHeld;
 
-    /// <summary>Takes the space, unless it is held.</summary>
+    /// <summary>The space that is held, in bytes.</summary>
+    public long HeldBytes
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _file.LengthBytes;
+            }
+        }
+    }
+
+    /// <summary>Takes as many shares as fit.</summary>
     /// <returns>False while the disk is too full.</returns>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public bool TryTake()
@@ -43,35 +58,40 @@ internal sealed class SpaceReserve : IDisposable
                 return true;
             }
 
+            long held = _file.LengthBytes;
             try
             {
-                _file.Allocate(_bytes);
+                for (; held < Shares * _shareBytes; held = _file.LengthBytes)
+                {
+                    _file.Allocate(Math.Min(held + _shareBytes, Shares * _shareBytes));
+                }
+
                 return _isHeld = true;
             }
             catch (DiskFullException)
             {
-                // Some file systems keep what they had found by then.
-                _file.SetLength(0);
+                // Some file systems keep the blocks of a failed allocation.
+                _file.SetLength(held);
                 return false;
             }
         }
     }
 
-    /// <summary>Gives the space up, for whoever needs it now.</summary>
+    /// <summary>Releases one share.</summary>
     /// <returns>Whether there was any: only then is it worth trying again.</returns>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public bool GiveUp()
     {
         lock (_gate)
         {
-            bool any = _file.LengthBytes > 0;
+            long held = _file.LengthBytes;
             _isHeld = false;
-            _file.SetLength(0);
-            return any;
+            _file.SetLength(Math.Max(0, held - _shareBytes));
+            return held > 0;
         }
     }
 
-    /// <summary>Gives up what a folder that is not open has. The caller has locked it, or is the one that failed to open it.</summary>
+    /// <summary>Releases all the space of a data directory that is not open. The caller has locked it, or is the one that failed to open it.</summary>
     /// <returns>Whether there was any.</returns>
     public static bool GiveUp(Disk disk, string directory)
     {
@@ -80,7 +100,7 @@ internal sealed class SpaceReserve : IDisposable
             return false;
         }
 
-        using var reserve = new SpaceReserve(disk, directory, 0);
+        using var reserve = new SpaceReserve(disk, directory, long.MaxValue / Shares);
         return reserve.GiveUp();
     }
 

@@ -8,7 +8,9 @@ internal static class CommandRefusals
     /// <summary>The exception for a command that an alarm forbade; null when none did.</summary>
     public static HarmonyException? ForAlarm(CommandResult result) => result.Refusal switch
     {
-        CommandRefusal.NoSpace => new DiskSpaceException("The alarm NOSPACE is raised: the cluster takes nothing new until it is taken back (etcdctl alarm disarm). Nothing was written."),
+        CommandRefusal.NoSpace => new DiskSpaceException(
+            "The NOSPACE alarm is raised, so the cluster accepts no new data. Nothing was written. "
+            + "Run harmony compact, harmony defrag and harmony alarm disarm."),
         CommandRefusal.Corrupt => new CorruptClusterException("The alarm CORRUPT is raised: the cluster changes nothing until it is taken back (etcdctl alarm disarm). Nothing was written."),
         CommandRefusal.TooManyAlarms => new TooManyRequestsException("There are as many alarms as there can be. Take some back first."),
         _ => null,

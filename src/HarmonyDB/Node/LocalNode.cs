@@ -48,7 +48,10 @@ internal sealed class LocalNode
         Settings = settings;
         Loggers = loggers;
         Versions = new LocalVersionGate(this);
-        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions);
+        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions)
+        {
+            Admit = command => DeleteAdmission.Check(this, command),
+        };
         _incarnation = new NodeIncarnation(Settings.Limits.PendingRequestsMaximum);
         _incarnation.Opened(files, LacksData(Settings, files, restore));
         _view = ViewOf(restore);
@@ -388,6 +391,8 @@ internal sealed class LocalNode
                 new HousekeepingSettings(Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, Clock, files.BeginRead, Voters)
                 {
                     Health = () => Health(incarnation),
+                    Space = files.MeasureSpace,
+                    QuotaBytes = Settings.Store.QuotaBytes,
                     UploadTimeout = Settings.UploadTimeout,
                     StopServing = () =>
                     {

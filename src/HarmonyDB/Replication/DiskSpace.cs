@@ -3,8 +3,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// What a node does while its disk is full: a leader takes no writes and hands leadership to whoever can take it; reads, heartbeats and votes go on. It ends
-/// when the host says that there is space again. Pure.
+/// What a node does while its disk is full: a leader accepts no new data and transfers leadership. Reads, heartbeats,
+/// votes and commands that free space continue. It ends when the host reports space again. Pure.
 /// </summary>
 internal sealed class DiskSpace
 {
@@ -26,7 +26,7 @@ internal sealed class DiskSpace
         _emit = emit;
     }
 
-    /// <summary>Whether writes are to be refused here.</summary>
+    /// <summary>Whether commands that add data are rejected here.</summary>
     public bool IsFull => _logIsFull || _storeIsFull;
 
     /// <summary>When <see cref="Tick"/> has something to do.</summary>
@@ -56,7 +56,8 @@ internal sealed class DiskSpace
             ? new NoticeEffect(
                 NoticeKind.DiskSpace,
                 true,
-                $"The disk is full (found by the {part.ToString().ToLowerInvariant()}). This node takes no writes and gives up leadership; reads go on. Free some space.")
+                $"The disk is full (found by the {part.ToString().ToLowerInvariant()}). This node accepts no new data and "
+                + "transfers leadership; reads, deletes and compaction continue. Compact and defragment, or add space.")
             : new NoticeEffect(NoticeKind.DiskSpace, false, "There is space on the disk again: this node takes writes."));
     }
 

@@ -242,7 +242,7 @@ internal sealed partial class Replica
     /// <summary>Event: the client side has a batch of commands for the log; if it names a term, for the log of this node as its leader only, and if it has a place, in that order.</summary>
     public void Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn = default, BatchPlace? place = null)
     {
-        if (_space.IsFull && _node is { Role: Role.Leader } leader)
+        if (_space.IsFull && _node is { Role: Role.Leader } leader && !CommandSpace.FitsOnFullDisk(payload.Span))
         {
             // While it hands over, the next leader can have the batch.
             _effects.Add(new AnswerBatchEffect(batchId, leader.TransferTarget.IsNone ? BatchOutcome.DiskFull : BatchOutcome.NotTaken, []));

@@ -211,7 +211,8 @@ internal sealed class PendingWrites
         {
             batch.Proposer.Tell(new ForwardedBatchAnswer(batch.ProposerBatchId, outcome, WriteOutcomes.FitToTravel(results, _limits.AnswerBytesMaximum)));
         }
-        else if (outcome == BatchOutcome.NotTaken || (outcome == BatchOutcome.Invalid && batch.Commands.Count > 1))
+        else if (outcome == BatchOutcome.NotTaken
+            || (batch.Commands.Count > 1 && batch.Commands.Any(c => MayPassAlone(c, outcome))))
         {
             _order.ComeBack();
             if (outcome == BatchOutcome.NotTaken && _inflight.ContainsKey(batch.After))
@@ -227,7 +228,7 @@ internal sealed class PendingWrites
             foreach (PendingCommand command in batch.Commands)
             {
                 command.HandedOver--;
-                command.TravelsAlone |= outcome == BatchOutcome.Invalid;
+                command.TravelsAlone |= MayPassAlone(command, outcome);
             }
 
             PutBack(batch.Commands.Where(c => !batch.IsRepeated || !c.IsSafeToRepeat));
@@ -243,6 +244,10 @@ internal sealed class PendingWrites
 
         Release();
     }
+
+    // Whether the batch may have been rejected because of its other commands.
+    private static bool MayPassAlone(PendingCommand command, BatchOutcome outcome) => outcome == BatchOutcome.Invalid
+        || (outcome == BatchOutcome.DiskFull && !CommandSpace.AddsData(command.Command));
 
     // Whichever is answered first counts.
     private void Repeat(InflightBatch batch)

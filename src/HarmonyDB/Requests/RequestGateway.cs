@@ -50,6 +50,9 @@ internal sealed class RequestGateway
         _timer = time.CreateTimer(_ => Sweep(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>Sees each valid command before it is sent, and throws to reject it.</summary>
+    public Action<Command>? Admit { get; init; }
+
     /// <summary>Commits and applies a command.</summary>
     /// <inheritdoc cref="WriteAsync{TResult}" path="/exception"/>
     public Task<CommandResult> WriteAsync(Command command, RequestOptions options, CancellationToken cancellationToken)
@@ -144,6 +147,8 @@ internal sealed class RequestGateway
         {
             throw problem;
         }
+
+        Admit?.Invoke(command);
 
         if (_versions is { KnownVersion: < ClusterVersion.Newest and var known }
             && ClusterVersion.RequiredBy(command) is var required

@@ -30,7 +30,8 @@ internal static class WriteOutcomes
     public static HarmonyException Failure(BatchOutcome outcome) => outcome switch
     {
         BatchOutcome.Overloaded => new TooManyRequestsException("The leader holds too much that is not committed or not applied yet. Nothing was written; try again in a moment."),
-        BatchOutcome.DiskFull => new DiskSpaceException("The leader's disk is full. Nothing was written; free space there, and try again."),
+        BatchOutcome.DiskFull => new DiskSpaceException(
+            "The leader's disk is full. Nothing was written. Compact and defragment, or add space, then retry."),
         BatchOutcome.Invalid => new InvalidRequestException(InvalidRequestReason.Malformed,
             "The leader does not take the request: its harmony.limits are lower than this node's, or its version is older. Its log says what is wrong. Nothing was written."),
         _ => Unknown(),

@@ -182,6 +182,20 @@ internal sealed partial class NodeLog
     [LoggerMessage(EventId = 21, Level = LogLevel.Error, Message = "The node serves nothing until it has made its store anew: {Reason}")]
     public partial void Rebuilding(string reason);
 
+    /// <summary>The store is running out of room, and most of it is history.</summary>
+    [LoggerMessage(
+        EventId = 70, Level = LogLevel.Warning,
+        Message = "The store is running out of space at {UsedMebibytes} MiB, and keeps {Changes} changes of {Keys} keys. "
+            + "Run harmony compact, and set harmony.compaction.mode to compact automatically.")]
+    public partial void HistoryFillsStore(long usedMebibytes, long changes, long keys);
+
+    /// <summary>The store's file is larger than its quota.</summary>
+    [LoggerMessage(
+        EventId = 71, Level = LogLevel.Warning,
+        Message = "The store has {FileBytes} bytes, more than harmony.store.quota-bytes ({QuotaBytes}): raising NOSPACE. "
+            + "Run harmony compact, harmony defrag and harmony alarm disarm, or raise the quota.")]
+    public partial void QuotaExceeded(long fileBytes, long quotaBytes);
+
     /// <summary>A setting was accepted but may be a mistake.</summary>
     [LoggerMessage(EventId = 40, Level = LogLevel.Warning, Message = "{Text}")]
     public partial void DoubtfulSetting(string text);

@@ -40,7 +40,7 @@ public sealed class HarmonySettingsTests
         Assert.Equal(64 << 20, settings.Store.CheckpointBytes);
         Assert.Equal(48 << 20, settings.Store.UnwrittenBytesMaximum);
         Assert.Equal(4096, settings.Store.ReadersMaximum);
-        Assert.Equal(1 << 10, settings.Limits.KeyBytesMaximum);
+        Assert.Equal(32 << 10, settings.Limits.KeyBytesMaximum);
         Assert.Equal(1536 << 10, settings.Limits.RequestBytesMaximum);
         Assert.Equal(TimeSpan.FromSeconds(5), settings.Limits.RequestTimeout);
         Assert.Equal(10_000, settings.Limits.PendingRequestsMaximum);

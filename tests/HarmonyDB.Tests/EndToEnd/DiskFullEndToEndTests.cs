@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using HarmonyDB.Client;
 using HarmonyDB.Testing;
 using Xunit;
@@ -15,28 +14,18 @@ public sealed class DiskFullEndToEndTests : IDisposable
     private const int BallastBytes = 24 << 20;
 
     private readonly TemporaryFolder _folder = new();
-    private bool _isMounted;
 
-    public void Dispose()
-    {
-        if (_isMounted)
-        {
-            Run("umount", _folder.FullPath);
-        }
-
-        _folder.Dispose();
-    }
+    public void Dispose() => _folder.Dispose();
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task W5_W22_Node_FileSystemFills_RefusesWritesReadsOnRestartsAndRecoversByItself()
     {
-        // Only root can mount, and not everywhere.
-        if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess || !Run("mount", "-t", "tmpfs", "-o", "size=64m,mode=700", "tmpfs", _folder.FullPath))
+        using SmallDisk? disk = SmallDisk.TryMount(_folder.FullPath, mebibytes: 64);
+        if (disk is null)
         {
             return;
         }
 
-        _isMounted = true;
         string ballast = _folder.File("ballast");
         await File.WriteAllBytesAsync(ballast, new byte[BallastBytes]);
         string settings = $$"""
@@ -111,12 +100,5 @@ public sealed class DiskFullEndToEndTests : IDisposable
             RangeResult found = await node.Database.RangeAsync(new RangeRequest(Bytes($"k{i:d4}")) { Serializable = true });
             Assert.Equal(value, Text(Assert.Single(found.KeyValues).Value));
         }
-    }
-
-    private static bool Run(string program, params string[] arguments)
-    {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true });
-        process!.WaitForExit();
-        return process.ExitCode == 0;
     }
 }

@@ -121,7 +121,7 @@ public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture
     {
         foreach (EmbeddedNode node in cluster.Nodes)
         {
-            byte[] longest = new byte[1 << 10];
+            byte[] longest = new byte[32 << 10];
             Array.Fill(longest, (byte)'k');
             byte[] large = new byte[1536 << 10];
             long revision = (await node.Database.PutAsync(new PutRequest(longest, large.AsMemory(0, large.Length - longest.Length - 64)))).Header.Revision;

@@ -52,7 +52,7 @@ public sealed class ForwardedBatchTests
         Assert.Equal(InvalidRequestReason.EmptyKey, Problem(new TxnCommand { Compares = { new CompareCommand() } }));
         Assert.Equal(InvalidRequestReason.EmptyKey, Problem(new TxnCommand { Success = { new OperationCommand { Put = new PutCommand { Value = keeping.Put.Value, IgnoreValue = true } } } }));
         Assert.Equal(InvalidRequestReason.Malformed, Problem(new TxnCommand { Success = { new OperationCommand() } }));
-        Assert.Equal(InvalidRequestReason.KeyTooLarge, Problem(new TxnCommand { Success = { new OperationCommand { Put = new PutCommand { Key = ByteString.CopyFrom(new byte[1025]) } } } }));
+        Assert.Equal(InvalidRequestReason.KeyTooLarge, Problem(new TxnCommand { Success = { new OperationCommand { Put = new PutCommand { Key = ByteString.CopyFrom(new byte[Limits.KeyBytesMaximum + 1]) } } } }));
     }
 
     [Fact]

@@ -89,15 +89,8 @@ internal sealed class AlarmSet
             };
         }
 
-        return _isNoSpace
-            && (command.OperationCase is Command.OperationOneofCase.Put or Command.OperationOneofCase.LeaseGrant
-                || (command.Txn is { } txn && Puts(txn))
-                || command.Stream is { Append: not null } or { SaveSnapshot: not null } or { HasStage: true })
-            ? CommandRefusal.NoSpace
-            : CommandRefusal.NotRefused;
+        return _isNoSpace && CommandSpace.AddsData(command) ? CommandRefusal.NoSpace : CommandRefusal.NotRefused;
     }
-
-    private static bool Puts(TxnCommand txn) => txn.Success.Concat(txn.Failure).Any(o => o.Put is not null || (o.Txn is { } inner && Puts(inner)));
 }
 
 /// <summary>An alarm of a member.</summary>

@@ -1,0 +1,37 @@
+namespace HarmonyDB.Messages;
+
+/// <summary>
+/// Tells the commands that add data from the rest. Only the former are rejected on a full disk or under a NOSPACE
+/// alarm: the others free space, or keep the cluster running.
+/// </summary>
+internal static class CommandSpace
+{
+    /// <summary>Whether a command can add a key, a lease, an event or a snapshot.</summary>
+    public static bool AddsData(Command command) =>
+        command.OperationCase is Command.OperationOneofCase.Put or Command.OperationOneofCase.LeaseGrant
+        || (command.Txn is { } txn && Operations(txn).Any(operation => operation.Put is not null))
+        || command.Stream is { Append: not null } or { SaveSnapshot: not null } or { HasStage: true };
+
+    /// <summary>Whether an encoded <see cref="CommandBatch"/> has commands, and none of them adds data.</summary>
+    public static bool FitsOnFullDisk(ReadOnlySpan<byte> batch)
+    {
+        try
+        {
+            return WireParser.Parse(CommandBatch.Parser, batch).Commands is { Count: > 0 } commands
+                && !commands.Any(AddsData);
+        }
+        catch (MalformedMessageException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>The deletes that a command can run, in any branch.</summary>
+    public static IEnumerable<DeleteRangeCommand> Deletes(Command command) =>
+        command.Txn is { } txn ? Operations(txn).Select(operation => operation.DeleteRange).OfType<DeleteRangeCommand>()
+        : command.DeleteRange is { } delete ? [delete]
+        : [];
+
+    private static IEnumerable<OperationCommand> Operations(TxnCommand txn) => txn.Success.Concat(txn.Failure)
+        .SelectMany(operation => operation.Txn is { } inner ? Operations(inner) : [operation]);
+}

@@ -1,0 +1,26 @@
+using System.Diagnostics;
+
+namespace HarmonyDB.Tests.EndToEnd;
+
+/// <summary>A tmpfs of a fixed size, mounted until it is disposed.</summary>
+internal sealed class SmallDisk(string path) : IDisposable
+{
+    /// <summary>Mounts one. Returns null where that is not possible: only root can mount, and only on Linux.</summary>
+    public static SmallDisk? TryMount(string path, int mebibytes)
+    {
+        Directory.CreateDirectory(path);
+        return OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess
+            && Run("mount", "-t", "tmpfs", "-o", $"size={mebibytes}m,mode=700", "tmpfs", path)
+                ? new SmallDisk(path)
+                : null;
+    }
+
+    public void Dispose() => Run("umount", "--lazy", path);
+
+    private static bool Run(string program, params string[] arguments)
+    {
+        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true });
+        process!.WaitForExit();
+        return process.ExitCode == 0;
+    }
+}

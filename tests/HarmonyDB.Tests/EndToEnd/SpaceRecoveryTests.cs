@@ -1,0 +1,191 @@
+using HarmonyDB.Client;
+using Xunit;
+using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
+
+namespace HarmonyDB.Tests.EndToEnd;
+
+/// <summary>A cluster runs out of space, and recovers without a restart while its writers keep trying.</summary>
+[Collection(EndToEndCollection.Name)]
+public sealed class SpaceRecoveryTests : IAsyncLifetime
+{
+    private const int TestTimeoutMilliseconds = 180_000;
+    private const int DiskMebibytes = 48;
+
+    private static readonly string Value = new('v', 100_000);
+
+    private readonly EmbeddedCluster _cluster = new("harmony.store.checkpoint-interval = 1s");
+    private readonly List<SmallDisk> _disks = [];
+    private readonly List<Task> _writers = [];
+    private volatile bool _isDone;
+    private int _written;
+    private int _rejectedInARow;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        _isDone = true;
+        await Task.WhenAll(_writers);
+        foreach (EmbeddedNode node in _cluster.Nodes)
+        {
+            await _cluster.StopAsync(node.Name);
+        }
+
+        _disks.ForEach(disk => disk.Dispose());
+        await _cluster.DisposeAsync();
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task HistoryFillsEveryDisk_DeleteRevokeCompactAndDefragmentBringWritesBack()
+    {
+        if (!await StartOnSmallDisksAsync())
+        {
+            return;
+        }
+
+        IHarmonyDb database = _cluster["n1"].Database;
+        long lease = (await database.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.FromHours(1)))).Id;
+        await database.PutAsync(new PutRequest(Bytes("leased"), Bytes("1")) { Lease = lease });
+        await database.PutAsync(Bytes("deleted"), Bytes("1"));
+        await database.PutAsync(Bytes("kept"), Bytes("1"));
+        await FillAsync(() => "status");
+
+        Assert.Equal(1, (await database.DeleteRangeAsync(new DeleteRangeRequest(Bytes("deleted")))).Deleted);
+        await database.RevokeLeaseAsync(lease);
+        await database.DisarmAsync(new Alarm((await database.StatusAsync()).Header.MemberId, AlarmKind.NoSpace));
+        await ReclaimAsync();
+        await WritesResumeAsync();
+
+        foreach (EmbeddedNode node in _cluster.Nodes)
+        {
+            Assert.Equal("1", await node.GetAsync("kept"));
+            Assert.Null(await node.GetAsync("leased"));
+            Assert.Null(await node.GetAsync("deleted"));
+        }
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task FullDisk_ADeleteThatCannotFitIsRejected_AndDoesNotBlockTheCompaction()
+    {
+        if (!await StartOnSmallDisksAsync())
+        {
+            return;
+        }
+
+        // Compacted keys are stored once, so deleting them copies each value into the history.
+        IHarmonyDb database = _cluster["n1"].Database;
+        for (int i = 0; i < 100; i++)
+        {
+            await _cluster["n1"].PutAsync($"k{i:d3}", Value);
+        }
+
+        await CompactAsync();
+        await FillAsync(() => "status");
+        await Poll.UntilAsync("n1 is full", async () => (await database.StatusAsync()).IsDiskFull);
+
+        var all = new DeleteRangeRequest(Bytes("k"), Bytes("l"));
+        var rejection = await Assert.ThrowsAsync<DiskSpaceException>(() => database.DeleteRangeAsync(all));
+        Assert.Contains("delete fewer keys", rejection.Message, StringComparison.Ordinal);
+        Assert.Equal(2, (await database.DeleteRangeAsync(all with { RangeEnd = Bytes("k002") })).Deleted);
+        await ReclaimAsync();
+        await WritesResumeAsync();
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task QuotaIsExceeded_TheAlarmRejectsWritesUntilItIsDisarmed()
+    {
+        foreach (string name in (string[])["n1", "n2", "n3"])
+        {
+            await _cluster.StartAsync(name, settings: "harmony.store.quota-bytes = 8MiB");
+        }
+
+        IHarmonyDb database = (await _cluster.LeaderAsync()).Database;
+        await FillAsync(() => "status");
+        await Poll.UntilAsync("every member raised its alarm", async () => (await database.AlarmsAsync()).Alarms.Count == 3);
+
+        await ReclaimAsync();
+        await Assert.ThrowsAsync<DiskSpaceException>(() => database.PutAsync(Bytes("a"), Bytes("1")));
+        foreach (Alarm alarm in (await database.AlarmsAsync()).Alarms)
+        {
+            Assert.Equal(AlarmKind.NoSpace, alarm.Kind);
+            await database.DisarmAsync(alarm);
+        }
+
+        await WritesResumeAsync();
+    }
+
+    private async Task<bool> StartOnSmallDisksAsync()
+    {
+        foreach (string name in (string[])["n1", "n2", "n3"])
+        {
+            if (SmallDisk.TryMount(_cluster.DataFolder(name), DiskMebibytes) is not { } disk)
+            {
+                return false;
+            }
+
+            _disks.Add(disk);
+        }
+
+        await _cluster.InitializeAsync();
+        return true;
+    }
+
+    // Starts two writers on each node, and waits until the rejections last: truncating the log frees space at first.
+    private async Task FillAsync(Func<string> key)
+    {
+        if (_writers.Count == 0)
+        {
+            _writers.AddRange(_cluster.Nodes.Concat(_cluster.Nodes).Select(node => Task.Run(async () =>
+            {
+                while (!_isDone)
+                {
+                    await Poll.UntilAsync("the test ends", async () => _isDone || await TryPutAsync(node, key()));
+                }
+            })));
+        }
+
+        Volatile.Write(ref _rejectedInARow, 0);
+        await Poll.UntilAsync("writes stay rejected", () => Volatile.Read(ref _rejectedInARow) >= 1500);
+    }
+
+    private async Task<bool> TryPutAsync(EmbeddedNode node, string key)
+    {
+        try
+        {
+            await node.PutAsync(key, Value);
+            Interlocked.Increment(ref _written);
+            Volatile.Write(ref _rejectedInARow, 0);
+            return true;
+        }
+        catch (HarmonyException e) when (e is DiskSpaceException or OutcomeUnknownException)
+        {
+            Interlocked.Increment(ref _rejectedInARow);
+            return false;
+        }
+    }
+
+    private async Task ReclaimAsync()
+    {
+        await CompactAsync();
+        await DefragmentAsync();
+    }
+
+    private async Task CompactAsync()
+    {
+        IHarmonyDb database = _cluster["n2"].Database;
+        long revision = (await database.RangeAsync(new RangeRequest(Bytes("none")))).Header.Revision;
+        await database.CompactAsync(new CompactRequest(revision) { Physical = true });
+    }
+
+    private Task DefragmentAsync() => Task.WhenAll(_cluster.Nodes.Select(async node =>
+    {
+        await node.GetAsync("none");
+        await node.Database.DefragmentAsync();
+    }));
+
+    private Task WritesResumeAsync()
+    {
+        int before = Volatile.Read(ref _written);
+        return Poll.UntilAsync("writes are accepted again", () => Volatile.Read(ref _written) >= before + 20);
+    }
+}
