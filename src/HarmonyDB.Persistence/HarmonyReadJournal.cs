@@ -1,0 +1,152 @@
+using System.Runtime.CompilerServices;
+using Akka;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>
+/// The queries of a journal:
+/// <c>PersistenceQuery.Get(system).ReadJournalFor&lt;HarmonyReadJournal&gt;(HarmonyReadJournal.Identifier)</c>.
+/// </summary>
+/// <remarks>
+/// Thread-safe. An event's offset is a <see cref="Sequence"/> that is the same on every node, for ever; a query that
+/// starts after it misses and repeats nothing. A query sees every write that was acknowledged before it started, and no
+/// deleted event. Live queries are pushed, and wait out any outage. A current query ends with what existed when it
+/// started, and fails with a <see cref="HarmonyException"/> if there is no quorum for the journal's <c>call-timeout</c>.
+/// </remarks>
+public sealed class HarmonyReadJournal :
+    IEventsByPersistenceIdQuery,
+    ICurrentEventsByPersistenceIdQuery,
+    IEventsByTagQuery,
+    ICurrentEventsByTagQuery,
+    IAllEventsQuery,
+    ICurrentAllEventsQuery,
+    IPersistenceIdsQuery,
+    ICurrentPersistenceIdsQuery
+{
+    /// <summary>The path of the default read journal. That of another ends in its journal's identifier.</summary>
+    public const string Identifier = "akka.persistence.query.journal.harmony";
+
+    private readonly PluginStore _store;
+    private readonly EventAdapters _adapters;
+
+    internal HarmonyReadJournal(ActorSystem system, string writePlugin)
+    {
+        _store = new PluginStore(system, PluginSettings.From(system, writePlugin));
+        _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(writePlugin);
+    }
+
+    /// <inheritdoc cref="HarmonyPersistence.DefaultConfiguration"/>
+    public static Config DefaultConfiguration() => PluginSettings.Defaults;
+
+    /// <summary>An actor's events between two sequence numbers, inclusive. It waits for those that are to come.</summary>
+    public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        Events(Between(persistenceId, fromSequenceNr, toSequenceNr) with { Follow = true });
+
+    /// <summary>An actor's existing events between two sequence numbers, inclusive.</summary>
+    public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(
+        string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        Events(Between(persistenceId, fromSequenceNr, toSequenceNr));
+
+    /// <summary>The existing and future events with a tag, after an offset, in the order of their commits.</summary>
+    /// <exception cref="ArgumentException">The offset is a <see cref="TimeBasedUuid"/>.</exception>
+    public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset = null) =>
+        Events(WithTag(tag, offset) with { Follow = true });
+
+    /// <summary>The existing events with a tag, after an offset, in the order of their commits.</summary>
+    /// <inheritdoc cref="EventsByTag" path="/exception"/>
+    public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset = null) => Events(WithTag(tag, offset));
+
+    /// <summary>All existing and future events after an offset, in the order of their commits.</summary>
+    /// <inheritdoc cref="EventsByTag" path="/exception"/>
+    public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset = null) => Events(After(offset) with { Follow = true });
+
+    /// <summary>All existing events after an offset, in the order of their commits.</summary>
+    /// <inheritdoc cref="EventsByTag" path="/exception"/>
+    public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset = null) => Events(After(offset));
+
+    /// <summary>The existing and future persistence ids, each once, in the order of their first writes.</summary>
+    public Source<string, NotUsed> PersistenceIds() => Ids(follow: true);
+
+    /// <summary>The existing persistence ids, each once, in the order of their first writes.</summary>
+    public Source<string, NotUsed> CurrentPersistenceIds() => Ids(follow: false);
+
+    private static EventQuery Between(string persistenceId, long from, long to)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(persistenceId);
+        return new EventQuery { Stream = persistenceId, After = Math.Max(1, from) - 1, Through = to };
+    }
+
+    private static EventQuery WithTag(string tag, Offset? offset)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(tag);
+        return After(offset) with { Tag = tag };
+    }
+
+    private static EventQuery After(Offset? offset) => offset switch
+    {
+        null or NoOffset => new EventQuery(),
+        Sequence sequence => new EventQuery { After = Math.Max(0, sequence.Value) },
+        FromEnd fromEnd => new EventQuery { Last = fromEnd.Count },
+        _ => throw new ArgumentException(
+            $"HarmonyDB has no offsets of type {offset.GetType().Name}. Use NoOffset, Sequence or FromEnd.", nameof(offset)),
+    };
+
+    // The buffer reads one element ahead, so that a query completes with its last one, without further demand.
+    private Source<EventEnvelope, NotUsed> Events(EventQuery query) => Source
+        .From(() => RunAsync((streams, token) => streams.ReadAsync(query, token), query.Follow))
+        .SelectMany(page => page)
+        .SelectMany(Envelopes)
+        .Buffer(1, OverflowStrategy.Backpressure);
+
+    private Source<string, NotUsed> Ids(bool follow) => Source
+        .From(() => RunAsync((streams, token) => streams.ListAsync(follow, token), follow))
+        .Select(stream => stream.Name)
+        .Buffer(1, OverflowStrategy.Backpressure);
+
+    private async IAsyncEnumerable<T> RunAsync<T>(
+        Func<IEventStreams, CancellationToken, IAsyncEnumerable<T>> query,
+        bool isLive,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        _store.Telemetry.CountQueries(1);
+        try
+        {
+            await foreach (T item in _store.ReadAsync(query, isLive, cancellationToken).ConfigureAwait(false))
+            {
+                yield return item;
+            }
+        }
+        finally
+        {
+            _store.Telemetry.CountQueries(-1);
+        }
+    }
+
+    private IEnumerable<EventEnvelope> Envelopes(StoredEvent stored)
+    {
+        _store.Telemetry.CountEvents("queried", 1);
+        Persistent message = _store.Serializer.FromEvent(stored);
+        var offset = new Sequence(stored.Position);
+        string[] tags = [.. stored.Tags];
+        return _adapters.Get(message.Payload.GetType()).FromJournal(message.Payload, message.Manifest).Events
+            .Select(adapted => new EventEnvelope(offset, stored.Stream, stored.SequenceNumber, adapted, stored.Timestamp, tags));
+    }
+}
+
+/// <summary>Creates a <see cref="HarmonyReadJournal"/>. <see cref="PersistenceQuery"/> calls it.</summary>
+/// <param name="system">The ActorSystem.</param>
+/// <param name="config">The read journal's section.</param>
+public sealed class HarmonyReadJournalProvider(ExtendedActorSystem system, Config config) : IReadJournalProvider
+{
+    /// <inheritdoc/>
+    public IReadJournal GetReadJournal() => new HarmonyReadJournal(
+        system, config.GetString("write-plugin") is [_, ..] plugin ? plugin : HarmonyPersistence.JournalId);
+}

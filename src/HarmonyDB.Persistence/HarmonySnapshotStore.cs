@@ -1,0 +1,90 @@
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Persistence.Snapshot;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>The snapshot store <c>akka.persistence.snapshot-store.harmony</c>. Akka.Persistence creates it.</summary>
+public sealed class HarmonySnapshotStore : SnapshotStore
+{
+    private readonly PluginStore _store;
+    private SnapshotMetadata? _failedSave;
+
+    /// <summary>Creates the snapshot store.</summary>
+    /// <param name="config">Its section.</param>
+    public HarmonySnapshotStore(Config config)
+    {
+        _store = new PluginStore(Context.System, PluginSettings.From(Self.Path.Name, config));
+    }
+
+    /// <inheritdoc cref="HarmonyJournal.CheckHealthAsync"/>
+    public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
+        _store.CheckHealthAsync(base.CheckHealthAsync(cancellationToken), cancellationToken);
+
+    /// <inheritdoc/>
+    protected override Task<SelectedSnapshot?> LoadAsync(
+        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
+    {
+        return _store.CallAsync("load_snapshot", persistenceId, ReadAsync, cancellationToken);
+
+        async Task<SelectedSnapshot?> ReadAsync(IEventStreams streams)
+        {
+            // Off this actor: a large snapshot would hold up all others.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            StreamSnapshot? found =
+                await streams.LoadSnapshotAsync(persistenceId, Convert(criteria), cancellationToken).ConfigureAwait(false);
+            return found is null ? null : _store.Serializer.FromSnapshot(persistenceId, found);
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override async Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
+    {
+        // Before the first await: the state may be mutable.
+        StreamSnapshot stored = _store.Serializer.ToSnapshot(metadata, snapshot);
+        await _store.CallAsync(
+            "save_snapshot",
+            metadata.PersistenceId,
+            streams => streams.SaveSnapshotAsync(metadata.PersistenceId, stored, cancellationToken),
+            cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken)
+    {
+        // The base class cleans up after a failed save. Saves are atomic, so that could only delete a good snapshot.
+        if (ReferenceEquals(metadata, _failedSave))
+        {
+            _failedSave = null;
+            return Task.CompletedTask;
+        }
+
+        DateTime latest = metadata.Timestamp == DateTime.MinValue ? DateTime.MaxValue : metadata.Timestamp;
+        var criteria = new SnapshotSelectionCriteria(metadata.SequenceNr, latest, metadata.SequenceNr);
+        return DeleteAsync(metadata.PersistenceId, criteria, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    protected override Task DeleteAsync(
+        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) => _store.CallAsync(
+        "delete_snapshots",
+        persistenceId,
+        streams => streams.DeleteSnapshotsAsync(persistenceId, Convert(criteria), cancellationToken),
+        cancellationToken);
+
+    /// <inheritdoc/>
+    protected override bool ReceivePluginInternal(object message)
+    {
+        _failedSave = (message as SaveSnapshotFailure)?.Metadata;
+        return false;
+    }
+
+    private static SnapshotCriteria Convert(SnapshotSelectionCriteria criteria) => new()
+    {
+        MinSequenceNumber = criteria.MinSequenceNr,
+        MaxSequenceNumber = criteria.MaxSequenceNr,
+        MinTimestamp = criteria.MinTimestamp?.Ticks ?? long.MinValue,
+        MaxTimestamp = criteria.MaxTimeStamp.Ticks,
+    };
+}

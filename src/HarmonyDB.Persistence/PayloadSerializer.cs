@@ -1,0 +1,64 @@
+using Akka.Actor;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Serialization;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>Converts Akka.Persistence's events and snapshots to those of the streams, and back. Thread-safe.</summary>
+/// <param name="system">Its serializers are used.</param>
+/// <param name="defaultSerializer">The serializer for types without a binding; null for that of <c>object</c>.</param>
+internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defaultSerializer)
+{
+    /// <summary>Serializes an event. One that has no timestamp gets <paramref name="now"/>, in UTC ticks.</summary>
+    public StreamEvent ToEvent(IPersistentRepresentation message, long now)
+    {
+        (object payload, IReadOnlyCollection<string>? tags) =
+            message.Payload is Tagged tagged ? (tagged.Payload, tagged.Tags) : (message.Payload, null);
+        StoredPayload stored = Serialize(payload) with
+        {
+            Manifest = message.Manifest ?? "",
+            WriterGuid = message.WriterGuid ?? "",
+        };
+        return new StreamEvent(message.SequenceNr, stored.Encode())
+        {
+            Timestamp = message.Timestamp > 0 ? message.Timestamp : now,
+            Tags = tags ?? [],
+        };
+    }
+
+    /// <summary>Deserializes an event, without event adapters.</summary>
+    public Persistent FromEvent(StoredEvent stored)
+    {
+        var payload = StoredPayload.Decode(stored.Data);
+        return new Persistent(
+            Deserialize(payload),
+            stored.SequenceNumber,
+            stored.Stream,
+            payload.Manifest,
+            isDeleted: false,
+            ActorRefs.NoSender,
+            payload.WriterGuid,
+            stored.Timestamp);
+    }
+
+    /// <summary>Serializes a snapshot.</summary>
+    public StreamSnapshot ToSnapshot(SnapshotMetadata metadata, object state) =>
+        new(metadata.SequenceNr, metadata.Timestamp.Ticks, Serialize(state).Encode());
+
+    /// <summary>Deserializes a snapshot.</summary>
+    public SelectedSnapshot FromSnapshot(string persistenceId, StreamSnapshot stored) => new(
+        new SnapshotMetadata(persistenceId, stored.SequenceNumber, new DateTime(stored.Timestamp, DateTimeKind.Utc)),
+        Deserialize(StoredPayload.Decode(stored.Data)));
+
+    // The transport information gives actor references their address.
+    private StoredPayload Serialize(object value) => Serialization.WithTransport(
+        system,
+        (Serializer: system.Serialization.FindSerializerFor(value, defaultSerializer), Value: value),
+        static s => new StoredPayload(
+            s.Serializer.Identifier, Serialization.ManifestFor(s.Serializer, s.Value) ?? "", s.Serializer.ToBinary(s.Value)));
+
+    private object Deserialize(StoredPayload payload) =>
+        system.Serialization.Deserialize(payload.Bytes.ToArray(), payload.SerializerId, payload.SerializerManifest);
+}

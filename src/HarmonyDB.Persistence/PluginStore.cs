@@ -1,0 +1,171 @@
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Akka.Persistence;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>A plugin's way to its streams: orders, queues, repeats and measures the calls. Thread-safe.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore never creates its wait handle.")]
+internal sealed class PluginStore
+{
+    // Well below harmony.limits.max-pending-requests, which the application's own requests share.
+    private const int MaxCallsInFlight = 4096;
+    private const int MaxPauseMilliseconds = 500;
+    private static readonly TimeSpan HealthTimeout = TimeSpan.FromSeconds(1.5);
+
+    private readonly PluginSettings _settings;
+    private readonly Lazy<(IEventStreams Calls, IEventStreams Probe)> _streams;
+    private readonly CallOrder _order = new();
+    private readonly SemaphoreSlim _inFlight = new(MaxCallsInFlight);
+
+    /// <summary>
+    /// Creates it. The database is opened by the first call, which also reports a failure to open it: an exception in
+    /// a plugin's constructor would leave its actors to time out without a reason.
+    /// </summary>
+    /// <param name="system">The ActorSystem.</param>
+    /// <param name="settings">The plugin's section.</param>
+    /// <param name="open">Gives the streams with a request timeout; null for those of the settings' database.</param>
+    public PluginStore(ActorSystem system, PluginSettings settings, Func<TimeSpan, IEventStreams>? open = null)
+    {
+        _settings = settings;
+        open ??= timeout => HarmonyDb.Connect(system, settings.Database).WithTimeout(timeout).Streams(settings.JournalName);
+        _streams = new(() => (open(settings.CallTimeout), open(HealthTimeout)));
+        Serializer = new PayloadSerializer((ExtendedActorSystem)system, settings.Serializer);
+        Telemetry = new PluginTelemetry(settings.PluginId);
+    }
+
+    /// <summary>The streams, whose requests wait as long as a call may.</summary>
+    public IEventStreams Streams => _streams.Value.Calls;
+
+    /// <summary>Converts events and snapshots.</summary>
+    public PayloadSerializer Serializer { get; }
+
+    /// <summary>The plugin's metrics and spans.</summary>
+    public PluginTelemetry Telemetry { get; }
+
+    /// <summary>
+    /// Makes a call after all earlier ones for its persistence id, and repeats it while the database is unavailable or
+    /// overloaded, also if its outcome is unknown.
+    /// </summary>
+    public async Task<T> CallAsync<T>(
+        string operation, string persistenceId, Func<IEventStreams, Task<T>> call, CancellationToken cancellationToken)
+    {
+        PluginTelemetry.Operation timed = Telemetry.Start(operation, persistenceId);
+        Exception? failure = null;
+        try
+        {
+            using CallOrder.Turn turn = _order.Enter(persistenceId);
+            await turn.Earlier.ConfigureAwait(false);
+            await _inFlight.WaitAsync(cancellationToken).ConfigureAwait(false);
+            try
+            {
+                long started = Stopwatch.GetTimestamp();
+                for (int attempt = 0; ; attempt++)
+                {
+                    try
+                    {
+                        return await call(Streams).ConfigureAwait(false);
+                    }
+                    catch (HarmonyException e) when (IsTransient(e) && HasTime(started))
+                    {
+                        await PauseAsync(attempt, cancellationToken).ConfigureAwait(false);
+                    }
+                }
+            }
+            finally
+            {
+                _inFlight.Release();
+            }
+        }
+        catch (Exception e)
+        {
+            failure = e;
+            throw;
+        }
+        finally
+        {
+            Telemetry.End(timed, failure);
+        }
+    }
+
+    /// <inheritdoc cref="CallAsync{T}"/>
+    public Task CallAsync(
+        string operation, string persistenceId, Func<IEventStreams, Task> call, CancellationToken cancellationToken) =>
+        CallAsync(
+            operation,
+            persistenceId,
+            async streams =>
+            {
+                await call(streams).ConfigureAwait(false);
+                return true;
+            },
+            cancellationToken);
+
+    /// <summary>
+    /// Runs a query, and repeats its start while the database is unavailable or overloaded: a live one for ever. Once
+    /// it has begun, the streams continue it across failovers.
+    /// </summary>
+    public async IAsyncEnumerable<T> ReadAsync<T>(
+        Func<IEventStreams, CancellationToken, IAsyncEnumerable<T>> query,
+        bool isLive,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        long started = Stopwatch.GetTimestamp();
+        for (int attempt = 0; ; attempt++)
+        {
+            IAsyncEnumerator<T> items = query(Streams, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            await using ConfiguredAsyncDisposable disposal = items.ConfigureAwait(false);
+            bool hasItem;
+            try
+            {
+                hasItem = await items.MoveNextAsync().ConfigureAwait(false);
+            }
+            catch (HarmonyException e) when (IsTransient(e) && (isLive || HasTime(started)))
+            {
+                await PauseAsync(attempt, cancellationToken).ConfigureAwait(false);
+                continue;
+            }
+
+            for (; hasItem; hasItem = await items.MoveNextAsync().ConfigureAwait(false))
+            {
+                yield return items.Current;
+            }
+
+            yield break;
+        }
+    }
+
+    /// <summary>Adds a linearizable read to the health of the plugin's circuit breaker.</summary>
+    public async Task<PersistenceHealthCheckResult> CheckHealthAsync(
+        Task<PersistenceHealthCheckResult> breaker, CancellationToken cancellationToken)
+    {
+        PersistenceHealthCheckResult result = await breaker.ConfigureAwait(false);
+        try
+        {
+            await _streams.Value.Probe.GetAsync("health", cancellationToken).ConfigureAwait(false);
+            return result;
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            PersistenceHealthStatus status = e is HarmonyException failure && IsTransient(failure)
+                ? PersistenceHealthStatus.Degraded
+                : PersistenceHealthStatus.Unhealthy;
+            return new PersistenceHealthCheckResult(status, e.Message, e, result.Data);
+        }
+    }
+
+    private static bool IsTransient(HarmonyException failure) => failure is RequestTimeoutException
+        or NodeTimeoutException or TooManyRequestsException or DiskSpaceException or OutcomeUnknownException;
+
+    private bool HasTime(long started) => Stopwatch.GetElapsedTime(started) < _settings.CallTimeout;
+
+    private Task PauseAsync(int attempt, CancellationToken cancellationToken)
+    {
+        Telemetry.CountRetry();
+        int longest = Math.Min(MaxPauseMilliseconds, 8 << Math.Min(attempt, 8));
+        return Task.Delay(Random.Shared.Next(longest / 2, longest), cancellationToken);
+    }
+}

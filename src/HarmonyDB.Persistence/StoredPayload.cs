@@ -1,0 +1,92 @@
+using System.Buffers.Binary;
+using System.Text;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>An event or a snapshot as the data of an event stream. docs/format.md describes the encoding.</summary>
+/// <param name="SerializerId">The id of the Akka.NET serializer.</param>
+/// <param name="SerializerManifest">The serializer's manifest.</param>
+/// <param name="Bytes">What the serializer made.</param>
+/// <param name="Manifest">The event adapter's manifest; empty for a snapshot.</param>
+/// <param name="WriterGuid">The incarnation of the actor that wrote the event; empty for a snapshot.</param>
+internal readonly record struct StoredPayload(
+    int SerializerId, string SerializerManifest, ReadOnlyMemory<byte> Bytes, string Manifest = "", string WriterGuid = "")
+{
+    private const byte WriterIsText = 1;
+    private const byte WriterIsGuid = 2;
+    private const int FixedBytes = 1 + sizeof(int);
+    private const int GuidBytes = 16;
+
+    /// <summary>Decodes stored data. <see cref="Bytes"/> is a slice of it.</summary>
+    /// <exception cref="InvalidDataException">It was not written by this plugin.</exception>
+    public static StoredPayload Decode(ReadOnlyMemory<byte> data)
+    {
+        ReadOnlySpan<byte> rest = data.Span;
+        byte format = Take(ref rest, 1)[0];
+        if (format is not (WriterIsText or WriterIsGuid))
+        {
+            throw Invalid();
+        }
+
+        int serializer = BinaryPrimitives.ReadInt32LittleEndian(Take(ref rest, sizeof(int)));
+        string serializerManifest = ReadText(ref rest);
+        string manifest = ReadText(ref rest);
+        string writer = format == WriterIsGuid
+            ? new Guid(Take(ref rest, GuidBytes), bigEndian: true).ToString()
+            : ReadText(ref rest);
+        return new StoredPayload(serializer, serializerManifest, data[^rest.Length..], manifest, writer);
+    }
+
+    /// <summary>Encodes it.</summary>
+    /// <exception cref="OverflowException">A manifest or the writer has more than 65,535 bytes.</exception>
+    public byte[] Encode()
+    {
+        // Only a text that the 16 bytes give back exactly.
+        Span<char> canonical = stackalloc char[36];
+        bool isGuid = Guid.TryParseExact(WriterGuid, "D", out Guid writer)
+            && writer.TryFormat(canonical, out _)
+            && canonical.SequenceEqual(WriterGuid);
+        int header = FixedBytes + SizeOf(SerializerManifest) + SizeOf(Manifest) + (isGuid ? GuidBytes : SizeOf(WriterGuid));
+        byte[] data = GC.AllocateUninitializedArray<byte>(header + Bytes.Length);
+        data[0] = isGuid ? WriterIsGuid : WriterIsText;
+        BinaryPrimitives.WriteInt32LittleEndian(data.AsSpan(1), SerializerId);
+        Span<byte> rest = WriteText(WriteText(data.AsSpan(FixedBytes), SerializerManifest), Manifest);
+        if (isGuid)
+        {
+            _ = writer.TryWriteBytes(rest, bigEndian: true, out _);
+        }
+        else
+        {
+            WriteText(rest, WriterGuid);
+        }
+
+        Bytes.CopyTo(data.AsMemory(header));
+        return data;
+    }
+
+    private static int SizeOf(string text) => sizeof(ushort) + Encoding.UTF8.GetByteCount(text);
+
+    private static Span<byte> WriteText(Span<byte> rest, string text)
+    {
+        int length = Encoding.UTF8.GetBytes(text, rest[sizeof(ushort)..]);
+        BinaryPrimitives.WriteUInt16LittleEndian(rest, checked((ushort)length));
+        return rest[(sizeof(ushort) + length)..];
+    }
+
+    private static string ReadText(ref ReadOnlySpan<byte> rest)
+    {
+        int length = BinaryPrimitives.ReadUInt16LittleEndian(Take(ref rest, sizeof(ushort)));
+        return Encoding.UTF8.GetString(Take(ref rest, length));
+    }
+
+    private static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> rest, int length)
+    {
+        ReadOnlySpan<byte> taken = length <= rest.Length ? rest[..length] : throw Invalid();
+        rest = rest[length..];
+        return taken;
+    }
+
+    private static InvalidDataException Invalid() => new(
+        "The stored data is not an event or a snapshot of HarmonyDB.Persistence. "
+        + "Use a separate journal name for streams that the application writes through IEventStreams.");
+}

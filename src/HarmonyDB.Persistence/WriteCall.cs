@@ -1,0 +1,122 @@
+using System.Collections.Immutable;
+using Akka.Persistence;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>The atomic writes of one call to the journal, on their way into the streams.</summary>
+internal sealed class WriteCall
+{
+    private readonly PluginTelemetry _telemetry;
+    private readonly List<AppendRequest> _writes = new(1);
+    private Dictionary<int, Exception>? _rejections;
+    private int _stored;
+    private bool _isSplit;
+    private bool _mayHaveHappened;
+
+    /// <summary>Serializes the writes, and rejects those that cannot be. An event adapter's exception comes out.</summary>
+    public WriteCall(IEnumerable<AtomicWrite> writes, PluginStore store)
+    {
+        _telemetry = store.Telemetry;
+        long now = DateTime.UtcNow.Ticks;
+        foreach (AtomicWrite write in writes)
+        {
+            var messages = (IImmutableList<IPersistentRepresentation>)write.Payload;
+            var events = new List<StreamEvent>(messages.Count);
+            _writes.Add(Request(write.PersistenceId, events, write.LowestSequenceNr, write.HighestSequenceNr));
+            _isSplit |= write.PersistenceId != PersistenceId;
+            try
+            {
+                foreach (IPersistentRepresentation message in messages)
+                {
+                    events.Add(store.Serializer.ToEvent(message, now));
+                }
+            }
+            catch (Exception e)
+            {
+                Reject(_writes.Count - 1, e);
+            }
+        }
+    }
+
+    /// <summary>The persistence id; null if there are no writes.</summary>
+    public string? PersistenceId => _writes.Count == 0 ? null : _writes[0].Stream;
+
+    /// <summary>
+    /// Stores the writes: in one append, or one by one to find those that break a limit. After an exception, the next
+    /// call continues where this one stopped.
+    /// </summary>
+    /// <returns>Null, or for each write null or why it was rejected.</returns>
+    /// <exception cref="WriterConflictException">Another writer has used a sequence number.</exception>
+    public async Task<IImmutableList<Exception?>?> StoreAsync(IEventStreams streams, CancellationToken cancellationToken)
+    {
+        while (_stored < _writes.Count)
+        {
+            int count = _isSplit ? 1 : _writes.Count;
+            AppendRequest request = count == 1 ? _writes[_stored] : Joined();
+            try
+            {
+                AppendResult result = await streams.AppendAsync(request, cancellationToken).ConfigureAwait(false);
+                if (!result.Succeeded
+                    && !(_mayHaveHappened && await IsStoredAsync(streams, request, cancellationToken).ConfigureAwait(false)))
+                {
+                    _telemetry.CountConflict();
+                    throw new WriterConflictException(
+                        request.Stream, request.FirstSequenceNumber!.Value, result.HighestSequenceNumber);
+                }
+
+                _telemetry.CountEvents("written", request.Events.Count);
+                (_stored, _mayHaveHappened) = (_stored + count, false);
+            }
+            catch (InvalidRequestException) when (count > 1)
+            {
+                _isSplit = true;
+            }
+            catch (InvalidRequestException e) when (request.Events.Count > 0)
+            {
+                Reject(_stored, e);
+            }
+            catch (HarmonyException e) when (e.MayHaveHappened)
+            {
+                _mayHaveHappened = true;
+                throw;
+            }
+        }
+
+        return _rejections is null ? null : _writes.Select((_, i) => _rejections.GetValueOrDefault(i)).ToImmutableList();
+    }
+
+    private static AppendRequest Request(string stream, IReadOnlyList<StreamEvent> events, long? first, long? last) =>
+        new(stream, events) { FirstSequenceNumber = first, LastSequenceNumber = last };
+
+    // An append is atomic and an event holds its writer's id, so one event shows whose append was applied.
+    private static async Task<bool> IsStoredAsync(
+        IEventStreams streams, AppendRequest request, CancellationToken cancellationToken)
+    {
+        if (request.Events is [.., var last])
+        {
+            var query = new EventQuery { Stream = request.Stream, After = last.SequenceNumber - 1, Limit = 1 };
+            await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken).ConfigureAwait(false))
+            {
+                return page[0].SequenceNumber == last.SequenceNumber && page[0].Data.Span.SequenceEqual(last.Data.Span);
+            }
+        }
+
+        return false;
+    }
+
+    private AppendRequest Joined() => Request(
+        _writes[0].Stream,
+        [.. _writes.SelectMany(write => write.Events)],
+        _writes[0].FirstSequenceNumber,
+        _writes[^1].LastSequenceNumber);
+
+    // The actor has spent the numbers. The stream spends them too, or another writer could use them unnoticed.
+    private void Reject(int index, Exception cause)
+    {
+        AppendRequest write = _writes[index];
+        _writes[index] = write with { Events = [] };
+        (_rejections ??= [])[index] = cause;
+        _telemetry.CountEvents("rejected", write.LastSequenceNumber!.Value - write.FirstSequenceNumber!.Value + 1);
+    }
+}
