@@ -64,6 +64,9 @@ public sealed partial record HarmonySettings
     /// <summary><c>harmony.hash-check</c>.</summary>
     public required HashCheckSettings HashCheck { get; init; }
 
+    /// <summary><c>harmony.backup</c>; null if the node makes no backups.</summary>
+    public BackupSettings? Backup { get; init; }
+
     /// <summary>The log is not made smaller than this, in bytes.</summary>
     public required long LogRetainBytes { get; init; }
 
@@ -179,6 +182,7 @@ public sealed partial record HarmonySettings
             UploadTimeout = reader.Duration("harmony.streams.upload-timeout", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             ResolveTimeout = reader.Duration("harmony.resolve-timeout", Millisecond, TimeSpan.FromHours(24)),
         };
+        settings = settings with { Backup = BackupSettings.From(reader, settings.DataDirectory) };
         settings.CheckTogether(reader.Problems);
         return settings with { Warnings = [.. reader.Warnings.Select(ConfigurationProblemException.Printable)] };
     }

@@ -25,6 +25,7 @@ namespace HarmonyDB.Node;
 internal sealed class LocalNode
 {
     private static readonly TimeSpan CatchUpInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan BackupStopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource<NodeStopReason> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly long _started = TimeProvider.System.GetTimestamp();
@@ -34,6 +35,7 @@ internal sealed class LocalNode
     private IActorRef _supervisor = ActorRefs.Nobody;
     private NodeIncarnation _incarnation;
     private ReplicaView _view;
+    private Task _backups = Task.CompletedTask;
 
     // The supervisor's: a life whose files are open although the next one has begun, what was wrong with its state, when that was, and the work on a thread of the pool.
     private NodeIncarnation? _ending;
@@ -118,6 +120,11 @@ internal sealed class LocalNode
             Props supervisor = Props.Create(() => new HarmonySupervisor(node.Parts(node.Incarnation, restore)));
             node._supervisor = system.ActorOf(supervisor.WithMailbox(NodeDispatchers.Mailbox), node._paths.RootName);
             node.CatchUp(node.Incarnation);
+            if (settings.Backup is { } backup)
+            {
+                node._backups = new BackupScheduler(node, backup, log).RunAsync();
+            }
+
             return node;
         }
         catch
@@ -156,7 +163,11 @@ internal sealed class LocalNode
             }
 
             // The supervisor has no parts to wait for while the node begins anew.
-            return await Completion.WaitAsync(timeout).ConfigureAwait(false);
+            NodeStopReason reason = await Completion.WaitAsync(timeout).ConfigureAwait(false);
+
+            // A backup in progress removes its partial files. If its disk hangs, the next backup does.
+            await _backups.WaitAsync(BackupStopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return reason;
         }
         catch (Exception e) when (e is TaskCanceledException or TimeoutException)
         {

@@ -207,6 +207,22 @@ internal sealed partial class NodeLog
             + "Akka.Remote reports that as a quarantine of UID -1, which is harmless.")]
     public partial void ClockSteppedBack(double seconds, int peers);
 
+    /// <summary>A scheduled backup is complete.</summary>
+    [LoggerMessage(
+        EventId = 71, Level = LogLevel.Information,
+        Message = "Saved and verified the backup {Path}: {Keys} keys at revision {Revision}, {Bytes} bytes in {Seconds:F1} s.")]
+    public partial void BackupSaved(string path, long keys, long revision, long bytes, double seconds);
+
+    /// <summary>A scheduled backup failed.</summary>
+    [LoggerMessage(
+        EventId = 72, Level = LogLevel.Error,
+        Message = "The backup to {Directory} failed and is retried in {Seconds:F0} s: {Reason}")]
+    public partial void BackupFailed(string directory, double seconds, string reason);
+
+    /// <summary>Backups beyond <c>harmony.backup.keep</c> are still there.</summary>
+    [LoggerMessage(EventId = 73, Level = LogLevel.Warning, Message = "Cannot delete old backups in {Directory}: {Reason}")]
+    public partial void BackupNotDeleted(string directory, string reason);
+
     [LoggerMessage(EventId = 11, Level = LogLevel.Information, Message = "{Role} in term {Term}, leader is {Leader}.")]
     private partial void LeaderKnown(Role role, Term term, string leader);
 

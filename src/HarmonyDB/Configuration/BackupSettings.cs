@@ -1,0 +1,31 @@
+namespace HarmonyDB.Configuration;
+
+/// <summary><c>harmony.backup</c>: where and how often a node saves a snapshot of its state.</summary>
+/// <param name="Directory">The full path of the directory.</param>
+/// <param name="Interval">Time from the start of one successful backup to the start of the next.</param>
+/// <param name="Keep">How many of this node's backups are kept, at least 1.</param>
+public sealed record BackupSettings(string Directory, TimeSpan Interval, int Keep)
+{
+    /// <summary>Reads the settings; null if backups are off.</summary>
+    internal static BackupSettings? From(SettingsReader reader, string dataDirectory)
+    {
+        TimeSpan interval = reader.Duration("harmony.backup.interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(31));
+        int keep = reader.Number("harmony.backup.keep", 1, 100_000);
+        if (reader.IsOff("harmony.backup.dir") || reader.FilePath("harmony.backup.dir") is not { Length: > 0 } given)
+        {
+            return null;
+        }
+
+        string directory = Path.GetFullPath(given);
+        if (dataDirectory.Length > 0 && AsPrefix(directory).StartsWith(AsPrefix(dataDirectory), StringComparison.Ordinal))
+        {
+            reader.Problems.Add(
+                $"harmony.backup.dir is \"{given}\", inside harmony.data-dir, and would be lost with it. "
+                + "Name a directory outside, best on another disk.");
+        }
+
+        return new BackupSettings(directory, interval, keep);
+    }
+
+    private static string AsPrefix(string path) => Path.TrimEndingDirectorySeparator(path) + Path.DirectorySeparatorChar;
+}

@@ -1,0 +1,121 @@
+using System.Diagnostics.Metrics;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Testing;
+using Xunit;
+
+namespace HarmonyDB.Server.Tests;
+
+public sealed class BackupTests : IDisposable
+{
+    private readonly string _root = Directory.CreateTempSubdirectory("harmony-backup-").FullName;
+    private readonly IReadOnlyList<int> _ports = FreePorts.Take(2);
+
+    private string Backups => Path.Combine(_root, "backups");
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Fact]
+    public async Task Backups_FailWhileTheDirectoryIsUnusable_ThenAreKeptUpToTheLimit()
+    {
+        await File.WriteAllTextAsync(Backups, "a file in its place");
+        await using HarmonyNode node = await StartAsync("interval = 1s, keep = 2");
+        PutResult put = await node.Database.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+        await UntilAsync(() => Metric("failures") > 0);
+        File.Delete(Backups);
+        Directory.CreateDirectory(Backups);
+        string prefix = Path.Combine(Backups, $"saver-{put.Header.ClusterId:x16}-");
+        string[] old = [prefix + "20200101T000000Z.snapshot", prefix + "20200102T000000Z.snapshot"];
+        string[] foreign =
+        [
+            prefix + "29990101T000000Z.snapshot",
+            prefix + "20200101T000000Z.snapshot.gz",
+            Path.Combine(Backups, "saver-0000000000000001-20200101T000000Z.snapshot"),
+        ];
+        Array.ForEach([.. foreign, .. old], path => File.WriteAllText(path, ""));
+
+        await UntilAsync(() => !old.Any(File.Exists));
+        await node.StopAsync();
+
+        Assert.All(foreign, path => Assert.True(File.Exists(path), path));
+        string[] made = [.. Directory.GetFiles(Backups).Except(foreign)];
+        Assert.InRange(made.Length, 2, 3); // The stop may come between a backup and its pruning.
+        Assert.All(made, path => Assert.Equal(put.Header.Revision, SnapshotFile.Inspect(path, _root).Revision));
+    }
+
+    [Fact]
+    public async Task Restart_ContinuesTheScheduleAndTheAge()
+    {
+        await using (await StartAsync("interval = 1d"))
+        {
+            await UntilAsync(() => Directory.Exists(Backups) && Directory.GetFiles(Backups).Length == 1);
+        }
+
+        string first = Directory.GetFiles(Backups)[0];
+        string earlier = FormattableString.Invariant($"{first[..^25]}{DateTime.UtcNow.AddHours(-5):yyyyMMdd'T'HHmmss}Z.snapshot");
+        File.Move(first, earlier);
+
+        await using (HarmonyNode node = await StartAsync("interval = 1d"))
+        {
+            await node.Database.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+            await UntilAsync(() => Metric("age") >= 5 * 3600);
+        }
+
+        Assert.Equal([earlier], Directory.GetFiles(Backups));
+        await using (await StartAsync("interval = 4h"))
+        {
+            await UntilAsync(() => Directory.GetFiles(Backups).Length == 2 && Metric("age") < 3600);
+        }
+    }
+
+    [Fact]
+    public async Task BackupDirectory_InsideTheDataDirectory_IsRejected()
+    {
+        var rejected = await Assert.ThrowsAsync<ConfigurationProblemException>(
+            () => StartAsync($"dir = \"{_root.Replace('\\', '/')}/data/backups\""));
+
+        Assert.Contains("inside harmony.data-dir", Assert.Single(rejected.Problems), StringComparison.Ordinal);
+    }
+
+    private static double? Metric(string name)
+    {
+        double? seen = null;
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, self) =>
+        {
+            if (instrument.Name == $"harmonydb.backup.{name}")
+            {
+                self.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<double>((_, value, _, _) => seen = value);
+        listener.SetMeasurementEventCallback<long>((_, value, _, _) => seen = value);
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return seen;
+    }
+
+    private static async Task UntilAsync(Func<bool> condition)
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(25));
+        while (!condition())
+        {
+            await timer.WaitForNextTickAsync(deadline.Token);
+        }
+    }
+
+    private Task<HarmonyNode> StartAsync(string backup) => HarmonyNode.StartAsync(HarmonyConfig.Parse($$"""
+        akka { loglevel = OFF, stdout-loglevel = OFF }
+        harmony {
+          name = saver
+          data-dir = "{{_root.Replace('\\', '/')}}/data"
+          cluster.members = [
+            { name = saver, raft-address = "127.0.0.1:{{_ports[0]}}", client-urls = ["http://127.0.0.1:{{_ports[1]}}"] }
+          ]
+          log.segment-bytes = 4MiB, limits.request-timeout = 30s
+          backup { dir = "{{Backups.Replace('\\', '/')}}", {{backup}} }
+        }
+        """));
+}
