@@ -36,6 +36,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     private readonly AlarmAdministration _alarms;
     private readonly DatabaseWrites _writes;
 
+    // Null for trusted code.
+    private readonly ReadGuard? _guard;
+
     internal HarmonyDb(LocalNode node)
         : this(node, new RequestOptions(node.Settings.Limits.RequestTimeout, UsesSession: true), null)
     {
@@ -54,7 +57,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         _writes = new DatabaseWrites(node.Gateway, node.Settings, options, node.Header);
         _alarms = new AlarmAdministration(node, options with { UsesSession = false });
         _members = new MemberAdministration(node, options.Timeout);
-        _leases = new LeaseAdministration(node, options);
+        _guard = options.Caller is { } caller ? new ReadGuard(node, caller) : null;
+        _leases = new LeaseAdministration(node, options, _guard);
         _reads = new NodeReads(node, options.Timeout);
         _maintenance = other?._maintenance ?? new NodeMaintenance(node, node.Header);
     }
@@ -75,6 +79,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// Where the node logs: what the call that started it gave, or loggers that write to the ActorSystem's log. For those who serve the node, to log in the same place.
     /// </summary>
     public ILoggerFactory LoggerFactory => _node.Loggers;
+
+    /// <summary>Users, roles and logins.</summary>
+    internal NodeAuth Auth => _node.Auth;
 
     /// <inheritdoc/>
     StreamTransport IMemberDatabase.StreamTransport => new(
@@ -119,6 +126,13 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// <inheritdoc cref="Get" path="/exception"/>
     public static IHarmonyDb Connect(ActorSystem system, string? database = null, ILoggerFactory? loggers = null) =>
         DatabaseRegistry.Open(system, database, loggers).Database;
+
+    /// <summary>
+    /// The same node for network clients: keys, watches, leases and all writes need the caller's permission. The server
+    /// must guard the rest, such as snapshots and changes of members.
+    /// </summary>
+    /// <param name="currentCaller">Returns the client that the current request is for.</param>
+    internal HarmonyDb OnBehalfOf(Func<Caller> currentCaller) => new(_node, _options with { Caller = currentCaller }, this);
 
     /// <summary>Stops the node: what waits is answered, the store is made durable, the data folder is free afterwards.</summary>
     /// <exception cref="TimeoutException">It has not stopped within 10 s, as when its disk stands still.</exception>
@@ -166,6 +180,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         try
         {
             ThrowIfStopped();
+            _guard?.CheckRead(key, default);
             return _reads.ReadAsync(key, state, read, consistency, cancellationToken);
         }
         catch (Exception failure)
@@ -187,6 +202,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         try
         {
             ThrowIfStopped();
+            _guard?.CheckRead(key, rangeEnd);
             return _reads.ReadRangeAsync(key, rangeEnd, state, read, consistency, cancellationToken);
         }
         catch (Exception failure)
@@ -199,7 +215,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     public IAsyncEnumerable<ScanPage> ScanPagesAsync(ScanRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _reads.ScanAsync(request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() }, cancellationToken);
+        request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
+        IAsyncEnumerable<ScanPage> pages = _reads.ScanAsync(request, cancellationToken);
+        return _guard?.Guard(request, pages) ?? pages;
     }
 
     /// <inheritdoc/>
@@ -216,7 +234,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         ArgumentNullException.ThrowIfNull(request);
         ThrowIfStopped();
         request.ThrowIfInvalid();
-        return _watches.WatchAsync(request, cancellationToken);
+        return _guard?.WatchAsync(request, _watches, cancellationToken) ?? _watches.WatchAsync(request, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -390,13 +408,19 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         }
 
         await confirmed.ConfigureAwait(false);
-        return _reads.Range(request);
+        _guard?.CheckRead(request.Key, request.RangeEnd);
+        RangeResult result = _reads.Range(request);
+        _guard?.CheckRead(request.Key, request.RangeEnd);
+        return result;
     }
 
     private async Task<CommandResult> ReadAsync(TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken)
     {
         await _node.ConfirmReadAsync(consistency, _options.Timeout, cancellationToken).ConfigureAwait(false);
-        return _reads.Txn(txn, share);
+        _guard?.CheckRead(txn);
+        CommandResult result = _reads.Txn(txn, share);
+        _guard?.CheckRead(txn);
+        return result;
     }
 
     private NodeStatus Status()

@@ -123,7 +123,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     protected override void PostStop() => _meter.Dispose();
 
     private EntryApplier NewApplier() =>
-        new(_files.Keyspace, _files.KeepUnreadHistory) { Signals = _files.StreamSignals };
+        new(_files.Keyspace, _files.KeepUnreadHistory) { Signals = _files.StreamSignals, AuthObserver = _files.AuthObserver };
 
     private void Enqueue(ApplyEffect apply)
     {
@@ -276,6 +276,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
             ReportSpace();
             _applier = NewApplier();
             _files.StreamSignals.RaiseAll();
+            _files.AuthObserver?.Changed();
             _progress = null;
             _raft.Tell(StoreSwapped.Instance);
             _observer.Tell(RevisionApplied.Instance);

@@ -38,6 +38,9 @@ internal sealed class EntryApplier
     /// <summary>Is told what is new in the event streams, after each commit.</summary>
     public StreamSignals? Signals { get; init; }
 
+    /// <summary>Learns of logins, and of changes of users and roles.</summary>
+    public IAuthObserver? AuthObserver { get; init; }
+
     /// <summary>Adds entries, in the order of the log.</summary>
     public void Add(ApplyEffect apply)
     {
@@ -87,7 +90,18 @@ internal sealed class EntryApplier
             _beforeCompaction?.Invoke();
         }
 
+        if (AuthObserver is { } observer)
+        {
+            batch.Logins?.ForEach(observer.LoggedIn);
+        }
+
+        AuthState authBefore = _keyspace.Auth;
         batch.Commit();
+        if (!ReferenceEquals(authBefore, _keyspace.Auth))
+        {
+            AuthObserver?.Changed();
+        }
+
         if (batch.StreamTopics is { } topics)
         {
             Signals?.Raise(topics);

@@ -55,6 +55,9 @@ internal sealed class NodeFiles : IDisposable
     /// <summary>Wakes the live queries of the event streams.</summary>
     public StreamSignals StreamSignals { get; } = new();
 
+    /// <summary>Learns of logins, and of changes of users and roles. Set before the actors start.</summary>
+    public IAuthObserver? AuthObserver { get; set; }
+
     /// <summary>The store. Another one once a snapshot has taken its place; for reads use <see cref="BeginRead"/>.</summary>
     public Store Store => Volatile.Read(ref _open).Store;
 

@@ -15,6 +15,7 @@ internal static class RemoteFailures
         {
             InvalidRequestException invalid => (long)invalid.Reason,
             LeaseException lease => (long)lease.Reason,
+            AuthException auth => (long)auth.Reason,
             MembershipException membership => (long)membership.Reason,
             CompactedRevisionException compacted => compacted.OldestRevision,
             FutureRevisionException future => future.NewestRevision,
@@ -32,6 +33,7 @@ internal static class RemoteFailures
         {
             nameof(InvalidRequestException) => new InvalidRequestException((InvalidRequestReason)detail, message),
             nameof(LeaseException) => new LeaseException((LeaseRefusal)detail, message),
+            nameof(AuthException) => new AuthException((AuthRefusal)detail, message),
             nameof(MembershipException) => new MembershipException((MembershipRefusal)detail, message),
             nameof(CompactedRevisionException) => new CompactedRevisionException(message) { OldestRevision = detail },
             nameof(FutureRevisionException) => new FutureRevisionException(message) { NewestRevision = detail },

@@ -1,3 +1,5 @@
+using System.Text;
+using HarmonyDB.Client;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Tree;
 
@@ -21,6 +23,7 @@ internal sealed class ApplyBatch : IDisposable
     private readonly WriteTransaction _transaction;
     private readonly KeyspaceWriter _writer;
     private readonly AlarmWriter _alarms;
+    private readonly AuthWriter _auth;
     private ulong _appliedIndex;
     private long _revisionBeforeEntry;
     private BatchState _state;
@@ -32,7 +35,8 @@ internal sealed class ApplyBatch : IDisposable
         _transaction = transaction;
         _appliedIndex = stateMachine.AppliedIndex;
         _alarms = new AlarmWriter(transaction, stateMachine.Alarms);
-        _writer = new KeyspaceWriter(transaction, stateMachine.State) { Alarms = _alarms };
+        _auth = new AuthWriter(transaction, stateMachine.Auth);
+        _writer = new KeyspaceWriter(transaction, stateMachine.State) { Alarms = _alarms, Auth = _auth };
     }
 
     private enum BatchState
@@ -51,6 +55,9 @@ internal sealed class ApplyBatch : IDisposable
 
     /// <summary>The topics of the event streams that the entries so far have added to; null for none.</summary>
     public HashSet<ulong>? StreamTopics => _writer.Streams?.Topics;
+
+    /// <summary>The logins that the entries so far have accepted; null for none.</summary>
+    public List<Login>? Logins => _auth.Logins;
 
     /// <summary>What the entries so far say of what the state hashes to on this node and on others, in order.</summary>
     public List<StateHashReport> HashReports { get; } = [];
@@ -148,6 +155,23 @@ internal sealed class ApplyBatch : IDisposable
         }
     }
 
+    /// <summary>
+    /// Writes users and roles when a new cluster is made. The batch must apply a configuration of cluster version 2 or
+    /// later, or follow one that did.
+    /// </summary>
+    /// <inheritdoc cref="AuthWriter.Import(bool, ulong, IEnumerable{ValueTuple{string, StoredUser}}, IEnumerable{ValueTuple{string, StoredRole}})"/>
+    public void ImportAuth(
+        bool isEnabled,
+        ulong revision,
+        IEnumerable<(string Name, StoredUser User)> users,
+        IEnumerable<(string Name, StoredRole Role)> roles)
+    {
+        ThrowIfNotOpen();
+        _state = BatchState.Failed;
+        _auth.Import(isEnabled, revision, users, roles);
+        _state = BatchState.Open;
+    }
+
     /// <summary>Passes over an entry without commands, such as a leader's first one: only the applied index moves.</summary>
     /// <param name="index">As in <see cref="Apply"/>.</param>
     /// <exception cref="ArgumentOutOfRangeException">An entry between the last applied one and this one is missing.</exception>
@@ -171,8 +195,9 @@ internal sealed class ApplyBatch : IDisposable
         {
             _writer.WriteState();
             _transaction.Mark = _appliedIndex;
+            _stateMachine.VisibleAuth = _auth.State;
             _transaction.Commit(Durability.Deferred);
-            _stateMachine.Committed(_appliedIndex, _writer.State, _alarms.Alarms);
+            _stateMachine.Committed(_appliedIndex, _writer.State, _alarms.Alarms, _auth.State);
         }
 
         _state = BatchState.Committed;
@@ -226,8 +251,19 @@ internal sealed class ApplyBatch : IDisposable
             return first;
         }
 
-        _writer.Put(put.Key, put.Value, lease: 0, previous: null);
-        _writer.EndCommand();
+        if (put.HasCaller && _auth.State.IsEnabled
+            && new CallerRights(_auth.State, Encoding.UTF8.GetString(put.User), put.AuthRevision).CheckWrite(put.Key)
+                is { } refusal)
+        {
+            // A new one: the given result may serve several puts.
+            result = Refused(refusal);
+        }
+        else
+        {
+            _writer.Put(put.Key, put.Value, lease: 0, previous: null);
+            _writer.EndCommand();
+        }
+
         result.Revision = _writer.Revision;
         if (isOfSession)
         {
@@ -310,8 +346,17 @@ internal sealed class ApplyBatch : IDisposable
         return answer;
     }
 
+    private CommandResult Refused(AuthRefusal refusal) =>
+        new() { Refusal = CommandRefusal.AuthRefused, AuthRefusal = (int)refusal, Revision = _writer.Revision };
+
     private CommandResult ApplyCommand(Command command, ulong index)
     {
+        if (command.Caller is { } caller && _auth.State.IsEnabled
+            && _auth.State.RightsOf(caller).Check(command, _writer.LeaseKeys) is { } denial)
+        {
+            return Refused(denial);
+        }
+
         var result = new CommandResult { Refusal = _alarms.Alarms.Refusal(command) };
         if (result.Refusal != CommandRefusal.NotRefused)
         {
@@ -343,6 +388,10 @@ internal sealed class ApplyBatch : IDisposable
                 break;
             case Command.OperationOneofCase.Stream:
                 result.Stream = (_writer.Streams ??= new EventStreamWriter(_transaction)).Apply(command.Stream);
+                break;
+            case Command.OperationOneofCase.Auth:
+                result.LoginIndex = command.Auth.Login is null ? 0 : index;
+                result = _auth.Apply(command.Auth) is { } refusal ? Refused(refusal) : result;
                 break;
             case Command.OperationOneofCase.HashCheck:
                 _checksHash = true;

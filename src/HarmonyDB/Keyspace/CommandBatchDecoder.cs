@@ -83,6 +83,8 @@ internal static class CommandBatchDecoder
                 return null;
             case Command.OperationOneofCase.Stream:
                 return StreamLayout.Problem(command.Stream) is { } wrong ? $"with {wrong}" : null;
+            case Command.OperationOneofCase.Auth:
+                return AuthLayout.Problem(command.Auth) is { } invalid ? $"with {invalid}" : null;
             case Command.OperationOneofCase.Alarm:
                 return Enum.IsDefined((AlarmKind)command.Alarm.Kind) ? null : $"with alarm {command.Alarm.Kind}";
             default:

@@ -48,6 +48,7 @@ internal static class KeyspaceReader
         LeaseReader.AddTo(ref hash, transaction);
         SessionReader.AddTo(ref hash, transaction);
         hash.AddTree(transaction, AlarmSet.Tree, AlarmSet.HashPart, cancellationToken);
+        hash.AddTree(transaction, AuthLayout.Tree, AuthLayout.HashPart, cancellationToken);
         foreach (StreamTree tree in Enum.GetValues<StreamTree>())
         {
             hash.AddTree(transaction, StreamLayout.NameOf(tree), (ulong)tree, cancellationToken);

@@ -15,6 +15,7 @@ internal sealed class KeyspaceStateMachine
     private int _clusterVersion;
     private KeyspaceState _state;
     private AlarmSet _alarms;
+    private AuthState _visibleAuth;
 
     /// <summary>Takes up the state that the store has.</summary>
     /// <param name="store">The store; stays its owner's, and must outlive this.</param>
@@ -33,6 +34,7 @@ internal sealed class KeyspaceStateMachine
         _state = _state with { ClusterVersion = _clusterVersion };
         _revision = _state.Revision;
         _alarms = AlarmSet.Read(read);
+        Auth = _visibleAuth = AuthState.Read(read);
     }
 
     /// <summary>Index of the last log entry that the state reflects: the mark of the store's newest committed transaction; 0 for none.</summary>
@@ -46,6 +48,18 @@ internal sealed class KeyspaceStateMachine
 
     /// <summary>The alarms at <see cref="AppliedIndex"/>. May be read from any thread.</summary>
     public AlarmSet Alarms => Volatile.Read(ref _alarms);
+
+    /// <summary>The users and roles at <see cref="AppliedIndex"/>. For the applying thread.</summary>
+    public AuthState Auth { get; private set; }
+
+    /// <summary>
+    /// The users and roles for any thread. Set before a batch commits, so it is never older than a snapshot of the store.
+    /// </summary>
+    public AuthState VisibleAuth
+    {
+        get => Volatile.Read(ref _visibleAuth);
+        internal set => Volatile.Write(ref _visibleAuth, value);
+    }
 
     /// <summary>Hash of the content at <see cref="AppliedIndex"/>: equal on all replicas at equal indexes. For the applying thread.</summary>
     public StateHash StateHash => _state.Hash;
@@ -69,9 +83,9 @@ internal sealed class KeyspaceStateMachine
     public ApplyBatch BeginApply() => new(this, _store.BeginWrite());
 
     /// <summary>Called by the batch once its transaction is committed; before that nothing here changes, so that a refused commit can be repeated.</summary>
-    internal void Committed(ulong appliedIndex, KeyspaceState state, AlarmSet alarms)
+    internal void Committed(ulong appliedIndex, KeyspaceState state, AlarmSet alarms, AuthState auth)
     {
-        _state = state;
+        (_state, Auth) = (state, auth);
         Volatile.Write(ref _alarms, alarms);
         Volatile.Write(ref _clusterVersion, state.ClusterVersion);
         Volatile.Write(ref _revision, state.Revision);

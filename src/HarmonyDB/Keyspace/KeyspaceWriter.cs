@@ -32,6 +32,12 @@ internal sealed class KeyspaceWriter
     /// <summary>The alarms; null where there are none to change.</summary>
     public AlarmWriter? Alarms { get; init; }
 
+    /// <summary>The users and roles; null where there are none to change.</summary>
+    public AuthWriter? Auth { get; init; }
+
+    /// <summary>The tree of the keys that are attached to leases.</summary>
+    public TreeView LeaseKeys => new(_leases.Keys);
+
     /// <summary>The event streams; null until a command needs them.</summary>
     public EventStreamWriter? Streams { get; set; }
 
@@ -43,7 +49,7 @@ internal sealed class KeyspaceWriter
         Revision,
         new StateHash(unchecked(
             _stateHash.Value + _leases.HashDifference + _sessions.HashDifference + (Alarms?.HashDifference ?? 0)
-            + (Streams?.HashDifference ?? 0))),
+            + (Streams?.HashDifference ?? 0) + (Auth?.HashDifference ?? 0))),
         _history.CompactedRevision,
         _history.Swept)
     {

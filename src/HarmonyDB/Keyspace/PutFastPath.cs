@@ -1,3 +1,4 @@
+using System.Text.Unicode;
 using HarmonyDB.Messages;
 
 namespace HarmonyDB.Keyspace;
@@ -12,6 +13,8 @@ internal static class PutFastPath
     private const byte Commands = (1 << 3) | 2;
     private const byte Put = (1 << 3) | 2;
     private const byte Session = (8 << 3) | 2;
+    private const byte Caller = (15 << 3) | 2;
+    private const byte User = (1 << 3) | 2;
     private const byte Key = (1 << 3) | 2;
     private const byte Value = (2 << 3) | 2;
 
@@ -19,6 +22,7 @@ internal static class PutFastPath
     private const byte SessionId = 1 << 3;
     private const byte Sequence = 2 << 3;
     private const byte AnsweredThrough = 3 << 3;
+    private const byte AuthRevision = 2 << 3;
 
     // 63 bits, which cannot overflow.
     private const int NumberBytesMax = 9;
@@ -52,9 +56,24 @@ internal static class PutFastPath
         }
 
         SessionSequence session = default;
-        var isPlain = command.IsEmpty || (TryTakeField(ref command, Session, out var request) && command.IsEmpty && TryReadSession(request, out session));
-        put = new PlainPut(key, value, session);
-        return isPlain;
+        if (TryTakeField(ref command, Session, out var request) && !TryReadSession(request, out session))
+        {
+            return false;
+        }
+
+        put = new PlainPut(key, value, session) { HasCaller = !command.IsEmpty };
+        if (command is [] or [Caller, 0])
+        {
+            return true;
+        }
+
+        if (!TryTakeField(ref command, Caller, out var caller) || !TryTakeField(ref caller, User, out var user))
+        {
+            return false;
+        }
+
+        put = put with { User = user, AuthRevision = TakeNumber(ref caller, AuthRevision) };
+        return command.IsEmpty && caller.IsEmpty && Utf8.IsValid(user);
     }
 
     private static bool TryReadSession(ReadOnlySpan<byte> fields, out SessionSequence session)
@@ -121,4 +140,13 @@ internal readonly ref struct PlainPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte>
 
     /// <summary>Which request of which session it is; the default for none.</summary>
     public SessionSequence Session { get; } = session;
+
+    /// <summary>Whether a network client sent it, so that its permission is checked.</summary>
+    public bool HasCaller { get; init; }
+
+    /// <summary>The caller's name in UTF-8.</summary>
+    public ReadOnlySpan<byte> User { get; init; }
+
+    /// <summary>The auth revision of the caller's login.</summary>
+    public ulong AuthRevision { get; init; }
 }

@@ -21,6 +21,7 @@ internal static class ClusterVersion
     /// <summary>The oldest version whose members all apply this command alike.</summary>
     public static int RequiredBy(Command command) =>
         command.OperationCase > Command.OperationOneofCase.Alarm
+        || command.Caller is not null
         || PutsLongKey(command.Put, command.Txn)
         || (command.Txn is { } txn && TxnWrites.AnyTwice(txn, V1) && !TxnWrites.AnyTwice(txn, V2))
             ? V2

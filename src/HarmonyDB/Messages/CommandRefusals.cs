@@ -16,6 +16,10 @@ internal static class CommandRefusals
         _ => null,
     };
 
+    /// <summary>The exception for a command that access control rejected; null if it did not.</summary>
+    public static AuthException? ForAuth(CommandResult result) =>
+        result.Refusal == CommandRefusal.AuthRefused ? new AuthException((AuthRefusal)result.AuthRefusal) : null;
+
     /// <summary>The exception for a command that was refused for a lease that is not there, or is already; null when it was not.</summary>
     public static LeaseException? ForLease(Command command, CommandResult result) => result.Refusal switch
     {

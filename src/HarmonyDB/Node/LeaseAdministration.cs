@@ -14,12 +14,15 @@ internal sealed class LeaseAdministration
 
     private readonly LocalNode _node;
     private readonly RequestOptions _options;
+    private readonly ReadGuard? _guard;
 
     /// <summary>Creates it for a node.</summary>
     /// <param name="node">The node.</param>
     /// <param name="options">How its requests are submitted.</param>
-    public LeaseAdministration(LocalNode node, RequestOptions options)
+    /// <param name="guard">Checks permissions; null for trusted code.</param>
+    public LeaseAdministration(LocalNode node, RequestOptions options, ReadGuard? guard)
     {
+        _guard = guard;
         _node = node;
         _options = options;
     }
@@ -42,7 +45,11 @@ internal sealed class LeaseAdministration
         {
             // The keys are in this node's store, once it is as new as the leader's answer: they need not travel.
             await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken).ConfigureAwait(false);
-            keys = _node.Read(read => LeaseReader.Keys(read, request.Id, request.Share));
+            keys = _node.Read(read =>
+            {
+                _guard?.CheckLeases(read, [request.Id]);
+                return LeaseReader.Keys(read, request.Id, request.Share);
+            });
         }
 
         return new TimeToLiveResult(Here(), request.Id, answer.Remaining, TimeSpan.FromSeconds(answer.TimeToLive), keys);
@@ -52,13 +59,23 @@ internal sealed class LeaseAdministration
     public async Task<LeasesResult> ListAsync(CancellationToken cancellationToken)
     {
         await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken).ConfigureAwait(false);
-        return _node.Read(read => new LeasesResult(_node.Header(KeyspaceReader.Revision(read)), [.. LeaseReader.All(read).Select(l => l.Id)]));
+        return _node.Read(read =>
+        {
+            long[] ids = [.. LeaseReader.All(read).Select(lease => lease.Id)];
+            _guard?.CheckLeases(read, ids);
+            return new LeasesResult(_node.Header(KeyspaceReader.Revision(read)), ids);
+        });
     }
 
     private ResponseHeader Here() => _node.Header(_node.Files.Keyspace.Revision);
 
     private async Task<LeaseAnswer> AskAsync(long id, bool renews, CancellationToken cancellationToken)
     {
+        if (_guard is not null)
+        {
+            await _guard.CheckLeaseRequestAsync(id, renews, cancellationToken).ConfigureAwait(false);
+        }
+
         NodeIncarnation incarnation = _node.Incarnation;
         NodeActors actors = await incarnation.ActorsAsync(_options.Timeout, cancellationToken).ConfigureAwait(false);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);

@@ -50,6 +50,7 @@ internal sealed class LocalNode
         Settings = settings;
         Loggers = loggers;
         Versions = new LocalVersionGate(this);
+        Auth = new NodeAuth(this);
         Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions)
         {
             Admit = command => DeleteAdmission.Check(this, command),
@@ -74,6 +75,9 @@ internal sealed class LocalNode
 
     /// <summary>Says whether the cluster version allows a request.</summary>
     public IVersionGate Versions { get; }
+
+    /// <summary>Users, roles and logins, across all incarnations.</summary>
+    public NodeAuth Auth { get; }
 
     /// <summary>Ends when all parts have stopped and the data folder is free.</summary>
     public Task<NodeStopReason> Completion => _completion.Task;
@@ -377,6 +381,7 @@ internal sealed class LocalNode
     private NodeParts Parts(NodeIncarnation incarnation, ReplicaRestore restore)
     {
         NodeFiles files = incarnation.Files;
+        files.AuthObserver = Auth;
         RaftSettings raft = Settings.Raft;
         ReplicaOptions options = Settings.ToReplicaOptions();
         var random = new SeededRandomSource(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)));

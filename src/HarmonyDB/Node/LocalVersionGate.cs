@@ -23,6 +23,12 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
     ];
 
     /// <inheritdoc/>
+    public Task SettleAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        node.Incarnation.IsServing && node.View.Configuration?.Version <= KnownVersion
+            ? Task.CompletedTask
+            : node.ConfirmReadAsync(ReadConsistency.Linearizable, timeout, cancellationToken);
+
+    /// <inheritdoc/>
     public async Task RequireAsync(int version, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (KnownVersion < version)

@@ -53,8 +53,8 @@ internal static class CommandLimits
             return LeaseProblem(command);
         }
 
-        // What makes it a session's request is not the client's.
-        int bytes = command.CalculateSize() - (command.Session?.CalculateSize() + 2 ?? 0);
+        // Neither the session's fields nor the two bytes that mark a network client count as the client's.
+        int bytes = command.CalculateSize() - (command.Session?.CalculateSize() + 2 ?? 0) - (command.Caller is null ? 0 : 2);
         if (bytes > limits.RequestBytesMaximum)
         {
             return new InvalidRequestException(InvalidRequestReason.RequestTooLarge,
@@ -71,6 +71,9 @@ internal static class CommandLimits
             Command.OperationOneofCase.Txn => TxnProblem(command.Txn, limits),
             Command.OperationOneofCase.Stream => StreamLayout.Problem(command.Stream) is { } wrong
                 ? new InvalidRequestException(InvalidRequestReason.Malformed, $"The request has {wrong}.")
+                : null,
+            Command.OperationOneofCase.Auth => AuthLayout.Problem(command.Auth) is { } invalid
+                ? new InvalidRequestException(InvalidRequestReason.Malformed, $"The request has {invalid}.")
                 : null,
             _ => new InvalidRequestException(InvalidRequestReason.Malformed, "The command has no operation."),
         };

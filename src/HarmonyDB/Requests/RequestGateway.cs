@@ -143,6 +143,17 @@ internal sealed class RequestGateway
         Func<CommandResult, TResult> convert,
         CancellationToken cancellationToken)
     {
+        if (options.Caller is { } caller)
+        {
+            if (_versions is { KnownVersion: < ClusterVersion.V2 })
+            {
+                await _versions.SettleAsync(options.Timeout, cancellationToken).ConfigureAwait(false);
+            }
+
+            // Cluster version 1 has neither the field nor any user.
+            command.Caller = _versions is { KnownVersion: < ClusterVersion.V2 } ? null : caller();
+        }
+
         if (CommandLimits.Problem(command, _limits) is { } problem)
         {
             throw problem;
@@ -163,7 +174,8 @@ internal sealed class RequestGateway
             Activity = NodeActivities.Current,
         };
         var result = (CommandResult)(await Send(request, _writes, cancellationToken).ConfigureAwait(false))!;
-        HarmonyException? rejection = CommandRefusals.ForAlarm(result) ?? CommandRefusals.ForLease(command, result);
+        HarmonyException? rejection = CommandRefusals.ForAuth(result)
+            ?? CommandRefusals.ForAlarm(result) ?? CommandRefusals.ForLease(command, result);
         return rejection is null ? convert(result) : throw rejection;
     }
 

@@ -1,3 +1,5 @@
+using HarmonyDB.Messages;
+
 namespace HarmonyDB.Requests;
 
 /// <summary>How a caller's requests are submitted.</summary>
@@ -5,4 +7,8 @@ namespace HarmonyDB.Requests;
 /// <param name="UsesSession">
 /// Whether writes belong to the node's session, so that they are retried after a failover and applied exactly once.
 /// </param>
-internal readonly record struct RequestOptions(TimeSpan Timeout, bool UsesSession);
+internal readonly record struct RequestOptions(TimeSpan Timeout, bool UsesSession)
+{
+    /// <summary>Returns the network client that the current request is for; null for trusted code.</summary>
+    public Func<Caller>? Caller { get; init; }
+}

@@ -28,7 +28,8 @@ internal sealed class LeaseWriter
 
     private TreeWriter Leases => _leases ??= _transaction.OpenTree(KeyspaceLayout.LeasesTree);
 
-    private TreeWriter Keys => _keys ??= _transaction.OpenTree(KeyspaceLayout.LeaseKeysTree);
+    /// <summary>The tree of the attached keys, to read.</summary>
+    public TreeWriter Keys => _keys ??= _transaction.OpenTree(KeyspaceLayout.LeaseKeysTree);
 
     /// <summary>Whether there is such a lease.</summary>
     /// <param name="lease">Its id.</param>

@@ -1,0 +1,122 @@
+using HarmonyDB.Client;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using HarmonyDB.Requests;
+
+namespace HarmonyDB.Node;
+
+/// <summary>A member's users, roles and logins, for the server in front of it. Thread-safe.</summary>
+internal sealed class NodeAuth(LocalNode node) : IAuthObserver
+{
+    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly HashSet<Subscription> _subscriptions = [];
+    private int _isNotifyQueued;
+
+    /// <summary>The state that this member has applied. Empty while it has no data.</summary>
+    public AuthState State => node.Incarnation.OpenFiles?.Keyspace.VisibleAuth ?? AuthState.Empty;
+
+    /// <summary>The last entry whose logins are in <see cref="Logins"/>.</summary>
+    public ulong AppliedIndex => node.Incarnation.OpenFiles?.Keyspace.AppliedIndex ?? 0;
+
+    /// <summary>The simple tokens.</summary>
+    public LoginTable Logins { get; } = new(TimeProvider.System);
+
+    /// <summary>The header of a response now.</summary>
+    public ResponseHeader Header => node.Header(node.Files.Keyspace.Revision);
+
+    /// <summary>The state, read linearizably.</summary>
+    /// <exception cref="HarmonyException">No leader confirmed the read in time.</exception>
+    public async Task<AuthState> ReadAsync(CancellationToken cancellationToken)
+    {
+        await node.ConfirmReadAsync(ReadConsistency.Linearizable, node.Settings.Limits.RequestTimeout, cancellationToken)
+            .ConfigureAwait(false);
+        return node.ServingIncarnation.Files.Keyspace.VisibleAuth;
+    }
+
+    /// <summary>
+    /// Catches up with the leader, if one is known and responds soon. For a second look before a request is denied:
+    /// another member may just have acknowledged the grant.
+    /// </summary>
+    public async Task TryCatchUpAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (!node.View.Leader.IsNone)
+            {
+                await node.ConfirmReadAsync(ReadConsistency.Linearizable, CatchUpTimeout, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+        }
+        catch (HarmonyException)
+        {
+            // The local state decides.
+        }
+    }
+
+    /// <summary>Commits a command. It is not retried after a failover.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="caller">Whose permission is checked; null for trusted code.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <returns>The response's header, and the log index if it is a login.</returns>
+    /// <exception cref="HarmonyException">It was rejected, or its outcome is unknown.</exception>
+    public async Task<(ResponseHeader Header, ulong LoginIndex)> WriteAsync(
+        AuthCommand command, Caller? caller, CancellationToken cancellationToken)
+    {
+        var options = new RequestOptions(node.Settings.Limits.RequestTimeout, UsesSession: false);
+        CommandResult result = await node.Gateway
+            .WriteAsync(new Command { Auth = command, Caller = caller }, options, cancellationToken).ConfigureAwait(false);
+        return (node.Header(result.Revision), result.LoginIndex);
+    }
+
+    /// <summary>Calls back on the thread pool after changes of <see cref="State"/>.</summary>
+    /// <param name="changed">Must neither throw nor block. It may still be called just after the subscription ends.</param>
+    public IDisposable Subscribe(Action changed)
+    {
+        var subscription = new Subscription(this, changed);
+        lock (_subscriptions)
+        {
+            _subscriptions.Add(subscription);
+        }
+
+        return subscription;
+    }
+
+    /// <inheritdoc/>
+    void IAuthObserver.LoggedIn(Login login) => Logins.Add(login);
+
+    /// <inheritdoc/>
+    void IAuthObserver.Changed()
+    {
+        if (Interlocked.Exchange(ref _isNotifyQueued, 1) == 0)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(static auth => auth.Notify(), this, preferLocal: false);
+        }
+    }
+
+    private void Notify()
+    {
+        Subscription[] subscriptions;
+        lock (_subscriptions)
+        {
+            subscriptions = [.. _subscriptions];
+            Interlocked.Exchange(ref _isNotifyQueued, 0);
+        }
+
+        Array.ForEach(subscriptions, subscription => subscription.Changed());
+    }
+
+    private sealed class Subscription(NodeAuth owner, Action changed) : IDisposable
+    {
+        public Action Changed { get; } = changed;
+
+        public void Dispose()
+        {
+            lock (owner._subscriptions)
+            {
+                owner._subscriptions.Remove(this);
+            }
+        }
+    }
+}
