@@ -87,6 +87,15 @@ internal static class JsonReport
         Number(json, "revision", content.Revision);
         Number(json, "totalKey", content.Keys);
         Number(json, "totalSize", content.FileBytes);
+        if (content.Etcd is { } etcd)
+        {
+            json.WriteStartObject("etcd");
+            Number(json, "compact_revision", etcd.CompactedRevision);
+            Number(json, "leases", etcd.Leases);
+            Number(json, "largest_value", etcd.LargestValueBytes);
+            json.WriteEndObject();
+        }
+
         if (member is not null)
         {
             Number(json, "cluster_id", member.ClusterId);

@@ -39,6 +39,12 @@ public sealed record NewClusterOptions
     /// </summary>
     public bool MarkCompacted { get; init; }
 
+    /// <summary>
+    /// In a restore of a file that etcd wrote, does not require the SHA-256 at its end. <c>member/snap/db</c> of an etcd
+    /// data directory has none. Corrupt values then go unnoticed. HarmonyDB's own snapshots are always checked.
+    /// </summary>
+    public bool SkipHashCheck { get; init; }
+
     /// <summary>Called from time to time, on the calling thread, with the part of the work that is done: 0 to 1.</summary>
     public Action<double>? Progress { get; init; }
 }

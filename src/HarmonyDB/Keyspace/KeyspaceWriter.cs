@@ -109,9 +109,39 @@ internal sealed class KeyspaceWriter
     /// <param name="value">May be empty.</param>
     /// <param name="lease">The lease to attach the key to, instead of the one it has; 0 for none. It must be there (<see cref="HasLease"/>).</param>
     /// <param name="previous">Receives what was there before; null when it was not asked for.</param>
-    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, RepeatedField<StoredKeyValue>? previous)
+    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, RepeatedField<StoredKeyValue>? previous) =>
+        Put(NextChange(), key, value, lease, previous, imported: null);
+
+    /// <summary>Stores a version with the numbers that it has, and moves to its revision. See <see cref="KeyspaceImport"/>.</summary>
+    public void ImportPut(ReadOnlySpan<byte> key, KeyRecord record)
     {
-        var at = NextChange();
+        Put(record.ModifiedAt, key, record.Value, record.Lease, previous: null, (record.CreateRevision, record.Version));
+        Revision = record.ModRevision;
+    }
+
+    /// <summary>Records a deletion at the given position, and moves to its revision. See <see cref="KeyspaceImport"/>.</summary>
+    /// <returns>Whether the key existed.</returns>
+    public bool ImportDelete(HistoryKey at, ReadOnlySpan<byte> key)
+    {
+        Revision = at.Revision;
+        if (_latest.TryGet(key, out var stored))
+        {
+            Delete(at, key, stored, previous: null);
+            return true;
+        }
+
+        _history.AppendDelete(at, key, version: default, storedLatest: []);
+        return false;
+    }
+
+    private void Put(
+        HistoryKey at,
+        ReadOnlySpan<byte> key,
+        ReadOnlySpan<byte> value,
+        long lease,
+        RepeatedField<StoredKeyValue>? previous,
+        (long CreateRevision, long Version)? imported)
+    {
         var (createRevision, version, leaseBefore) = (at.Revision, 1L, 0L);
         Predecessor predecessor;
         var isReplaced = _latest.TryGetForPut(key, out var stored);
@@ -130,6 +160,7 @@ internal sealed class KeyspaceWriter
             predecessor = _history.FindDelete(key);
         }
 
+        (createRevision, version) = imported ?? (createRevision, version);
         var record = new KeyRecord(createRevision, at.Revision, version, lease, value, at.SubRevision);
         var buffer = ArrayPool<byte>.Shared.Rent(EventRecord.StoredBytesMax(key.Length, record.StoredBytesMax));
         try
@@ -267,7 +298,7 @@ internal sealed class KeyspaceWriter
             return 0;
         }
 
-        Delete(key, stored, previous);
+        Delete(NextChange(), key, stored, previous);
         return 1;
     }
 
@@ -278,16 +309,15 @@ internal sealed class KeyspaceWriter
         for (var found = cursor.SeekCeiling(range.Start); found && range.IsBeforeEnd(cursor.Key); found = cursor.Next())
         {
             // The cursor goes on from its key after the key is deleted, so nothing has to be gathered first.
-            Delete(cursor.Key, cursor.Value, previous);
+            Delete(NextChange(), cursor.Key, cursor.Value, previous);
             deleted++;
         }
 
         return deleted;
     }
 
-    private void Delete(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, RepeatedField<StoredKeyValue>? previous)
+    private void Delete(HistoryKey at, ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, RepeatedField<StoredKeyValue>? previous)
     {
-        var at = NextChange();
         var rest = stored;
         var pointers = SkipPointers.Read(ref rest);
         var before = KeyRecord.Read(rest);

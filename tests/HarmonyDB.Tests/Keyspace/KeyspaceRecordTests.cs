@@ -110,7 +110,7 @@ public sealed class KeyspaceRecordTests
     [InlineData("00")]
     [InlineData("03016b00")]
     [InlineData("09016b0000")]
-    [InlineData("02016b00")]
+    [InlineData("02016b0000")]
     [InlineData("0a016b010000")]
     [InlineData("06006b010000")]
     [InlineData("06026b")]

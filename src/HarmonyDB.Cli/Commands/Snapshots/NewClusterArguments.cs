@@ -8,8 +8,6 @@ namespace HarmonyDB.Cli.Commands.Snapshots;
 /// <param name="needsMember">Whether name and address must be given, as there is no old member to take them from.</param>
 internal sealed class NewClusterArguments(bool needsMember)
 {
-    private const long Percent = 100;
-
     private readonly Option<string> _name = new("--name")
     {
         Description = "The member's name, as harmony.name will be.",
@@ -52,18 +50,13 @@ internal sealed class NewClusterArguments(bool needsMember)
 
     /// <summary>Runs the work with the given options, and shows its progress.</summary>
     public Task<T> RunAsync<T>(Terminal terminal, string title, ParseResult arguments, Func<NewClusterOptions, T> work) =>
-        ProgressDisplay.RunAsync(
-            terminal,
-            title,
-            Percent,
-            report => Task.Run(() => work(new NewClusterOptions
-            {
-                Name = arguments.GetValue(_name),
-                RaftAddress = arguments.GetValue(_raftAddress),
-                ClientUrls = arguments.GetValue(_clientUrls) is { Length: > 0 } urls ? urls : null,
-                BumpRevision = arguments.GetValue(_bumpRevision),
-                MarkCompacted = arguments.GetValue(_markCompacted),
-                Progress = done => report(new TransferProgress((long)(done * Percent), (long)(done * Percent))),
-            })),
-            unit: "%");
+        SnapshotFiles.RunAsync(terminal, title, progress => work(new NewClusterOptions
+        {
+            Name = arguments.GetValue(_name),
+            RaftAddress = arguments.GetValue(_raftAddress),
+            ClientUrls = arguments.GetValue(_clientUrls) is { Length: > 0 } urls ? urls : null,
+            BumpRevision = arguments.GetValue(_bumpRevision),
+            MarkCompacted = arguments.GetValue(_markCompacted),
+            Progress = progress,
+        }));
 }

@@ -1,11 +1,47 @@
+using System.CommandLine;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
 using HarmonyDB.DataFolder;
 
 namespace HarmonyDB.Cli.Commands.Snapshots;
 
-/// <summary>Failures of work on snapshot files, in the command line's words.</summary>
+/// <summary>What the commands that work on snapshot files share.</summary>
 internal static class SnapshotFiles
 {
+    private const long Percent = 100;
+    private const int DefaultMaxRequestBytes = 1536 << 10;
+
+    public static Option<bool> SkipHashCheckOption() => new("--skip-hash-check")
+    {
+        Description = "Reads a file of etcd without checking its SHA-256, such as member/snap/db of its data directory.",
+    };
+
+    /// <summary>Runs work that reports its progress from 0 to 1, and shows that.</summary>
+    public static Task<T> RunAsync<T>(Terminal terminal, string title, Func<Action<double>, T> work) =>
+        ProgressDisplay.RunAsync(
+            terminal,
+            title,
+            Percent,
+            report => Task.Run(() => work(done => report(new TransferProgress((long)(done * Percent), (long)(done * Percent))))),
+            unit: "%");
+
+    /// <summary>Prints what else a snapshot of etcd holds, and warns of values over the default limit.</summary>
+    public static void PrintEtcd(Terminal terminal, EtcdSnapshotDetails? etcd)
+    {
+        if (etcd is null)
+        {
+            return;
+        }
+
+        terminal.WriteLine(
+            $"written by etcd; compacted revision: {etcd.CompactedRevision}, leases: {ByteText.Number(etcd.Leases)}");
+        if (etcd.LargestValueBytes > DefaultMaxRequestBytes)
+        {
+            terminal.Error.WriteLine(
+                $"warning: the largest value has {etcd.LargestValueBytes} bytes; to write it again, raise harmony.limits.max-request-bytes");
+        }
+    }
+
     /// <summary>Does something with a snapshot.</summary>
     /// <exception cref="CommandException">It is none, is damaged, or a file cannot be read or written.</exception>
     public static T Guard<T>(Func<T> work)

@@ -11,8 +11,9 @@ internal sealed class SnapshotRestoreCommand : ICommand
 {
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
-    private readonly Argument<string> _file = new("FILE") { Description = "What harmony snapshot save, or etcdctl snapshot save, wrote." };
+    private readonly Argument<string> _file = new("FILE") { Description = "A snapshot of HarmonyDB, or of etcd 3.4 to 3.6." };
     private readonly Option<string> _dataDir = new("--data-dir") { Description = "The data folder to make, as harmony.data-dir will name it.", HelpName = "FOLDER", Required = true };
+    private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption();
     private readonly NewClusterArguments _cluster = new(needsMember: true);
 
     public SnapshotRestoreCommand(CommandHost host, GlobalOptions globals)
@@ -36,7 +37,7 @@ internal sealed class SnapshotRestoreCommand : ICommand
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("restore", "Makes a new cluster of a snapshot: the data folder of its first member.") { _file, _dataDir };
+        var command = new Command("restore", "Makes a new cluster of a snapshot: the data folder of its first member.") { _file, _dataDir, _skipHashCheck };
         _cluster.AddTo(command);
         _globals.RefuseClusterIn(command);
         return command;
@@ -47,10 +48,23 @@ internal sealed class SnapshotRestoreCommand : ICommand
     {
         var folder = arguments.GetRequiredValue(_dataDir);
         var member = await _cluster.RunAsync(_host.Terminal, "restoring", arguments, options => SnapshotFiles.Guard(
-            () => SnapshotFile.Restore(arguments.GetRequiredValue(_file), folder, options, cancellationToken)));
-        _host.Terminal.WriteLine(_globals.Format(arguments) == OutputFormat.Json
-            ? JsonReport.Snapshot(member.Content, member)
-            : $"{ByteText.Number(member.Content.Keys)} keys at revision {member.Content.Revision} restored to {folder}: cluster {member.ClusterId:x16}, member {member.MemberId:x}");
+            () => SnapshotFile.Restore(
+                arguments.GetRequiredValue(_file),
+                folder,
+                options with { SkipHashCheck = arguments.GetValue(_skipHashCheck) },
+                cancellationToken)));
+        if (_globals.Format(arguments) == OutputFormat.Json)
+        {
+            _host.Terminal.WriteLine(JsonReport.Snapshot(member.Content, member));
+        }
+        else
+        {
+            _host.Terminal.WriteLine(
+                $"{ByteText.Number(member.Content.Keys)} keys at revision {member.Content.Revision} restored to {folder}: "
+                + $"cluster {member.ClusterId:x16}, member {member.MemberId:x}");
+            SnapshotFiles.PrintEtcd(_host.Terminal, member.Content.Etcd);
+        }
+
         return ExitCode.Success;
     }
 }

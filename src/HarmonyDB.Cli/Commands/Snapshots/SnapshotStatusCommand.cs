@@ -12,7 +12,8 @@ internal sealed class SnapshotStatusCommand : ICommand
 {
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
-    private readonly Argument<string> _file = new("FILE") { Description = "What harmony snapshot save, or etcdctl snapshot save, wrote." };
+    private readonly Argument<string> _file = new("FILE") { Description = "A snapshot of HarmonyDB, or of etcd 3.4 to 3.6." };
+    private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption();
 
     public SnapshotStatusCommand(CommandHost host, GlobalOptions globals)
     {
@@ -29,15 +30,17 @@ internal sealed class SnapshotStatusCommand : ICommand
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("status", "Verifies a snapshot, and prints its hash, revision, number of keys and size.") { _file };
+        var command = new Command("status", "Verifies a snapshot, and prints its hash, revision, number of keys and size.") { _file, _skipHashCheck };
         _globals.RefuseClusterIn(command);
         return command;
     }
 
     /// <inheritdoc/>
-    public Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        var content = SnapshotFiles.Guard(() => SnapshotFile.Inspect(arguments.GetRequiredValue(_file), Path.GetTempPath(), cancellationToken));
+        var content = await SnapshotFiles.RunAsync(_host.Terminal, "checking", progress => SnapshotFiles.Guard(
+            () => SnapshotFile.Inspect(
+                arguments.GetRequiredValue(_file), Path.GetTempPath(), arguments.GetValue(_skipHashCheck), progress, cancellationToken)));
         if (_globals.Format(arguments) == OutputFormat.Json)
         {
             _host.Terminal.WriteLine(JsonReport.Snapshot(content));
@@ -47,8 +50,9 @@ internal sealed class SnapshotStatusCommand : ICommand
             _host.Terminal.WriteTable(
                 ["hash", ">revision", ">keys", ">size"],
                 [[content.Hash.ToString("x16", CultureInfo.InvariantCulture), $"{content.Revision}", ByteText.Number(content.Keys), ByteText.Size(content.FileBytes)]]);
+            SnapshotFiles.PrintEtcd(_host.Terminal, content.Etcd);
         }
 
-        return Task.FromResult(ExitCode.Success);
+        return ExitCode.Success;
     }
 }

@@ -8,7 +8,10 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>A snapshot of a cluster in a file: what <see cref="Client.IHarmonyDb.SnapshotAsync"/> gives, and etcd's <c>Maintenance/Snapshot</c>.</summary>
-/// <remarks>Static and without state; safe for use from any thread. No node has to run.</remarks>
+/// <remarks>
+/// Snapshots that etcd 3.4 to 3.6 wrote are read too, with their revisions, history and leases. Safe for use from any
+/// thread. No node has to run.
+/// </remarks>
 public static class SnapshotFile
 {
     private const int ReadBytes = 1 << 20;
@@ -19,17 +22,27 @@ public static class SnapshotFile
     /// <param name="cancellationToken">Ends it between two parts of the file.</param>
     /// <exception cref="InvalidDataException">It is no snapshot, ends early, or is damaged.</exception>
     /// <exception cref="IOException">It cannot be read, or there is no space.</exception>
-    public static SnapshotContent Inspect(string path, string scratchDirectory, CancellationToken cancellationToken = default)
+    public static SnapshotContent Inspect(string path, string scratchDirectory, CancellationToken cancellationToken = default) =>
+        Inspect(path, scratchDirectory, skipHashCheck: false, progress: null, cancellationToken);
+
+    /// <inheritdoc cref="Inspect(string, string, CancellationToken)"/>
+    /// <param name="path">The file.</param>
+    /// <param name="scratchDirectory">An existing directory with space for a store, which is deleted again.</param>
+    /// <param name="skipHashCheck">As <see cref="NewClusterOptions.SkipHashCheck"/>.</param>
+    /// <param name="progress">As <see cref="NewClusterOptions.Progress"/>.</param>
+    /// <param name="cancellationToken">Ends it between two parts of the file.</param>
+    public static SnapshotContent Inspect(
+        string path, string scratchDirectory, bool skipHashCheck, Action<double>? progress, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(scratchDirectory);
-        using FileStream file = OpenChecked(path, progress: null, cancellationToken);
+        using FileStream file = Open(path);
         var disk = new SystemDisk();
         string storePath = Path.Combine(scratchDirectory, $"snapshot-{Guid.NewGuid():n}.hdb");
         try
         {
-            RestoreStore(file, storePath, disk, Guid.NewGuid(), pages: null, cancellationToken);
+            EtcdSnapshotDetails? etcd = RestoreStore(file, storePath, disk, Guid.NewGuid(), skipHashCheck, progress, cancellationToken);
             using Store store = Store.Open(storePath, new StoreOptions { Disk = disk, ReadOnly = true, IsLockedByCaller = true });
-            return Describe(store, file.Length);
+            return Describe(store, file.Length) with { Etcd = etcd };
         }
         finally
         {
@@ -81,10 +94,10 @@ public static class SnapshotFile
         string directory = Path.GetFullPath(dataDirectory);
         using var target = new RestoreTarget(disk, directory);
 
-        using FileStream file = OpenChecked(path, done => options.Progress?.Invoke(done / 2), cancellationToken);
+        using FileStream file = Open(path);
         string storePath = NodeFiles.StorePath(directory);
-        var pages = new Reports(_ => options.Progress?.Invoke((1 + ((double)file.Position / file.Length)) / 2));
-        RestoreStore(file, storePath, disk, identity.BirthId, pages, cancellationToken);
+        EtcdSnapshotDetails? etcd = RestoreStore(
+            file, storePath, disk, identity.BirthId, options.SkipHashCheck, options.Progress, cancellationToken);
 
         SnapshotContent content;
         using (Store store = Store.Open(storePath, new StoreOptions { Disk = disk }))
@@ -93,7 +106,7 @@ public static class SnapshotFile
             // Reading it first rejects a keyspace of an unknown format.
             Describe(store, file.Length);
             cluster.Found(store, log, ClusterVersion.Newest);
-            content = Describe(store, file.Length);
+            content = Describe(store, file.Length) with { Etcd = etcd };
         }
 
         target.Finish(identity);
@@ -103,12 +116,44 @@ public static class SnapshotFile
     /// <summary>Where the mark of an unfinished restore is.</summary>
     internal static string UnfinishedPath(string directory) => Path.Combine(directory, RestoreTarget.MarkName);
 
-    private static void RestoreStore(
-        Stream file, string storePath, Disk disk, Guid storeId, IProgress<long>? pages, CancellationToken cancellationToken)
+    // A small buffer: etcd's pages are not read in the order of the file.
+    private static FileStream Open(string path) => new(path, FileMode.Open, FileAccess.Read, FileShare.Read);
+
+    // Returns null unless etcd wrote the file.
+    private static EtcdSnapshotDetails? RestoreStore(
+        FileStream file,
+        string storePath,
+        Disk disk,
+        Guid storeId,
+        bool skipHashCheck,
+        Action<double>? progress,
+        CancellationToken cancellationToken)
     {
+        if (BoltFile.HasMagic(file))
+        {
+            // Converting takes about four times as long as hashing.
+            if (!skipHashCheck)
+            {
+                CheckHash(file, isEtcd: true, done => progress?.Invoke(done / 5), cancellationToken);
+            }
+
+            try
+            {
+                return EtcdSnapshot.Import(
+                    file, storePath, disk, storeId, done => progress?.Invoke((1 + (4 * done)) / 5), cancellationToken);
+            }
+            catch (InvalidDataException e)
+            {
+                throw new InvalidDataException($"The etcd snapshot '{file.Name}' cannot be used: {e.Message}.", e);
+            }
+        }
+
+        CheckHash(file, isEtcd: false, done => progress?.Invoke(done / 2), cancellationToken);
         try
         {
+            var pages = new Reports(_ => progress?.Invoke((1 + ((double)file.Position / file.Length)) / 2));
             StoreSnapshot.Restore(file, storePath, disk, storeId, pages, cancellationToken);
+            return null;
         }
         catch (NotSupportedException e)
         {
@@ -134,42 +179,35 @@ public static class SnapshotFile
         return new SnapshotContent(state.Revision, read.Mark, keys, state.Hash.Value, fileBytes);
     }
 
-    // Opened at its beginning, once the hash at its end was found to be that of the rest.
-    private static FileStream OpenChecked(string path, Action<double>? progress, CancellationToken cancellationToken)
+    // Leaves the file at its beginning.
+    private static void CheckHash(FileStream file, bool isEtcd, Action<double> progress, CancellationToken cancellationToken)
     {
-        var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, ReadBytes, FileOptions.SequentialScan);
-        try
+        if (file.Length % SnapshotTrailer.BlockBytes != SnapshotTrailer.HashBytes)
         {
-            if (file.Length % SnapshotTrailer.BlockBytes != SnapshotTrailer.HashBytes)
-            {
-                throw new InvalidDataException($"'{path}' is no snapshot, or ends early: its length of {file.Length} bytes is not that of one.");
-            }
-
-            using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-            byte[] buffer = new byte[ReadBytes];
-            for (long left = file.Length - SnapshotTrailer.HashBytes; left > 0;)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                int count = file.ReadAtLeast(buffer.AsSpan(0, (int)Math.Min(left, buffer.Length)), 1);
-                hash.AppendData(buffer, 0, count);
-                left -= count;
-                progress?.Invoke((double)file.Position / file.Length);
-            }
-
-            file.ReadExactly(buffer.AsSpan(0, SnapshotTrailer.HashBytes));
-            if (!hash.GetHashAndReset().AsSpan().SequenceEqual(buffer.AsSpan(0, SnapshotTrailer.HashBytes)))
-            {
-                throw new InvalidDataException($"'{path}' is damaged: the SHA-256 at its end is not that of what is before it.");
-            }
-
-            file.Position = 0;
-            return file;
+            throw new InvalidDataException(isEtcd
+                ? $"'{file.Name}' is an etcd database without a SHA-256 at its end: a snapshot that ends early, or "
+                    + "member/snap/db of a data directory. That one needs --skip-hash-check, and may lack the newest writes."
+                : $"'{file.Name}' is no snapshot, or ends early: its length of {file.Length} bytes is not that of one.");
         }
-        catch
+
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        byte[] buffer = new byte[ReadBytes];
+        for (long left = file.Length - SnapshotTrailer.HashBytes; left > 0;)
         {
-            file.Dispose();
-            throw;
+            cancellationToken.ThrowIfCancellationRequested();
+            int count = file.ReadAtLeast(buffer.AsSpan(0, (int)Math.Min(left, buffer.Length)), 1);
+            hash.AppendData(buffer, 0, count);
+            left -= count;
+            progress((double)file.Position / file.Length);
         }
+
+        file.ReadExactly(buffer.AsSpan(0, SnapshotTrailer.HashBytes));
+        if (!hash.GetHashAndReset().AsSpan().SequenceEqual(buffer.AsSpan(0, SnapshotTrailer.HashBytes)))
+        {
+            throw new InvalidDataException($"'{file.Name}' is damaged: the SHA-256 at its end is not that of what is before it.");
+        }
+
+        file.Position = 0;
     }
 
     // Unlike Progress<T>, it reports on the calling thread.
@@ -185,7 +223,14 @@ public static class SnapshotFile
 /// <param name="Keys">Number of keys.</param>
 /// <param name="Hash">Hash of its content, as <see cref="Client.IHarmonyDb.HashAsync"/> gives it at that entry.</param>
 /// <param name="FileBytes">Length of the file.</param>
-public sealed record SnapshotContent(long Revision, ulong AppliedIndex, long Keys, ulong Hash, long FileBytes);
+public sealed record SnapshotContent(long Revision, ulong AppliedIndex, long Keys, ulong Hash, long FileBytes)
+{
+    /// <summary>
+    /// Set if etcd wrote the snapshot. <see cref="Hash"/> is then HarmonyDB's hash of the converted content, which
+    /// differs from etcdutl's, and <see cref="AppliedIndex"/> is not etcd's.
+    /// </summary>
+    public EtcdSnapshotDetails? Etcd { get; init; }
+}
 
 /// <summary>The first member of a cluster that was made of a snapshot.</summary>
 /// <param name="ClusterId">The new cluster.</param>

@@ -69,7 +69,9 @@ internal readonly ref struct EventRecord
     public static EventRecord Read(HistoryKey at, ReadOnlySpan<byte> stored)
     {
         var flags = stored.IsEmpty ? (byte)0 : stored[0];
-        if (flags is not (PutFlag or (PutFlag | AfterPutFlag) or (PutFlag | AfterDeleteFlag) or (DeleteFlag | AfterPutFlag)))
+        // Only an import writes a delete that follows on nothing: etcd keeps one at its compacted revision.
+        if (flags is not (PutFlag or (PutFlag | AfterPutFlag) or (PutFlag | AfterDeleteFlag)
+            or DeleteFlag or (DeleteFlag | AfterPutFlag)))
         {
             throw new KeyspaceCorruptException($"The event {at} has flags {flags}.");
         }

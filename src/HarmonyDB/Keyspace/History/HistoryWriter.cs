@@ -63,7 +63,7 @@ internal sealed class HistoryWriter
     /// <summary>Adds the event of a delete, and notes that the key is not there any more.</summary>
     /// <param name="at">When it happens, after all events so far.</param>
     /// <param name="key">The user key.</param>
-    /// <param name="version">The version that is deleted.</param>
+    /// <param name="version">The version that is deleted; none if it was compacted before an import.</param>
     /// <param name="storedLatest">What the tree of latest versions still has of it.</param>
     public void AppendDelete(HistoryKey at, ReadOnlySpan<byte> key, Predecessor version, ReadOnlySpan<byte> storedLatest)
     {
@@ -73,7 +73,11 @@ internal sealed class HistoryWriter
         var length = head + version.Pointers.WriteNext(stored[head..], at, version.At);
         at.Write(deleted);
         stored[head..length].CopyTo(deleted[HistoryKey.Bytes..]);
-        Keep(key, version.At, storedLatest);
+        if (version.Exists)
+        {
+            Keep(key, version.At, storedLatest);
+        }
+
         Append(at, stored[..length]);
         _deleted.Put(key, deleted[..(HistoryKey.Bytes + length - head)]);
     }
