@@ -118,6 +118,7 @@ public sealed record HarmonyServerOptions
             MaxUnpacedCalls = settings.Server.UnpacedCallsMaximum,
             MaxRequestBytes = settings.Limits.RequestBytesMaximum,
             MaxStreams = settings.Server.StreamsMaximum,
+            MaxWatches = settings.Server.MaxWatches,
             MaxAnswerBytes = settings.Server.AnswerBytesMaximum,
             MaxPendingRequests = settings.Limits.PendingRequestsMaximum,
             MaxPendingBytes = settings.Limits.PendingBytesMaximum,

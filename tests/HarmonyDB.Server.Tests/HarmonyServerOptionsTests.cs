@@ -18,11 +18,22 @@ public sealed class HarmonyServerOptionsTests : IDisposable
     {
         var options = await OptionsOfAsync("""
             server { listen = "127.0.0.1:4711", max-connections = 11, max-streams-per-connection = 12, max-streams = 13, max-unpaced-calls = 14, max-answer-bytes = 3MiB, insecure = on }
+            server.max-watches = 16
             limits { max-request-bytes = 1MiB, max-pending-requests = 15 }
             """);
         Assert.Equal(("127.0.0.1", 4711, true), (options.Host, options.Port, options.Insecure));
         Assert.Equal((11, 12, 13, 14), (options.MaxConnections, options.MaxStreamsPerConnection, options.MaxStreams, options.MaxUnpacedCalls));
+        Assert.Equal(16, options.MaxWatches);
         Assert.Equal((3 << 20, 1 << 20, 15), (options.MaxAnswerBytes, options.MaxRequestBytes, options.MaxPendingRequests));
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task From_ANodeWithDefaultSettings_HasTheDefaultStreamLimits()
+    {
+        var (options, defaults) = (await OptionsOfAsync("server.listen = \"127.0.0.1:4711\""), new HarmonyServerOptions());
+        Assert.Equal(
+            (defaults.MaxStreams, defaults.MaxStreamsPerConnection, defaults.MaxWatches),
+            (options.MaxStreams, options.MaxStreamsPerConnection, options.MaxWatches));
     }
 
     [Fact(Timeout = 60_000)]

@@ -232,6 +232,9 @@ public sealed record ServerSettings
     /// <summary>Most calls at a time that last, such as watches.</summary>
     public required int StreamsMaximum { get; init; }
 
+    /// <summary>Most watches of all streams together.</summary>
+    public int MaxWatches { get; init; } = 200_000;
+
     /// <summary>Most memory that answers to reads take together until they are sent, in bytes.</summary>
     public required long AnswerBytesMaximum { get; init; }
 
@@ -262,7 +265,8 @@ public sealed record ServerSettings
             ConnectionsMaximum = reader.Number("harmony.server.max-connections", 1, 100_000),
             StreamsMaximum = reader.Number("harmony.server.max-streams", 1, 1_000_000),
             AnswerBytesMaximum = reader.Bytes("harmony.server.max-answer-bytes", 1 << 20, 1L << 40),
-            StreamsPerConnectionMaximum = reader.Number("harmony.server.max-streams-per-connection", 1, 10_000),
+            StreamsPerConnectionMaximum = reader.Number("harmony.server.max-streams-per-connection", 1, 1_000_000),
+            MaxWatches = reader.Number("harmony.server.max-watches", 1, 10_000_000),
             UnpacedCallsMaximum = reader.Number("harmony.server.max-unpaced-calls", 1, 1_000_000),
         };
         if (endpoint is not null && settings.Tls is null && !settings.Insecure && !HarmonySettings.IsLoopback(endpoint.Host))

@@ -109,8 +109,8 @@ internal static class KeyspaceReader
     public static EventCursor ReadEvents(ReadTransaction transaction, HistoryKey from)
     {
         var state = State(transaction);
-        return from.Revision >= state.OldestEventRevision
+        return from.Revision >= state.OldestRevision
             ? new EventCursor(new KeyspaceView(transaction, state), from)
-            : throw new CompactedRevisionException(from.Revision, state.OldestEventRevision);
+            : throw new CompactedRevisionException(from.Revision, state.OldestRevision);
     }
 }

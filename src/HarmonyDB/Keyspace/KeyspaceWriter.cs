@@ -81,11 +81,16 @@ internal sealed class KeyspaceWriter
     /// <summary>The keyspace as it is now, with what the command has changed so far; until the next change.</summary>
     public KeyspaceView View => new(_latest, _history.Events, _history.Deleted, State with { Revision = Revision + (_changes > 0 ? 1 : 0) });
 
-    /// <summary>Why a put cannot be.</summary>
-    public CommandRefusal Refusal(PutCommand put) =>
-        (put.IgnoreValue || put.IgnoreLease) && !_latest.TryGet(put.Key.Span, out _) ? CommandRefusal.KeyNotFound
-        : HasLease(put.Lease) ? CommandRefusal.NotRefused
-        : CommandRefusal.LeaseNotFound;
+    /// <summary>Why a put is rejected.</summary>
+    public CommandRefusal Refusal(PutCommand put)
+    {
+        var lacksKey = (put.IgnoreValue || put.IgnoreLease) && !_latest.TryGet(put.Key.Span, out _);
+
+        // etcd checks the lease first. Release 0.1.0 checks the key first, and sessions keep results in the state.
+        return !HasLease(put.Lease) && !(lacksKey && ClusterVersion == Messages.ClusterVersion.V1) ? CommandRefusal.LeaseNotFound
+            : lacksKey ? CommandRefusal.KeyNotFound
+            : CommandRefusal.NotRefused;
+    }
 
     /// <summary>Carries out a put that nothing is against (<see cref="Refusal"/>).</summary>
     /// <param name="put">The put.</param>

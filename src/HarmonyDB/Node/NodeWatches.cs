@@ -80,8 +80,7 @@ internal sealed class NodeWatches : IDisposable
         {
             Metrics.WatchersChanged(1);
 
-            // Nothing ever happened at the first revision; a keyspace begins with it.
-            var position = request.StartRevision == 0 ? 0 : Math.Max(request.StartRevision, KeyspaceLayout.FirstRevision + 1);
+            var position = request.StartRevision;
             var isCreated = false;
             _tellHub(new JoinWatch(watcher));
             while (true)

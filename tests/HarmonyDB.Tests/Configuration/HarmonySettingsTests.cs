@@ -47,7 +47,7 @@ public sealed class HarmonySettingsTests
         Assert.Equal(512, settings.Limits.BatchCommandsMaximum);
         Assert.Equal(128, settings.Limits.TxnOperationsMaximum);
         Assert.Equal(2000, settings.Server.ConnectionsMaximum);
-        Assert.Equal(1000, settings.Server.StreamsPerConnectionMaximum);
+        Assert.Equal(120_000, settings.Server.StreamsPerConnectionMaximum);
         Assert.False(settings.Server.Insecure);
     }
 

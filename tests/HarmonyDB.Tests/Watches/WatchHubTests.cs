@@ -72,6 +72,19 @@ public sealed class WatchHubTests
     }
 
     [Fact]
+    public void Watch_FromRevision1_EndsOnlyAfterACompactionAt2()
+    {
+        using var fixture = new WatchFixture();
+        var fromFirst = new WatchRequest(Bytes("a")) { StartRevision = 1 };
+        fixture.Keyspace.Put("a", "1");
+        fixture.Keyspace.Compact(1);
+        Assert.Equal(["2 PUT a=1"], Events(fixture.Watch(fromFirst).ReadAll()));
+
+        fixture.Keyspace.Compact(2);
+        Assert.Equal(2, Assert.Throws<CompactedRevisionException>(() => fixture.Watch(fromFirst).ReadAll()).OldestRevision);
+    }
+
+    [Fact]
     public void S3_CompactionOfWhatWasJustWritten_TakesNothingFromAWatcherThatKeepsUp()
     {
         using var fixture = new WatchFixture();
