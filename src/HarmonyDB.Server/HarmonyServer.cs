@@ -7,6 +7,7 @@ using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Http;
 using HarmonyDB.Server.Rpc;
 using HarmonyDB.Server.Services;
+using HarmonyDB.Server.WebConsole;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
@@ -198,7 +199,8 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         {
             Startup = startup,
         };
-        return new RequestApplication(invoker, new HttpEndpoints(database, options.HealthTimeout));
+        var browsers = new BrowserPolicy(options.ServesConsole, [options.Host, .. options.ConsoleHosts]);
+        return new RequestApplication(invoker, new HttpEndpoints(database, options.HealthTimeout), browsers);
     }
 
     private static IPEndPoint BoundEndpoint(IServer kestrel)

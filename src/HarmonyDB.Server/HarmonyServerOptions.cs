@@ -25,6 +25,15 @@ public sealed record HarmonyServerOptions
     /// <summary>TLS, with what the server shows and asks for; null for clear text. Its files are read again when they change. Default: null.</summary>
     public ServerTlsSettings? Tls { get; init; }
 
+    /// <summary>Whether the web console is served at <c>/console/</c>. Default: true.</summary>
+    public bool ServesConsole { get; init; } = true;
+
+    /// <summary>
+    /// DNS names under which browsers may open the console, besides IP addresses, <c>localhost</c> and
+    /// <see cref="Host"/>. Other names get 403, which prevents DNS rebinding. Default: none.
+    /// </summary>
+    public IReadOnlyList<string> ConsoleHosts { get; init; } = [];
+
     /// <summary>Largest request in bytes, 1 KiB to 16 MiB; the same as the database's own limit. Default: 1.5 MiB.</summary>
     public int MaxRequestBytes { get; init; } = 1536 * 1024;
 
@@ -113,6 +122,8 @@ public sealed record HarmonyServerOptions
             Port = listen.Port,
             Insecure = settings.Server.Insecure,
             Tls = settings.Server.Tls,
+            ServesConsole = settings.Server.ServesConsole,
+            ConsoleHosts = settings.Server.ConsoleHosts,
             MaxConnections = settings.Server.ConnectionsMaximum,
             MaxStreamsPerConnection = settings.Server.StreamsPerConnectionMaximum,
             MaxUnpacedCalls = settings.Server.UnpacedCallsMaximum,

@@ -326,6 +326,19 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         await _members.MoveLeaderAsync(memberId, cancellationToken).ConfigureAwait(false);
     }
 
+    /// <summary>Like <see cref="MoveLeaderAsync"/>, but any member can be asked: it forwards the request.</summary>
+    /// <param name="memberId">The voter that is to lead; 0 for the most up-to-date one.</param>
+    /// <param name="cancellationToken">Gives up waiting; the transfer may happen all the same.</param>
+    /// <returns>After the target leads.</returns>
+    /// <exception cref="MembershipException">The target cannot lead, or did not take over in time.</exception>
+    /// <exception cref="ClusterVersionException">The cluster is at version 1.</exception>
+    /// <exception cref="OutcomeUnknownException">The leader failed meanwhile.</exception>
+    public async Task TransferLeadershipAsync(ulong memberId, CancellationToken cancellationToken = default)
+    {
+        ThrowIfStopped();
+        await _members.TransferLeadershipAsync(memberId, cancellationToken).ConfigureAwait(false);
+    }
+
     /// <inheritdoc/>
     public IAsyncEnumerable<SnapshotPart> SnapshotAsync(CancellationToken cancellationToken = default)
     {

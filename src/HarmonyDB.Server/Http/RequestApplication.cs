@@ -1,6 +1,7 @@
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Json;
 using HarmonyDB.Server.Rpc;
+using HarmonyDB.Server.WebConsole;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Http;
@@ -15,12 +16,14 @@ internal sealed class RequestApplication : IHttpApplication<HttpContext>
     private readonly GrpcDispatcher _grpc;
     private readonly JsonGateway _gateway;
     private readonly HttpEndpoints _endpoints;
+    private readonly ConsoleFiles _console;
 
-    public RequestApplication(RpcInvoker invoker, HttpEndpoints endpoints)
+    public RequestApplication(RpcInvoker invoker, HttpEndpoints endpoints, BrowserPolicy browsers)
     {
         _methods = invoker.Methods;
         _grpc = new GrpcDispatcher(invoker);
-        _gateway = new JsonGateway(invoker);
+        _gateway = new JsonGateway(invoker, browsers);
+        _console = new ConsoleFiles(browsers);
         _endpoints = endpoints;
     }
 
@@ -52,7 +55,9 @@ internal sealed class RequestApplication : IHttpApplication<HttpContext>
 
         if (!isGrpc && !_methods.IsDeclared(context.Request.Path.Value ?? ""))
         {
-            return _endpoints.HandleAsync(context);
+            return ConsoleFiles.Serves(context.Request.Path)
+                ? _console.HandleAsync(context)
+                : _endpoints.HandleAsync(context);
         }
 
         if (!isGrpc)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
+using HarmonyDB.Server.WebConsole;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 
@@ -17,13 +18,15 @@ internal sealed class JsonGateway
     private static readonly GrpcStatus NotFound = new(GrpcStatusCode.NotFound, "Not Found");
     private static readonly GrpcStatus OnlyPost = new(GrpcStatusCode.Unimplemented, "Method Not Allowed");
     private static readonly GrpcStatus Browser = new(
-        GrpcStatusCode.PermissionDenied, "requests that web pages make (those with the header Origin) are refused: any page that its user visits could make them");
+        GrpcStatusCode.PermissionDenied, "requests from web pages are rejected, except from this node's own console");
 
     private readonly RpcInvoker _invoker;
+    private readonly BrowserPolicy _browsers;
 
-    public JsonGateway(RpcInvoker invoker)
+    public JsonGateway(RpcInvoker invoker, BrowserPolicy browsers)
     {
         _invoker = invoker;
+        _browsers = browsers;
     }
 
     /// <summary>Whether a path belongs to the gateway.</summary>
@@ -45,9 +48,8 @@ internal sealed class JsonGateway
             return;
         }
 
-        if (http.Request.Headers.ContainsKey("Origin"))
+        if (!_browsers.Allows(http.Request))
         {
-            // S14: a page that the user of this machine visits must not write here, by whatever name it reaches the port. Browsers send Origin with every POST.
             await RefuseAsync(http, StatusCodes.Status403Forbidden, Browser);
             return;
         }

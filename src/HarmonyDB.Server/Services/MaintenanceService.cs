@@ -128,7 +128,9 @@ internal sealed class MaintenanceService
 
     public async Task<MoveLeaderResponse> MoveLeaderAsync(MoveLeaderRequest request, CancellationToken cancellationToken)
     {
-        await _database.MoveLeaderAsync(request.TargetID, cancellationToken);
+        await (request.Forward && _database is HarmonyDb node
+            ? node.TransferLeadershipAsync(request.TargetID, cancellationToken)
+            : _database.MoveLeaderAsync(request.TargetID, cancellationToken));
         var status = await _database.StatusAsync(cancellationToken);
         return new MoveLeaderResponse { Header = status.Header.ToWire() };
     }

@@ -9,7 +9,7 @@ namespace HarmonyDB.Actors;
 
 /// <summary>
 /// Brings changes of the members to the leader, here or on the node that leads, asks again while another change is under way, and answers by the deadline.
-/// A change is forwarded once and never resent; who leads can only be changed by asking the leader itself. Never decides quorum.
+/// A change is forwarded once and never resent. Never decides quorum.
 /// </summary>
 internal sealed class MembershipActor : ReceiveActor, IWithTimers
 {
@@ -124,6 +124,9 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
                 _pending.Remove(id);
                 Answer(pending, new ChangeAnswer(ChangeOutcome.NotTaken, default, null));
                 return;
+            case SubmitChange { Change: TransferLeadership transfer } when leader.IsSelf:
+                _raft.Tell(new PrepareTransfer(new ProposeTransfer(id, transfer.Member)));
+                break;
             case SubmitChange change when leader.IsSelf:
                 _raft.Tell(new ProposeChange(id, change.Change));
                 break;

@@ -244,6 +244,12 @@ public sealed record ServerSettings
     /// <summary>From how many calls that are worked on connections take turns to be read.</summary>
     public required int UnpacedCallsMaximum { get; init; }
 
+    /// <summary>Whether the web console is served.</summary>
+    public bool ServesConsole { get; init; } = true;
+
+    /// <summary>DNS names under which browsers may open the console, those of the client URLs included.</summary>
+    public IReadOnlyList<string> ConsoleHosts { get; init; } = [];
+
     internal static ServerSettings From(SettingsReader reader, MemberSettings self)
     {
         string listen = reader.Text("harmony.server.listen");
@@ -261,6 +267,12 @@ public sealed record ServerSettings
         {
             Listen = endpoint,
             Insecure = reader.Switch("harmony.server.insecure"),
+            ServesConsole = reader.Switch("harmony.server.console.enabled"),
+            ConsoleHosts =
+            [
+                .. reader.Texts("harmony.server.console.hosts"),
+                .. self.ClientUrls.Select(u => Uri.TryCreate(u, UriKind.Absolute, out Uri? url) ? url.Host : "localhost"),
+            ],
             Tls = ServerTlsSettings.From(reader),
             ConnectionsMaximum = reader.Number("harmony.server.max-connections", 1, 100_000),
             StreamsMaximum = reader.Number("harmony.server.max-streams", 1, 1_000_000),

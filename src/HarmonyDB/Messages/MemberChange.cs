@@ -27,6 +27,9 @@ internal sealed record UpdateMember(MemberId Member, string RaftAddress) : Membe
 /// <summary>The cluster version rises to the newest that all members support, whatever holds it.</summary>
 internal sealed record FinalizeUpgrade : MemberChange;
 
+/// <summary>The leader transfers leadership to a voter, or to the most up-to-date one if none is named.</summary>
+internal sealed record TransferLeadership(MemberId Member) : MemberChange;
+
 /// <summary>What became of a change of members or of leadership. The numbers travel: they never change.</summary>
 internal enum ChangeOutcome
 {

@@ -37,6 +37,10 @@ internal static class MemberChangeCodec
             case FinalizeUpgrade:
                 wire.Kind = ForwardedChangeMessage.Types.Kind.FinalizeUpgrade;
                 break;
+            case TransferLeadership transfer:
+                wire.Kind = ForwardedChangeMessage.Types.Kind.TransferLeadership;
+                wire.MemberId = transfer.Member.Value;
+                break;
             default:
                 throw new ArgumentException($"{forwarded.Change.GetType().Name} has no wire form.", nameof(forwarded));
         }
@@ -57,6 +61,7 @@ internal static class MemberChangeCodec
             ForwardedChangeMessage.Types.Kind.Remove => new RemoveMember(member),
             ForwardedChangeMessage.Types.Kind.Update => new UpdateMember(member, wire.RaftAddress),
             ForwardedChangeMessage.Types.Kind.FinalizeUpgrade => new FinalizeUpgrade(),
+            ForwardedChangeMessage.Types.Kind.TransferLeadership => new TransferLeadership(member),
             _ => throw new MalformedMessageException($"A change of the members is of kind {(int)wire.Kind}, which this version does not know."),
         };
         return new ForwardedChange(wire.ClusterId, wire.ChangeId, change);

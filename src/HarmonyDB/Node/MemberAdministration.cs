@@ -83,6 +83,13 @@ internal sealed class MemberAdministration
         return answer is { Outcome: ChangeOutcome.Done, Configuration: { } done } ? done.Version : throw Failure(answer, null);
     }
 
+    /// <inheritdoc cref="HarmonyDb.TransferLeadershipAsync"/>
+    public async Task TransferLeadershipAsync(ulong memberId, CancellationToken cancellationToken)
+    {
+        await _node.Versions.RequireAsync(ClusterVersion.V2, _timeout, cancellationToken).ConfigureAwait(false);
+        await ChangeAsync(new TransferLeadership(new MemberId(memberId)), cancellationToken).ConfigureAwait(false);
+    }
+
     /// <summary>Hands leadership over.</summary>
     public async Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken)
     {

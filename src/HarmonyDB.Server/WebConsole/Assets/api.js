@@ -1,0 +1,87 @@
+// The node's JSON API, which any client can use. When a call needs a login, the user is asked and the call repeated.
+import { dialog, el, field } from './dom.js';
+
+const NEEDS_LOGIN = /user name is empty|invalid auth token|revision of auth store is old/;
+
+let login = null;
+let hasDeclined = false;
+
+/** The logged-in user's name, or null. */
+export const user = () => sessionStorage.getItem('user');
+
+export function logOut() {
+  sessionStorage.clear();
+  location.reload();
+}
+
+/** Calls a method, such as "kv/range". */
+export const call = async (route, request = {}, signal) => (await post(route, request, signal)).json();
+
+/** Calls a streaming method, and yields its responses. */
+export async function* stream(route, request, signal) {
+  const reader = (await post(route, request, signal)).body.pipeThrough(new TextDecoderStream()).getReader();
+  try {
+    let rest = '';
+    for (let part = await reader.read(); !part.done; part = await reader.read()) {
+      const lines = part.value.split('\n');
+      lines[0] = rest + lines[0];
+      rest = lines.pop();
+      for (const message of lines.filter(Boolean).map(line => JSON.parse(line))) {
+        if (message.error) {
+          throw new Error(message.error.message);
+        }
+        yield message.result;
+      }
+    }
+  } finally {
+    reader.cancel().catch(() => {});
+  }
+}
+
+export const metrics = async signal => (await send('../metrics', { signal })).text();
+
+async function post(route, request, signal) {
+  for (;;) {
+    const token = sessionStorage.getItem('token');
+    const response = await send(`../v3/${route}`, { method: 'POST', body: JSON.stringify(request), signal });
+    if (response.ok) {
+      return response;
+    }
+    const { message } = await response.json().catch(() => ({ message: `The node returned ${response.status}.` }));
+    const hasNewToken = token !== sessionStorage.getItem('token');
+    if (!NEEDS_LOGIN.test(message) || route === 'auth/authenticate' || !(hasNewToken || await logIn())) {
+      throw new Error(message);
+    }
+  }
+}
+
+async function send(url, options) {
+  const token = sessionStorage.getItem('token');
+  try {
+    return await fetch(url, { ...options, headers: token ? { Authorization: token } : {} });
+  } catch (error) {
+    throw error.name === 'AbortError' ? error : new Error('The node does not respond.');
+  }
+}
+
+// Calls that need a login at the same time share one dialog.
+function logIn() {
+  if (hasDeclined) {
+    throw new Error('Authentication is enabled. Reload the page to log in.');
+  }
+  return login ??= askForLogin().then(isDone => {
+    [login, hasDeclined] = [null, !isDone];
+    return isDone;
+  });
+}
+
+function askForLogin() {
+  const name = el('input', { autocomplete: 'username', required: true, value: user() ?? '' });
+  const password = el('input', { type: 'password', autocomplete: 'current-password' });
+  sessionStorage.clear();
+  return dialog('Log in', [field('User', name), field('Password', password)], 'Log in', async () => {
+    const { token } = await call('auth/authenticate', { name: name.value, password: password.value });
+    sessionStorage.setItem('token', token);
+    sessionStorage.setItem('user', name.value);
+  });
+}

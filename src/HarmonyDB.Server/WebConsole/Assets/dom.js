@@ -1,0 +1,137 @@
+// Builds elements. Strings always become text nodes: the console never parses markup.
+
+/** Creates an element from "tag.class.class", attributes (functions are event listeners) and children. */
+export function el(name, attributes = {}, ...children) {
+  const [tag, ...classes] = name.split('.');
+  const element = tag.startsWith('svg:')
+    ? document.createElementNS('http://www.w3.org/2000/svg', tag.slice(4))
+    : document.createElement(tag);
+  element.classList.add(...classes);
+  for (const [key, value] of Object.entries(attributes)) {
+    if (typeof value === 'function') {
+      element.addEventListener(key, value);
+    } else if (value !== false && value !== undefined) {
+      element.setAttribute(key, value);
+    }
+  }
+  return fill(element, ...children);
+}
+
+/** Replaces an element's children, and keeps the keyboard focus on the control with the same data-focus name. */
+export function fill(element, ...children) {
+  const focused = element.contains(document.activeElement) && document.activeElement.dataset.focus;
+  element.replaceChildren(...children.flat(Infinity).filter(child => child || child === 0));
+  if (focused) {
+    element.querySelector(`[data-focus="${CSS.escape(focused)}"]`)?.focus();
+  }
+  return element;
+}
+
+export const badge = (text, tone = 'plain') => el(`span.badge.${tone}`, {}, text);
+
+export const notice = (text, tone = 'bad') => el(`p.notice.${tone}`, { role: tone === 'bad' && 'alert' }, text);
+
+export const field = (label, input) => el('label', {}, label, input);
+
+export const card = (title, ...content) => el('section.card', {}, el('div.row', {}, heading(title)), content);
+
+const heading = title => [title].flat().map((part, i) => (i === 0 ? el('h2', {}, part) : part));
+
+export const tile = (label, value, detail) =>
+  el('div.card.tile', {}, el('span.muted', {}, label), el('strong', {}, value), el('span.muted', {}, detail));
+
+/** A table. Columns map "Heading" or "Heading.class" to a function of the row. */
+export function table(columns, rows, empty) {
+  if (rows.length === 0) {
+    return el('p.empty', {}, empty);
+  }
+  const cells = Object.entries(columns).map(([name, content]) => {
+    const [title, ...classes] = name.split('.');
+    return { title, classes, content };
+  });
+  return el('div.scroll', {}, el('table', {},
+    el('thead', {}, el('tr', {}, cells.map(cell =>
+      el(cell.classes.includes('number') ? 'th.number' : 'th', { scope: 'col' }, cell.title)))),
+    el('tbody', {}, rows.map(row =>
+      el('tr', {}, cells.map(cell => el(['td', ...cell.classes].join('.'), {}, cell.content(row))))))));
+}
+
+export function toast(text, tone = 'good') {
+  const message = notice(text, tone);
+  document.getElementById('toasts').append(message);
+  setTimeout(() => message.remove(), tone === 'bad' ? 10000 : 4000);
+}
+
+/** Runs an action, and shows its failure as a toast. */
+export async function attempt(action) {
+  try {
+    await action();
+  } catch (error) {
+    if (error.name !== 'AbortError') {
+      toast(error.message, 'bad');
+    }
+  }
+}
+
+export function button(label, action, { style = 'plain', ...attributes } = {}) {
+  const click = () => attempt(action);
+  return el(`button.${style}`, { type: 'button', 'data-focus': label, ...attributes, click }, label);
+}
+
+export function form(name, action, ...content) {
+  const submit = event => {
+    event.preventDefault();
+    attempt(action);
+  };
+  return el(`form.${name}`, { submit }, content);
+}
+
+/** A modal form that stays open, with the error, while its action fails. Resolves to whether the action ran. */
+export function dialog(title, content, verb, action) {
+  const problem = el('div');
+  const confirm = el('button.primary', {}, verb);
+  const submit = async () => {
+    confirm.disabled = true;
+    try {
+      await action();
+      element.close('done');
+    } catch (error) {
+      fill(problem, notice(error.message));
+      confirm.disabled = false;
+    }
+  };
+  const element = el('dialog', { 'aria-label': title }, form('stack', submit,
+    el('h2', {}, title), content, problem, el('div.row', {}, button('Cancel', () => element.close()), confirm)));
+  document.body.append(element);
+  element.showModal();
+  return new Promise(resolve => element.addEventListener('close', () => {
+    element.remove();
+    resolve(element.returnValue === 'done');
+  }));
+}
+
+/** Previous and Next for a list that is read from a position. `load(position)` returns the next position, if any. */
+export function pager(load) {
+  const positions = [undefined];
+  const element = el('div.row');
+  let next;
+  const go = async change => {
+    change();
+    next = await load(positions.at(-1));
+    element.hidden = positions.length === 1 && next === undefined;
+    fill(element,
+      el('span.muted.grow', {}, `Page ${positions.length}`),
+      button('Previous', () => go(() => positions.pop()), { disabled: positions.length === 1 }),
+      button('Next', () => go(() => positions.push(next)), { disabled: next === undefined }));
+  };
+  return { element, reload: () => go(() => {}) };
+}
+
+/** Resolves after a delay, or at once when the signal aborts. */
+export const delay = (milliseconds, signal) => new Promise(resolve => {
+  const end = AbortSignal.any([AbortSignal.timeout(milliseconds), signal].filter(Boolean));
+  if (end.aborted) {
+    resolve();
+  }
+  end.addEventListener('abort', resolve);
+});

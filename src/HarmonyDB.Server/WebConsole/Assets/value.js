@@ -1,0 +1,49 @@
+// Shows bytes as text, JSON or hex.
+import { button, el, fill } from './dom.js';
+import { count, size, toHex, toText } from './format.js';
+
+const MAX_SHOWN_BYTES = 256 * 1024;
+
+export function valueView(bytes) {
+  const shown = bytes.subarray(0, MAX_SHOWN_BYTES);
+  const text = toText(bytes);
+  const views = {
+    Text: () => new TextDecoder().decode(shown),
+    JSON: isJson(text) && bytes.length === shown.length && (() => indent(text)),
+    Hex: () => toHex(shown),
+  };
+  const element = el('div.stack');
+  const show = selected => fill(element,
+    el('div.row', {},
+      Object.entries(views).map(([name, view]) =>
+        button(name, () => show(name), { 'aria-pressed': String(name === selected), disabled: !view })),
+      el('span.muted', {}, bytes.length > shown.length
+        ? `First ${size(shown.length)} of ${size(bytes.length)}`
+        : `${count(bytes.length)} bytes`)),
+    el('pre', { tabindex: 0, 'aria-label': 'Value' }, views[selected]()));
+  return show(views.JSON && /^\s*[[{]/.test(text) ? 'JSON' : text === null ? 'Hex' : 'Text');
+}
+
+function isJson(text) {
+  try {
+    JSON.parse(text ?? '');
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+// Works on the tokens: parsing and printing would round large numbers and drop repeated keys.
+function indent(json) {
+  let depth = 0;
+  const newLine = change => `\n${'  '.repeat(Math.min(depth += change, 40))}`;
+  return json.replace(/"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|\s+/g, token => {
+    switch (token) {
+      case '{': case '[': return token + newLine(1);
+      case '}': case ']': return newLine(-1) + token;
+      case ',': return token + newLine(0);
+      case ':': return ': ';
+      default: return token.trim();
+    }
+  });
+}

@@ -1,0 +1,74 @@
+using Microsoft.AspNetCore.Http;
+
+namespace HarmonyDB.Server.WebConsole;
+
+/// <summary>Serves the web console's files, which are embedded in this assembly, under <c>/console/</c>.</summary>
+internal sealed class ConsoleFiles(BrowserPolicy policy)
+{
+    private const string Root = "/console";
+
+    private const string ContentSecurityPolicy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
+        + "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
+
+    /// <summary>Whether a path belongs to the console.</summary>
+    public static bool Serves(PathString path) => path.StartsWithSegments(Root, StringComparison.Ordinal);
+
+    /// <summary>Responds to a request for such a path.</summary>
+    public async Task HandleAsync(HttpContext http)
+    {
+        IHeaderDictionary headers = http.Response.Headers;
+        headers.ContentSecurityPolicy = ContentSecurityPolicy;
+        headers.XContentTypeOptions = "nosniff";
+        headers.CacheControl = "no-cache";
+        headers["Referrer-Policy"] = "same-origin";
+
+        string path = http.Request.Path.Value!;
+        path = path == Root + "/" ? path + "index.html" : path;
+        await using Stream? file = typeof(ConsoleFiles).Assembly.GetManifestResourceStream(path[1..]);
+        if (!policy.IsConsoleEnabled)
+        {
+            await RejectAsync(http, StatusCodes.Status404NotFound, "The console is off: harmony.server.console.enabled.");
+        }
+        else if (!policy.IsOwnHost(http.Request))
+        {
+            await RejectAsync(
+                http,
+                StatusCodes.Status403Forbidden,
+                "This node does not know this host name. Use its IP address, or add the name to "
+                + "harmony.server.console.hosts.");
+        }
+        else if (!HttpMethods.IsGet(http.Request.Method))
+        {
+            headers.Allow = HttpMethods.Get;
+            await RejectAsync(http, StatusCodes.Status405MethodNotAllowed, "Only GET is allowed.");
+        }
+        else if (path == Root)
+        {
+            http.Response.Redirect("console/");
+        }
+        else if (file is null)
+        {
+            await RejectAsync(http, StatusCodes.Status404NotFound, "The console has no such file.");
+        }
+        else
+        {
+            (headers.ContentType, headers.ContentLength) = (ContentTypeOf(path), file.Length);
+            await file.CopyToAsync(http.Response.Body, http.RequestAborted);
+        }
+    }
+
+    private static string ContentTypeOf(string path) => Path.GetExtension(path) switch
+    {
+        ".html" => "text/html; charset=utf-8",
+        ".css" => "text/css; charset=utf-8",
+        ".svg" => "image/svg+xml",
+        _ => "text/javascript; charset=utf-8",
+    };
+
+    private static Task RejectAsync(HttpContext http, int status, string reason)
+    {
+        (http.Response.StatusCode, http.Response.ContentType) = (status, "text/plain; charset=utf-8");
+        return http.Response.WriteAsync(reason + "\n", http.RequestAborted);
+    }
+}

@@ -1,0 +1,53 @@
+using System.Net;
+using Xunit;
+
+namespace HarmonyDB.Server.Tests;
+
+/// <summary>Who gets the console and its API. The pages themselves are tested in a browser, in tests/console.</summary>
+public sealed class WebConsoleTests
+{
+    [Theory]
+    [InlineData(true, "127.0.0.1:2379", "http://127.0.0.1:2379", 200, 200)]
+    [InlineData(true, "[::1]:2379", "http://[::1]:2379", 200, 200)]
+    [InlineData(true, "localhost:2379", "http://localhost:2379", 200, 200)]
+    [InlineData(true, "db.example", "https://db.example", 200, 200)]
+    [InlineData(true, "127.0.0.1:2379", "http://127.0.0.1:8080", 200, 403)]
+    [InlineData(true, "127.0.0.1:2379", "http://other.example", 200, 403)]
+    [InlineData(true, "127.0.0.1:2379", "null", 200, 403)]
+    [InlineData(true, "rebound.example:2379", "http://rebound.example:2379", 403, 403)]
+    [InlineData(true, "rebound.example:2379", null, 403, 200)]
+    [InlineData(false, "127.0.0.1:2379", "http://127.0.0.1:2379", 404, 403)]
+    public async Task S14_OnlyTheConsolesOwnPageIsServed(bool isOn, string host, string? origin, int page, int api)
+    {
+        await using HarmonyServer server = await StartAsync(isOn);
+        using var http = new HttpClient { BaseAddress = server.Url, DefaultRequestHeaders = { Host = host } };
+        using HttpResponseMessage index = await http.GetAsync("/console/");
+        if (origin is not null)
+        {
+            http.DefaultRequestHeaders.Add("Origin", origin);
+        }
+
+        using HttpResponseMessage status = await http.PostAsync("/v3/maintenance/status", new StringContent("{}"));
+        Assert.Equal((page, api), ((int)index.StatusCode, (int)status.StatusCode));
+    }
+
+    [Theory]
+    [InlineData("/console", HttpStatusCode.OK, "text/html")]
+    [InlineData("/console/main.js", HttpStatusCode.OK, "text/javascript")]
+    [InlineData("/console/console.css", HttpStatusCode.OK, "text/css")]
+    [InlineData("/console/missing.js", HttpStatusCode.NotFound, "text/plain")]
+    public async Task Files_HaveTheirTypeAndAStrictPolicy(string path, HttpStatusCode status, string type)
+    {
+        await using HarmonyServer server = await StartAsync(isOn: true);
+        using var http = new HttpClient { BaseAddress = server.Url };
+        using HttpResponseMessage response = await http.GetAsync(path);
+
+        Assert.Equal((status, type), (response.StatusCode, response.Content.Headers.ContentType?.MediaType));
+        string policy = Assert.Single(response.Headers.GetValues("Content-Security-Policy"));
+        Assert.StartsWith("default-src 'none';", policy, StringComparison.Ordinal);
+        Assert.DoesNotContain("unsafe", policy, StringComparison.Ordinal);
+    }
+
+    private static Task<HarmonyServer> StartAsync(bool isOn) => HarmonyServer.StartAsync(
+        new FakeDatabase(), new HarmonyServerOptions { Port = 0, ServesConsole = isOn, ConsoleHosts = ["db.example"] });
+}

@@ -1,0 +1,102 @@
+// Three harmony processes on loopback, and their JSON API.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+
+const HARMONY = fileURLToPath(new URL('../../src/HarmonyDB.Cli/bin/Release/net10.0/harmony.dll', import.meta.url));
+
+export const base64 = text => Buffer.from(text).toString('base64');
+
+/** Returns the first truthy result of a check, whose failures count as false, within a minute. */
+export async function until(check) {
+  let failure;
+  for (const end = performance.now() + 60000; performance.now() < end; await setTimeout(100)) {
+    const result = await check().catch(error => void (failure = error));
+    if (result) {
+      return result;
+    }
+  }
+  throw new Error(`Timed out: ${check}`, { cause: failure });
+}
+
+class Node {
+  constructor(name, clientPort, peerPort) {
+    Object.assign(this, { name, url: `http://127.0.0.1:${clientPort}`, peer: `127.0.0.1:${peerPort}` });
+  }
+
+  async call(route, request = {}, token = '') {
+    const response = await fetch(`${this.url}/v3/${route}`, {
+      method: 'POST',
+      body: JSON.stringify(request),
+      headers: token ? { Authorization: token } : {},
+      signal: AbortSignal.timeout(20000),
+    });
+    const body = await response.json();
+    if (!response.ok) {
+      throw new Error(`${route}: ${body.message}`);
+    }
+    return body;
+  }
+
+  put(key, value, options = {}) {
+    return this.call('kv/put', { key: base64(key), value: base64(value), ...options });
+  }
+
+  async get(key) {
+    const { kvs } = await this.call('kv/range', { key: base64(key) });
+    return kvs && Buffer.from(kvs[0].value ?? '', 'base64').toString();
+  }
+
+  async kill() {
+    if (this.process.exitCode === null && this.process.signalCode === null) {
+      this.process.kill('SIGKILL');
+      await once(this.process, 'exit');
+    }
+  }
+}
+
+export class Cluster {
+  nodes = [];
+
+  async start() {
+    this.directory = await mkdtemp(join(tmpdir(), 'harmony-console-'));
+    const ports = await freePorts(6);
+    this.nodes = [1, 2, 3].map(n => new Node(`n${n}`, ports.pop(), ports.pop()));
+    const members = this.nodes.map(node => ({ name: node.name, 'raft-address': node.peer, 'client-urls': [node.url] }));
+    for (const node of this.nodes) {
+      const path = join(this.directory, node.name);
+      const raft = { 'election-timeout-min': '1s', 'election-timeout-max': '2s' };
+      const harmony = { name: node.name, 'data-dir': path, cluster: { members }, raft };
+      await writeFile(`${path}.conf`, JSON.stringify({ harmony }));
+      node.process = spawn('dotnet', [HARMONY, 'start', '--config', `${path}.conf`], { stdio: 'ignore' });
+    }
+    for (const node of this.nodes) {
+      await until(() => node.call('kv/range', { key: base64('ready') }));
+    }
+  }
+
+  leader() {
+    return until(() => Promise.any(this.nodes.map(async node => {
+      const status = await node.call('maintenance/status');
+      return status.leader === status.header.member_id ? node : Promise.reject(new Error('not the leader'));
+    })));
+  }
+
+  async stop() {
+    await Promise.all(this.nodes.map(node => node.kill()));
+    await rm(this.directory, { recursive: true, force: true });
+  }
+}
+
+async function freePorts(count) {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
+  await Promise.all(servers.map(server => once(server, 'listening')));
+  const ports = servers.map(server => server.address().port);
+  await Promise.all(servers.map(server => once(server.close(), 'close')));
+  return ports;
+}

@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# Tests the web console in Chromium against three nodes of the Release build. Exits with 77 if a tool is missing.
+#
+#   CHROMIUM=PATH      the browser, if "chromium" is not on PATH
+#   SCREENSHOTS=DIR    also saves a picture of each page
+set -euo pipefail
+cd "$(dirname "$0")"
+CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || true)}
+if [ -z "$CHROMIUM" ] || ! command -v npm >/dev/null; then
+  echo "skipped: the console's tests need Chromium, Node.js and npm"
+  exit 77
+fi
+
+[ -d node_modules/playwright-core ] || npm install --no-package-lock --no-audit --no-fund --silent
+CHROMIUM=$CHROMIUM exec node --test-reporter=spec "$@" console.test.js
