@@ -307,7 +307,7 @@ public interface IHarmonyDb
     /// <summary>The event streams of a journal, with this instance's timeout for each request.</summary>
     /// <param name="journal">At most 64 bytes of UTF-8. A database holds up to 1,024 journals.</param>
     /// <exception cref="InvalidRequestException">The name is too long, or is not valid Unicode.</exception>
-    /// <exception cref="NotSupportedException">This is an etcd client, not a node in an ActorSystem.</exception>
+    /// <exception cref="NotSupportedException">This implementation does not offer them.</exception>
     IEventStreams Streams(string journal = "") =>
-        throw new NotSupportedException($"{GetType().Name} has no event streams. Use a node in an ActorSystem.");
+        throw new NotSupportedException($"{GetType().Name} has no event streams.");
 }

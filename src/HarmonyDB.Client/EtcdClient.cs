@@ -65,6 +65,12 @@ public sealed class EtcdClient : IDisposable
     /// <summary>The node that answered last, or the one to be asked next.</summary>
     internal Uri Current => Endpoints[Volatile.Read(ref _current.Value)];
 
+    /// <summary>For the calls of services other than etcd's.</summary>
+    internal GrpcTransport Transport => _transport;
+
+    /// <summary>The deadline of each call.</summary>
+    internal TimeSpan RequestTimeout => _timeout;
+
     /// <summary>A client over the same connections that gives each call another deadline, but for those that take as long as they take. Nothing to dispose.</summary>
     /// <param name="timeout">How long a call may take in all: over 0, at most a day.</param>
     public EtcdClient WithTimeout(TimeSpan timeout)
@@ -329,7 +335,7 @@ public sealed class EtcdClient : IDisposable
     internal Task<TResponse> WriteAsync<TResponse>(string path, IMessage request, MessageParser<TResponse> parser, CancellationToken cancellationToken)
         where TResponse : class, IMessage<TResponse> => CallAsync(path, request, parser, isWrite: true, needsLeader: true, cancellationToken);
 
-    private Task<TResponse> CallAsync<TResponse>(
+    internal Task<TResponse> CallAsync<TResponse>(
         string path, IMessage request, MessageParser<TResponse> parser, bool isWrite, bool needsLeader, CancellationToken cancellationToken)
         where TResponse : class, IMessage<TResponse>
     {
@@ -337,7 +343,7 @@ public sealed class EtcdClient : IDisposable
         return OnAnyNodeAsync((endpoint, deadline) => _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader), cancellationToken);
     }
 
-    private async Task<TResponse> OnAnyNodeAsync<TResponse>(Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
+    internal async Task<TResponse> OnAnyNodeAsync<TResponse>(Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
         var first = Volatile.Read(ref _current.Value);

@@ -266,6 +266,13 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
         return (int)(await CallAsync(call).ConfigureAwait(false)).ClusterVersion;
     }
 
+    /// <inheritdoc/>
+    /// <remarks>
+    /// Needs HarmonyDB nodes. A write is not repeated if the connection fails after it was sent: its outcome is then
+    /// unknown. Content above 256 KiB has one more second for each MiB. The node checks the journal's name.
+    /// </remarks>
+    public IEventStreams Streams(string journal = "") => new RemoteEventStreams(new JournalCaller(_etcd), journal);
+
     /// <summary>Closes the connections; requests under way fail, and watches end. One made by <see cref="WithTimeout"/> has none of its own, and this does nothing.</summary>
     public void Dispose() => _etcd.Dispose();
 

@@ -25,7 +25,22 @@ public interface IEventStreams
     /// </exception>
     Task<AppendResult> AppendAsync(AppendRequest request, CancellationToken cancellationToken = default);
 
-    /// <summary>
+        /// <summary>
+    /// Stores events of any streams at the positions that they have in another journal, all or none. Readers can then
+    /// continue here from the positions they saved there.
+    /// </summary>
+    /// <param name="request">The events. They are copied before the call returns.</param>
+    /// <param name="cancellationToken">Gives up waiting; the import may happen all the same.</param>
+    /// <returns>
+    /// Whether it succeeded. It does not if the journal is not at the expected position, or if a stream has used one of
+    /// the sequence numbers. So it is safe to repeat.
+    /// </returns>
+    /// <exception cref="InvalidRequestException">
+    /// The positions do not ascend or exceed 2^62, or the events break a limit of <see cref="AppendAsync"/>.
+    /// </exception>
+    Task<EventImportResult> ImportAsync(EventImport request, CancellationToken cancellationToken = default);
+
+/// <summary>
     /// Deletes a stream's events up to a sequence number. They are hidden at once, and their space is freed in small
     /// steps. The stream keeps its highest sequence number and its snapshots.
     /// </summary>
@@ -51,7 +66,11 @@ public interface IEventStreams
     /// <summary>Lists the streams that have events or snapshots, or had any, in the order of their creation.</summary>
     /// <param name="follow">Whether to wait for new streams at the end, until cancelled.</param>
     /// <param name="cancellationToken">Ends the listing.</param>
-    IAsyncEnumerable<StreamInfo> ListAsync(bool follow = false, CancellationToken cancellationToken = default);
+    IAsyncEnumerable<StreamInfo> ListAsync(bool follow = false, CancellationToken cancellationToken = default) =>
+        ListPagesAsync(new StreamListQuery { Follow = follow }, cancellationToken).SelectMany(page => page.Streams);
+
+    /// <summary>Lists the same streams in pages. There is at least one page, and a page may be empty.</summary>
+    IAsyncEnumerable<StreamListPage> ListPagesAsync(StreamListQuery query, CancellationToken cancellationToken = default);
 
     /// <summary>Saves a snapshot, whole or not at all, in place of the stream's snapshot with the same number.</summary>
     /// <param name="stream">The stream.</param>

@@ -43,6 +43,20 @@ public sealed record AppendRequest(string Stream, IReadOnlyList<StreamEvent> Eve
 /// <param name="Position">The position of the journal's last event now.</param>
 public readonly record struct AppendResult(bool Succeeded, long HighestSequenceNumber, long Position);
 
+/// <summary>Events to store at given positions.</summary>
+/// <param name="ExpectedPosition">The position that the journal must be at.</param>
+/// <param name="Events">The events. Their positions ascend from above the expected one, and may have gaps.</param>
+public sealed record EventImport(long ExpectedPosition, IReadOnlyList<StoredEvent> Events)
+{
+    /// <summary>The journal's position afterwards; null for the last event's.</summary>
+    public long? LastPosition { get; init; }
+}
+
+/// <summary>The result of an import.</summary>
+/// <param name="Succeeded">False if nothing was written.</param>
+/// <param name="Position">The journal's position now.</param>
+public readonly record struct EventImportResult(bool Succeeded, long Position);
+
 /// <summary>Selects events. Without a stream or a tag it selects all of the journal's.</summary>
 public sealed record EventQuery
 {
@@ -73,6 +87,24 @@ public sealed record EventQuery
 /// <param name="HighestSequenceNumber">The highest number that it has used. Only a purge lowers it.</param>
 /// <param name="DeletedThrough">The events up to this number are deleted.</param>
 public sealed record StreamInfo(string Name, long HighestSequenceNumber, long DeletedThrough);
+
+/// <summary>Selects a part of the list of streams.</summary>
+public sealed record StreamListQuery
+{
+    /// <summary>The <see cref="StreamListPage.Cursor"/> to continue after; 0 for the beginning.</summary>
+    public long After { get; init; }
+
+    /// <summary>The most streams to list.</summary>
+    public long Limit { get; init; } = long.MaxValue;
+
+    /// <summary>Whether to wait for new streams at the end.</summary>
+    public bool Follow { get; init; }
+}
+
+/// <summary>A part of the list of streams.</summary>
+/// <param name="Streams">The streams, in the order of their creation.</param>
+/// <param name="Cursor">Where this page ends. It is valid on every node, and does not expire.</param>
+public sealed record StreamListPage(IReadOnlyList<StreamInfo> Streams, long Cursor);
 
 /// <summary>The counters of a journal. What is deleted counts until its space is free.</summary>
 /// <param name="Position">The position of the last event that was appended.</param>

@@ -46,6 +46,19 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
         bool Starts(string text) => detail.StartsWith(text, StringComparison.Ordinal);
     }
 
+    /// <summary>Whether a node's status rules out that it executed the request.</summary>
+    public static bool Rejects(GrpcStatus status) => status.Code switch
+    {
+        GrpcStatusCode.InvalidArgument or GrpcStatusCode.NotFound or GrpcStatusCode.AlreadyExists
+            or GrpcStatusCode.PermissionDenied or GrpcStatusCode.ResourceExhausted or GrpcStatusCode.FailedPrecondition
+            or GrpcStatusCode.OutOfRange or GrpcStatusCode.Unimplemented or GrpcStatusCode.Unauthenticated => true,
+        GrpcStatusCode.DataLoss => status == EtcdErrors.Corrupt,
+
+        // "server stopped" is not among these: etcd also reports it for writes in flight.
+        GrpcStatusCode.Unavailable => status == EtcdErrors.NoLeader || status == EtcdErrors.TransferTimedOut,
+        _ => false,
+    };
+
     /// <summary>Describes a failed connection.</summary>
     public static string ReasonOf(Exception failure) => failure.InnerException switch
     {
@@ -66,17 +79,7 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
     private static CallFailure Local(GrpcStatusCode code, string detail, Exception? cause) =>
         new(new GrpcStatus(code, detail), IsRejection: false, cause);
 
-    private static CallFailure FromNode(GrpcStatus status) => new(status, Cause: null, IsRejection: status.Code switch
-    {
-        GrpcStatusCode.InvalidArgument or GrpcStatusCode.NotFound or GrpcStatusCode.AlreadyExists
-            or GrpcStatusCode.PermissionDenied or GrpcStatusCode.ResourceExhausted or GrpcStatusCode.FailedPrecondition
-            or GrpcStatusCode.OutOfRange or GrpcStatusCode.Unimplemented or GrpcStatusCode.Unauthenticated => true,
-        GrpcStatusCode.DataLoss => status == EtcdErrors.Corrupt,
-
-        // "server stopped" is not among these: etcd also reports it for writes in flight.
-        GrpcStatusCode.Unavailable => status == EtcdErrors.NoLeader || status == EtcdErrors.TransferTimedOut,
-        _ => false,
-    });
+    private static CallFailure FromNode(GrpcStatus status) => new(status, Rejects(status), Cause: null);
 
     // A TLS port closes a clear-text connection this way, without reading the request.
     private static bool IsClearTextRejected(Exception failure) =>

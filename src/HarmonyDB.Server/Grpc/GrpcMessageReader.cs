@@ -72,7 +72,9 @@ internal sealed class GrpcMessageReader
         return null;
     }
 
-    private TMessage Parse<TMessage>(MessageParser<TMessage> parser, ReadOnlySequence<byte> bytes)
+    /// <summary>Parses one message.</summary>
+    /// <exception cref="GrpcStatusException">It is malformed.</exception>
+    public static TMessage Parse<TMessage>(MessageParser<TMessage> parser, ReadOnlySequence<byte> bytes)
         where TMessage : class, IMessage<TMessage>
     {
         try

@@ -48,6 +48,13 @@ internal static class JsonRoute
         ["/maintenance/snapshot"] = EtcdMethods.Snapshot,
         ["/maintenance/transfer-leadership"] = EtcdMethods.MoveLeader,
         ["/upgrade/finalize"] = EtcdMethods.FinalizeUpgrade,
+        ["/journal/write"] = JournalMethods.Write,
+        ["/journal/get"] = JournalMethods.Get,
+        ["/journal/stats"] = JournalMethods.Statistics,
+        ["/journal/events"] = JournalMethods.Read,
+        ["/journal/ids"] = JournalMethods.List,
+        ["/journal/snapshots"] = JournalMethods.ListSnapshots,
+        ["/journal/snapshot"] = JournalMethods.LoadSnapshot,
         ["/maintenance/downgrade"] = "/etcdserverpb.Maintenance/Downgrade",
     };
 

@@ -18,6 +18,7 @@ internal static class EtcdApi
     {
         // The node repeats what is written to the queue when a leader falls. All else is its caller's to repeat: an unlock that comes late would take the lock from whoever has it by then.
         var turns = new WaiterQueue(database);
+        var journal = new JournalService(database, sendTimeout);
         database = database is HarmonyDb node ? node.WithoutSession : database;
 
         var locks = new LockService(database, turns);
@@ -32,6 +33,7 @@ internal static class EtcdApi
             [
                 .. RpcReflection.Descriptor.Services, .. LockReflection.Descriptor.Services,
                 .. ElectionReflection.Descriptor.Services, .. HarmonyReflection.Descriptor.Services,
+                .. Journal.JournalReflection.Descriptor.Services,
             ],
             [
                 new ReadMethod<Etcd.RangeRequest, RangeResponse>(EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvPieces.Of),
@@ -69,6 +71,7 @@ internal static class EtcdApi
                 new UnaryMethod<ResignRequest, ResignResponse>(Resign, ResignRequest.Parser, elections.ResignAsync),
                 new UnaryMethod<FinalizeUpgradeRequest, FinalizeUpgradeResponse>(
                     FinalizeUpgrade, FinalizeUpgradeRequest.Parser, maintenance.FinalizeUpgradeAsync),
+                .. journal.Methods,
             ]);
     }
 }

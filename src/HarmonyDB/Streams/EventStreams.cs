@@ -28,6 +28,21 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
     }
 
     /// <inheritdoc/>
+    public async Task<EventImportResult> ImportAsync(EventImport request, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        var range = new PositionRange
+        {
+            After = request.ExpectedPosition,
+            Through = request.LastPosition ?? (request.Events is [.., var last] ? last.Position : request.ExpectedPosition),
+        };
+        ReadOnlyMemory<byte> page = StreamEncoding.Encode(request.Events, range);
+        var command = new StreamCommand { Journal = _journal, Import = range };
+        StreamResult result = await transport.WriteAsync(command, page, cancellationToken).ConfigureAwait(false);
+        return new EventImportResult(result.Outcome == Outcome.Done, result.Position);
+    }
+
+    /// <inheritdoc/>
     public async Task DeleteAsync(string stream, long through, CancellationToken cancellationToken = default)
     {
         StreamCommand command = Command(stream);
@@ -74,13 +89,14 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
     }
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<StreamInfo> ListAsync(bool follow = false, CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<StreamListPage> ListPagesAsync(
+        StreamListQuery query, CancellationToken cancellationToken = default)
     {
-        StreamQuery query = Query(Kind.Streams);
-        query.Follows = follow;
-        return transport.Read(query, cancellationToken)
-            .SelectMany(page => page.Streams)
-            .Select(stream => new StreamInfo(stream.Name.ToStringUtf8(), stream.Highest, stream.DeletedThrough));
+        ArgumentNullException.ThrowIfNull(query);
+        StreamQuery wire = Query(Kind.Streams);
+        (wire.After, wire.Limit, wire.Follows) = (query.After, query.Limit, query.Follow);
+        return transport.Read(wire, cancellationToken).Select(page => new StreamListPage(
+            [.. page.Streams.Select(s => new StreamInfo(s.Name.ToStringUtf8(), s.Highest, s.DeletedThrough))], page.After));
     }
 
     /// <inheritdoc/>

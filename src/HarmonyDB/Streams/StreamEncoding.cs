@@ -42,23 +42,7 @@ internal static class StreamEncoding
         for (int i = 0; i < events.Count; i++)
         {
             StreamEvent next = events[i];
-            tags?.ResetWrittenCount();
-            foreach (string tag in next.Tags)
-            {
-                EventCodec.Write(tags ??= new(64), Name(tag).Span);
-            }
-
-            EventCodec.Write(run, next.SequenceNumber);
-            EventCodec.Write(run, next.Timestamp);
-            EventCodec.Write(run, tags is null ? [] : tags.WrittenSpan);
-            if ((long)run.WrittenCount + Varint.BytesMax + next.Data.Length > StreamLayout.MaxAppendBytes)
-            {
-                throw new InvalidRequestException(
-                    InvalidRequestReason.RequestTooLarge,
-                    $"The events of one append may take {StreamLayout.MaxAppendBytes >> 20} MiB at most. Split it.");
-            }
-
-            EventCodec.Write(run, next.Data.Span);
+            Write(run, ref tags, next.SequenceNumber, next.Timestamp, next.Tags, next.Data.Span);
         }
 
         return range.First >= 1 && range.Last >= range.First && EventCodec.IsValidRun(run.WrittenSpan, range.First, range.Last)
@@ -67,6 +51,29 @@ internal static class StreamEncoding
                 InvalidRequestReason.Malformed,
                 $"An append needs sequence numbers that ascend from 1 or more (it has {range.First} to {range.Last}), "
                 + $"and at most {StreamLayout.MaxTags} tags for each event.");
+    }
+
+    /// <summary>Encodes the events of an import, as a page.</summary>
+    /// <exception cref="InvalidRequestException">They break a rule or a limit.</exception>
+    public static ReadOnlyMemory<byte> Encode(IReadOnlyList<StoredEvent> events, PositionRange range)
+    {
+        var page = new ArrayBufferWriter<byte>();
+        ArrayBufferWriter<byte>? tags = null;
+        for (int i = 0; i < events.Count; i++)
+        {
+            StoredEvent next = events[i];
+            EventCodec.Write(page, next.Position);
+            EventCodec.Write(page, i > 0 && events[i - 1].Stream == next.Stream ? [] : Name(next.Stream).Span);
+            Write(page, ref tags, next.SequenceNumber, next.Timestamp, next.Tags, next.Data.Span);
+        }
+
+        return StreamLayout.Problem(new StreamCommand { Import = range }) is null
+            && EventCodec.IsValidPage(page.WrittenSpan, range.After, range.Through)
+            ? page.WrittenMemory
+            : throw new InvalidRequestException(
+                InvalidRequestReason.Malformed,
+                $"An import needs positions that ascend from above {range.After} to {range.Through} (at most 2^62), "
+                + $"sequence numbers from 1, and at most {StreamLayout.MaxTags} tags for each event.");
     }
 
     /// <summary>Decodes the events of a page.</summary>
@@ -85,6 +92,33 @@ internal static class StreamEncoding
         }
 
         return events;
+    }
+
+    private static void Write(
+        ArrayBufferWriter<byte> output,
+        ref ArrayBufferWriter<byte>? tagBuffer,
+        long sequence,
+        long timestamp,
+        IReadOnlyCollection<string> tags,
+        ReadOnlySpan<byte> data)
+    {
+        tagBuffer?.ResetWrittenCount();
+        foreach (string tag in tags)
+        {
+            EventCodec.Write(tagBuffer ??= new(64), Name(tag).Span);
+        }
+
+        EventCodec.Write(output, sequence);
+        EventCodec.Write(output, timestamp);
+        EventCodec.Write(output, tagBuffer is null ? [] : tagBuffer.WrittenSpan);
+        if ((long)output.WrittenCount + Varint.BytesMax + data.Length > StreamLayout.MaxAppendBytes)
+        {
+            throw new InvalidRequestException(
+                InvalidRequestReason.RequestTooLarge,
+                $"The events of one append may take {StreamLayout.MaxAppendBytes >> 20} MiB at most. Split it.");
+        }
+
+        EventCodec.Write(output, data);
     }
 
     private static List<string> DecodeTags(ReadOnlySpan<byte> encoded)

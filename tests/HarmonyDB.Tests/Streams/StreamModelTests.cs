@@ -87,6 +87,9 @@ public sealed class StreamModelTests
                     await streams.DeleteSnapshotsAsync(name, criteria);
                     _snapshots.RemoveAll(s => s.Stream == name && Matches(s.Snapshot, criteria));
                     break;
+                case < 14:
+                    await ImportAsync();
+                    break;
                 default:
                     await AppendAsync(stream);
                     break;
@@ -162,6 +165,31 @@ public sealed class StreamModelTests
             }
 
             Assert.Equal((Find(stream.Name).HighestSequenceNumber, Position), (result.HighestSequenceNumber, result.Position));
+        }
+
+        private async Task ImportAsync()
+        {
+            long expected = Position + (random.Next(8) == 0 ? 1 : 0);
+            (long position, bool isValid) = (expected, expected == Position);
+            List<StoredEvent> events = [];
+            foreach (string name in random.GetItems(Names, random.Next(8)))
+            {
+                long highest = events.FindLast(e => e.Stream == name)?.SequenceNumber ?? Find(name).HighestSequenceNumber;
+                long sequence = Math.Max(1, highest + (random.Next(20) == 0 ? 0 : random.Next(1, 3)));
+                isValid &= sequence > highest;
+                events.Add(new(name, position += random.Next(1, 4), sequence, position, random.GetItems(Tags, 1), Data(20_000)));
+            }
+
+            position += random.Next(2);
+            EventImportResult result = await streams.ImportAsync(new(expected, events) { LastPosition = position });
+
+            Assert.Equal(new EventImportResult(isValid, isValid ? position : Position), result);
+            if (isValid)
+            {
+                Position = position;
+                _events.AddRange(events);
+                events.ForEach(e => Set(Find(e.Stream) with { HighestSequenceNumber = e.SequenceNumber }, creates: true));
+            }
         }
 
         private StreamInfo Find(string name) => _streams.Find(s => s.Name == name) ?? new StreamInfo(name, 0, 0);

@@ -79,6 +79,33 @@ internal readonly ref struct EventCodec
         }
     }
 
+    /// <summary>Whether a page of events is whole, within the limits, and ascends within a range of positions.</summary>
+    public static bool IsValidPage(ReadOnlySpan<byte> page, long after, long through)
+    {
+        try
+        {
+            for (bool isNamed = false; !page.IsEmpty; isNamed = true)
+            {
+                long position = (long)Varint.Read(ref page);
+                int nameBytes = ReadBytes(ref page).Length;
+                var next = new EventCodec(ref page);
+                if (position <= after || position > through || next.Sequence < 1 || !AreValid(next.Tags)
+                    || nameBytes > StreamLayout.MaxNameBytes || (nameBytes == 0 && !isNamed))
+                {
+                    return false;
+                }
+
+                after = position;
+            }
+
+            return true;
+        }
+        catch (KeyspaceCorruptException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Whether the event has a tag.</summary>
     public bool HasTag(ReadOnlySpan<byte> tag)
     {

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Tree;
 using static HarmonyDB.Messages.StreamQuery.Types;
@@ -44,18 +45,18 @@ internal sealed class EventStreamWriter
             return new StreamResult { Outcome = _sweeper.HasWork ? Outcome.Unfinished : Outcome.Done };
         }
 
-        bool creates = command.ActionCase is Action.Append or Action.SaveSnapshot or Action.Stage;
+        bool creates = command.ActionCase is Action.Append or Action.Import or Action.SaveSnapshot or Action.Stage;
         if (_trees.Journal(command.Journal.Span, creates) is not { } counters)
         {
             return new StreamResult { Outcome = creates ? Outcome.TooManyJournals : Outcome.Done };
         }
 
         var journal = new StreamKey(command.Journal.Span);
-        StreamRecord stream = command.Stream.IsEmpty ? default : StreamRecord.Find(
-            new TreeView(_trees[StreamTree.Names]), new TreeView(_trees[StreamTree.Streams]), journal, command.Stream.Span);
+        StreamRecord stream = command.Stream.IsEmpty ? default : Find(journal, command.Stream.Span);
         Outcome outcome = command.ActionCase switch
         {
             Action.Append => Append(journal, counters, ref stream, command),
+            Action.Import => Import(journal, counters, command),
             Action.SaveSnapshot => SaveSnapshot(journal, counters, stream, command),
             Action.Stage => _uploads.Stage(journal, counters, command),
             _ => Delete(journal, counters, stream, command),
@@ -73,6 +74,94 @@ internal sealed class EventStreamWriter
 
     private Outcome Append(in StreamKey journal, JournalRecord counters, ref StreamRecord stream, StreamCommand command)
     {
+        // The fence: all numbers of all writers pass here in order, so one that has missed a write repeats a number.
+        bool isConflict = command.Append.First <= stream.Highest;
+        if (TakeEvents(journal, command, isConflict, out ReadOnlySpan<byte> run) is not Outcome.Done and var failure)
+        {
+            return failure;
+        }
+
+        if (!EventCodec.IsValidRun(run, command.Append.First, command.Append.Last))
+        {
+            return Outcome.Malformed;
+        }
+
+        stream = Write(journal, counters, stream with { Highest = command.Append.Last }, command.Stream.Span);
+        while (!run.IsEmpty)
+        {
+            Store(journal, counters, stream.Number, ++counters.Position, new EventCodec(ref run));
+        }
+
+        Topics.Add(StreamLayout.Topic(Kind.EventsOfStream, command.Journal.Span, command.Stream.Span));
+        Topics.Add(StreamLayout.Topic(Kind.AllEvents, command.Journal.Span, []));
+        return Outcome.Done;
+    }
+
+    private Outcome Import(in StreamKey journal, JournalRecord counters, StreamCommand command)
+    {
+        bool isConflict = command.Import.After != counters.Position;
+        if (TakeEvents(journal, command, isConflict, out ReadOnlySpan<byte> page) is not Outcome.Done and var failure)
+        {
+            return failure;
+        }
+
+        if (!EventCodec.IsValidPage(page, command.Import.After, command.Import.Through))
+        {
+            return Outcome.Malformed;
+        }
+
+        if (!TryAdvanceStreams(journal, page, out OrderedDictionary<ByteString, StreamRecord> streams))
+        {
+            return Outcome.Conflict;
+        }
+
+        for (int i = 0; i < streams.Count; i++)
+        {
+            (ByteString name, StreamRecord stream) = streams.GetAt(i);
+            streams.SetAt(i, Write(journal, counters, stream, name.Span));
+            Topics.Add(StreamLayout.Topic(Kind.EventsOfStream, command.Journal.Span, name.Span));
+        }
+
+        for (long stream = 0; !page.IsEmpty;)
+        {
+            long position = (long)Varint.Read(ref page);
+            ReadOnlySpan<byte> name = EventCodec.ReadBytes(ref page);
+            stream = name.IsEmpty ? stream : streams[ByteString.CopyFrom(name)].Number;
+            Store(journal, counters, stream, position, new EventCodec(ref page));
+        }
+
+        counters.Position = command.Import.Through;
+        Topics.Add(StreamLayout.Topic(Kind.AllEvents, command.Journal.Span, []));
+        return Outcome.Done;
+    }
+
+    // What the streams of a page will be after it, without writing. False if one repeats a sequence number.
+    private bool TryAdvanceStreams(
+        in StreamKey journal, ReadOnlySpan<byte> page, out OrderedDictionary<ByteString, StreamRecord> streams)
+    {
+        streams = [];
+        for (ByteString name = ByteString.Empty; !page.IsEmpty;)
+        {
+            Varint.Read(ref page);
+            name = EventCodec.ReadBytes(ref page) is { IsEmpty: false } next ? ByteString.CopyFrom(next) : name;
+            StreamRecord stream = streams.TryGetValue(name, out StreamRecord known) ? known : Find(journal, name.Span);
+            long sequence = new EventCodec(ref page).Sequence;
+            if (sequence <= stream.Highest)
+            {
+                return false;
+            }
+
+            streams[name] = stream with { Highest = sequence };
+        }
+
+        return true;
+    }
+
+    // Closes a command's upload, whatever becomes of the command, and gives its whole content.
+    private Outcome TakeEvents(
+        scoped in StreamKey journal, StreamCommand command, bool isConflict, out ReadOnlySpan<byte> content)
+    {
+        content = default;
         if (_uploads.Take(journal, command) is not { } upload)
         {
             return Outcome.UploadLost;
@@ -83,46 +172,32 @@ internal sealed class EventStreamWriter
             _sweeper.Add(journal, upload);
         }
 
-        // The fence: all numbers of all writers pass here in order, so one that has missed a write repeats a number.
-        if (command.Append.First <= stream.Highest)
+        if (isConflict || command.UploadBytes + command.Data.Length > StreamLayout.MaxAppendBytes)
         {
-            return Outcome.Conflict;
+            return isConflict ? Outcome.Conflict : Outcome.Malformed;
         }
 
-        if (command.UploadBytes + command.Data.Length > StreamLayout.MaxAppendBytes)
-        {
-            return Outcome.Malformed;
-        }
-
-        ReadOnlySpan<byte> run = upload == 0 ? command.Data.Span : _uploads.Join(journal, upload, command);
-        if (!EventCodec.IsValidRun(run, command.Append.First, command.Append.Last))
-        {
-            return Outcome.Malformed;
-        }
-
-        stream = Write(journal, counters, stream with { Highest = command.Append.Last }, command);
-        StreamKey index = journal.With(stream.Number);
-        while (!run.IsEmpty)
-        {
-            var next = new EventCodec(ref run);
-            long position = ++counters.Position;
-            counters.Events++;
-            counters.EventBytes += next.Encoded.Length;
-            _trees.Put(StreamTree.Events, journal.With(position).Span, [stream.Number], next.Encoded);
-            _trees.Put(StreamTree.Index, index.With(next.Sequence).Span, [position]);
-            _sweepUnits += SweptPerWrittenKey;
-            for (ReadOnlySpan<byte> tags = next.Tags; !tags.IsEmpty; _sweepUnits += SweptPerWrittenKey)
-            {
-                ReadOnlySpan<byte> tag = EventCodec.ReadBytes(ref tags);
-                _trees.Put(StreamTree.Tags, journal.With(StreamLayout.HashOfTag(tag)).With(position).Span, []);
-                Topics.Add(StreamLayout.Topic(Kind.EventsWithTag, command.Journal.Span, tag));
-            }
-        }
-
-        Topics.Add(StreamLayout.Topic(Kind.EventsOfStream, command.Journal.Span, command.Stream.Span));
-        Topics.Add(StreamLayout.Topic(Kind.AllEvents, command.Journal.Span, []));
+        content = upload == 0 ? command.Data.Span : _uploads.Join(journal, upload, command);
         return Outcome.Done;
     }
+
+    private void Store(in StreamKey journal, JournalRecord counters, long stream, long position, EventCodec next)
+    {
+        counters.Events++;
+        counters.EventBytes += next.Encoded.Length;
+        _trees.Put(StreamTree.Events, journal.With(position).Span, [stream], next.Encoded);
+        _trees.Put(StreamTree.Index, journal.With(stream).With(next.Sequence).Span, [position]);
+        _sweepUnits += SweptPerWrittenKey;
+        for (ReadOnlySpan<byte> tags = next.Tags; !tags.IsEmpty; _sweepUnits += SweptPerWrittenKey)
+        {
+            ReadOnlySpan<byte> tag = EventCodec.ReadBytes(ref tags);
+            _trees.Put(StreamTree.Tags, journal.With(StreamLayout.HashOfTag(tag)).With(position).Span, []);
+            Topics.Add(StreamLayout.Topic(Kind.EventsWithTag, StreamKey.JournalOf(journal.Span), tag));
+        }
+    }
+
+    private StreamRecord Find(in StreamKey journal, ReadOnlySpan<byte> name) => StreamRecord.Find(
+        new TreeView(_trees[StreamTree.Names]), new TreeView(_trees[StreamTree.Streams]), journal, name);
 
     private Outcome SaveSnapshot(in StreamKey journal, JournalRecord counters, StreamRecord stream, StreamCommand command)
     {
@@ -131,7 +206,7 @@ internal sealed class EventStreamWriter
             return Outcome.UploadLost;
         }
 
-        long number = stream.Number != 0 ? stream.Number : Write(journal, counters, stream, command).Number;
+        long number = stream.Number != 0 ? stream.Number : Write(journal, counters, stream, command.Stream.Span).Number;
         (long sequence, long bytes) = (command.SaveSnapshot.Sequence, command.UploadBytes + command.Data.Length);
         StreamKey key = journal.With(number).With(sequence);
         if (_trees[StreamTree.Snapshots].TryGet(key.Span, out ReadOnlySpan<byte> replaced))
@@ -154,7 +229,7 @@ internal sealed class EventStreamWriter
                 _uploads.Abandon(journal, command);
                 break;
             case Action.DeleteThrough when through > stream.DeletedThrough:
-                Write(journal, counters, stream with { DeletedThrough = through }, command);
+                Write(journal, counters, stream with { DeletedThrough = through }, command.Stream.Span);
                 _sweeper.Add(journal, stream.Number);
                 break;
             case Action.Purge when stream.Number != 0:
@@ -198,15 +273,14 @@ internal sealed class EventStreamWriter
     }
 
     // Stores a stream's record, and gives a new stream its number.
-    private StreamRecord Write(in StreamKey journal, JournalRecord counters, StreamRecord stream, StreamCommand command)
+    private StreamRecord Write(in StreamKey journal, JournalRecord counters, StreamRecord stream, ReadOnlySpan<byte> name)
     {
-        ReadOnlySpan<byte> name = command.Stream.Span;
         if (stream.Number == 0)
         {
             stream = stream with { Number = ++counters.Number };
             counters.Streams++;
             _trees.Put(StreamTree.Names, journal.With(name, stackalloc byte[StreamKey.MaxNameKeyBytes]), [stream.Number]);
-            Topics.Add(StreamLayout.Topic(Kind.Streams, command.Journal.Span, []));
+            Topics.Add(StreamLayout.Topic(Kind.Streams, StreamKey.JournalOf(journal.Span), []));
         }
 
         _trees.Put(StreamTree.Streams, journal.With(stream.Number).Span, [stream.Highest, stream.DeletedThrough], name);

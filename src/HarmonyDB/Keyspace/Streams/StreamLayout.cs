@@ -33,6 +33,9 @@ internal static class StreamLayout
     public const int MaxAppendBytes = 128 << 20;
     public const int MaxSnapshotBytes = 1 << 30;
 
+    /// <summary>The highest position that an import can set. Appends cannot use up the rest.</summary>
+    public const long MaxImportedPosition = 1L << 62;
+
     /// <summary>The name of a tree in the store.</summary>
     public static ReadOnlySpan<byte> NameOf(StreamTree tree) => tree switch
     {
@@ -59,12 +62,15 @@ internal static class StreamLayout
     public static string? Problem(StreamCommand command)
     {
         bool namesStream = command.ActionCase is not (StreamCommand.ActionOneofCase.Stage
-            or StreamCommand.ActionOneofCase.Abandon or StreamCommand.ActionOneofCase.Sweep);
+            or StreamCommand.ActionOneofCase.Abandon or StreamCommand.ActionOneofCase.Sweep
+            or StreamCommand.ActionOneofCase.Import);
         return Problem(command.Journal.Length, command.Stream.Length, namesStream) ?? command switch
         {
             { ActionCase: StreamCommand.ActionOneofCase.None } => "no action",
             { Append: { } range } when range.First < 1 || range.Last < range.First =>
                 $"the sequence numbers {range.First} to {range.Last}",
+            { Import: { } range } when range.After < 0 || range.Through < range.After || range.Through > MaxImportedPosition =>
+                $"the positions {range.After} to {range.Through}",
             { SaveSnapshot.Sequence: < 0 } or { DeleteThrough: < 0 } => "a negative sequence number",
             { Upload: < 0 } or { UploadBytes: < 0 } or { Stage: < 0 or > MaxSnapshotBytes } => "an impossible upload",
             _ => null,

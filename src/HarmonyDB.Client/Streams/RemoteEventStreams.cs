@@ -1,0 +1,217 @@
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Server.Journal;
+using static HarmonyDB.Server.Client.JournalConversions;
+
+namespace HarmonyDB.Server.Client;
+
+/// <summary>A journal's event streams over the service <c>harmonydb.Journal</c>.</summary>
+internal sealed class RemoteEventStreams(JournalCaller caller, string journal) : IEventStreams
+{
+    private readonly string _journal = Checked(journal);
+
+    /// <inheritdoc/>
+    public async Task<AppendResult> AppendAsync(AppendRequest request, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        CheckSize(request.Events.Sum(e => (long)e.Data.Length));
+        WriteRequest write = Write(request.Stream);
+        write.Append = new AppendAction { Events = { request.Events.Select(ToMessage) } };
+        if (request.FirstSequenceNumber is { } first)
+        {
+            write.Append.FirstSequenceNumber = first;
+        }
+
+        if (request.LastSequenceNumber is { } last)
+        {
+            write.Append.LastSequenceNumber = last;
+        }
+
+        WriteResponse response = await caller.WriteAsync(write, cancellationToken).ConfigureAwait(false);
+        return new AppendResult(response.Succeeded, response.HighestSequenceNumber, response.Position);
+    }
+
+    /// <inheritdoc/>
+    public async Task<EventImportResult> ImportAsync(EventImport request, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        CheckSize(request.Events.Sum(e => (long)e.Data.Length));
+        WriteRequest write = Write("");
+        write.Import = new ImportAction
+        {
+            ExpectedPosition = request.ExpectedPosition,
+            Events = { request.Events.Select(ToMessage) },
+        };
+        if (request.LastPosition is { } last)
+        {
+            write.Import.LastPosition = last;
+        }
+
+        WriteResponse response = await caller.WriteAsync(write, cancellationToken).ConfigureAwait(false);
+        return new EventImportResult(response.Succeeded, response.Position);
+    }
+
+    /// <inheritdoc/>
+    public Task DeleteAsync(string stream, long through, CancellationToken cancellationToken = default) =>
+        caller.WriteAsync(new WriteRequest(Write(stream)) { DeleteThrough = through }, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task PurgeAsync(string stream, CancellationToken cancellationToken = default) =>
+        caller.WriteAsync(new WriteRequest(Write(stream)) { Purge = true }, cancellationToken);
+
+    /// <inheritdoc/>
+    public async Task<StreamInfo> GetAsync(string stream, CancellationToken cancellationToken = default)
+    {
+        var request = new GetRequest { Journal = _journal, Stream = Checked(stream) };
+        return ToInfo(await caller.ReadOneAsync(JournalMethods.Get, request, StreamState.Parser, cancellationToken)
+            .ConfigureAwait(false));
+    }
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(
+        EventQuery query, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        var request = new ReadRequest
+        {
+            Journal = _journal,
+            After = query.After,
+            Through = query.Through,
+            Limit = query.Limit,
+            Follow = query.Follow,
+        };
+        switch (query)
+        {
+            case { Stream: not null, Tag: not null }:
+                throw new ArgumentException("Give a stream or a tag.", nameof(query));
+            case { Stream: { } stream }:
+                request.Stream = Checked(stream);
+                break;
+            case { Tag: { } tag }:
+                request.Tag = Checked(tag);
+                break;
+        }
+
+        if (query.Last is { } last)
+        {
+            request.Last = last;
+        }
+
+        return ReadAsync(request, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public async IAsyncEnumerable<StreamListPage> ListPagesAsync(
+        StreamListQuery query, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        var request = new ListRequest { Journal = _journal, After = query.After, Limit = query.Limit, Follow = query.Follow };
+        await foreach (ListResponse page in caller
+            .ReadAsync(JournalMethods.List, request, ListResponse.Parser, query.Follow, cancellationToken).ConfigureAwait(false))
+        {
+            (request.After, request.Limit) = (page.Cursor, request.Limit - page.Streams.Count);
+            yield return new StreamListPage([.. page.Streams.Select(ToInfo)], page.Cursor);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task SaveSnapshotAsync(string stream, StreamSnapshot snapshot, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(snapshot);
+        CheckSize(snapshot.Data.Length);
+        WriteRequest write = Write(stream);
+        write.SaveSnapshot = new Snapshot
+        {
+            SequenceNumber = snapshot.SequenceNumber,
+            Timestamp = snapshot.Timestamp,
+            Data = UnsafeByteOperations.UnsafeWrap(snapshot.Data),
+        };
+        await caller.WriteAsync(write, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public async Task<StreamSnapshot?> LoadSnapshotAsync(
+        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default)
+    {
+        SnapshotsRequest request = Snapshots(stream, criteria);
+        StreamSnapshot? snapshot = null;
+        byte[] content = [];
+        int length = 0;
+        await foreach (LoadSnapshotResponse part in caller
+            .ReadAsync(JournalMethods.LoadSnapshot, request, LoadSnapshotResponse.Parser, false, cancellationToken)
+            .ConfigureAwait(false))
+        {
+            if (part.Data.IsEmpty)
+            {
+                // A call on another node starts again.
+                (content, length) = (new byte[part.Snapshot?.Size ?? 0], 0);
+                snapshot = part.Snapshot is { } found ? new(found.SequenceNumber, found.Timestamp, content) : null;
+            }
+
+            part.Data.Span.CopyTo(content.AsSpan(length));
+            length += part.Data.Length;
+        }
+
+        return snapshot;
+    }
+
+    /// <inheritdoc/>
+    public async IAsyncEnumerable<SnapshotInfo> ListSnapshotsAsync(
+        string stream, SnapshotCriteria criteria, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        SnapshotsRequest request = Snapshots(stream, criteria);
+        await foreach (Snapshot snapshot in caller
+            .ReadAsync(JournalMethods.ListSnapshots, request, ListSnapshotsResponse.Parser, false, cancellationToken)
+            .SelectMany(page => page.Snapshots).ConfigureAwait(false))
+        {
+            request.Filter.MaxSequenceNumber = snapshot.SequenceNumber - 1;
+            yield return new SnapshotInfo(snapshot.SequenceNumber, snapshot.Timestamp, snapshot.Size);
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task DeleteSnapshotsAsync(string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default) =>
+        caller.WriteAsync(new WriteRequest(Write(stream)) { DeleteSnapshots = ToMessage(criteria) }, cancellationToken);
+
+    /// <inheritdoc/>
+    public async Task<JournalStatistics> StatisticsAsync(CancellationToken cancellationToken = default)
+    {
+        var request = new StatisticsRequest { Journal = _journal };
+        StatisticsResponse s = await caller
+            .ReadOneAsync(JournalMethods.Statistics, request, StatisticsResponse.Parser, cancellationToken).ConfigureAwait(false);
+        return new JournalStatistics(s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
+    }
+
+    // The node checks the exact limits. This keeps a message below the 2 GiB that protobuf can encode.
+    private static void CheckSize(long bytes)
+    {
+        if (bytes > JournalMethods.MaxUploadBytes)
+        {
+            throw new InvalidRequestException(
+                InvalidRequestReason.RequestTooLarge,
+                $"The content has {bytes} bytes. A snapshot may have 1 GiB, and an append 128 MiB.");
+        }
+    }
+
+    private async IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(
+        ReadRequest query, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        ReadRequest request = query.Clone();
+        await foreach (ReadResponse page in caller
+            .ReadAsync(JournalMethods.Read, request, ReadResponse.Parser, request.Follow, cancellationToken).ConfigureAwait(false))
+        {
+            (request.After, request.Through, request.Limit) = (page.After, page.Through, request.Limit - page.Events.Count);
+            request.ClearLast();
+            if (page.Events.Count > 0)
+            {
+                yield return [.. page.Events.Select(ToStoredEvent)];
+            }
+        }
+    }
+
+    private WriteRequest Write(string stream) => new() { Journal = _journal, Stream = Checked(stream) };
+
+    private SnapshotsRequest Snapshots(string stream, SnapshotCriteria criteria) =>
+        new() { Journal = _journal, Stream = Checked(stream), Filter = ToMessage(criteria) };
+}

@@ -1,0 +1,229 @@
+using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Server.Client;
+using HarmonyDB.Server.Grpc;
+using HarmonyDB.Server.Journal;
+using HarmonyDB.Server.Rpc;
+using static HarmonyDB.Server.Client.JournalConversions;
+
+namespace HarmonyDB.Server.Services;
+
+/// <summary>The service <c>harmonydb.Journal</c>: <see cref="IEventStreams"/> over the network.</summary>
+/// <param name="database">What it serves.</param>
+/// <param name="sendTimeout">How long a caller may stall while large content is held for it.</param>
+internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
+{
+    private const int SnapshotsPerResponse = 1024;
+
+    private readonly TransferBudget _transfers = new();
+
+    /// <summary>Its methods.</summary>
+    public IEnumerable<RpcMethod> Methods =>
+    [
+        new UnaryMethod<WriteRequest, WriteResponse>(JournalMethods.Write, WriteRequest.Parser, WriteAsync),
+        new StreamingMethod<UploadRequest, WriteResponse>(JournalMethods.Upload, UploadRequest.Parser, UploadAsync),
+        new UnaryMethod<GetRequest, StreamState>(JournalMethods.Get, GetRequest.Parser, GetAsync),
+        new UnaryMethod<StatisticsRequest, StatisticsResponse>(
+            JournalMethods.Statistics, StatisticsRequest.Parser, StatisticsAsync),
+        new ServerStreamingMethod<ReadRequest, ReadResponse>(JournalMethods.Read, ReadRequest.Parser, ReadAsync),
+        new ServerStreamingMethod<ListRequest, ListResponse>(JournalMethods.List, ListRequest.Parser, ListAsync),
+        new ServerStreamingMethod<SnapshotsRequest, ListSnapshotsResponse>(
+            JournalMethods.ListSnapshots, SnapshotsRequest.Parser, ListSnapshotsAsync),
+        new ServerStreamingMethod<SnapshotsRequest, LoadSnapshotResponse>(
+            JournalMethods.LoadSnapshot, SnapshotsRequest.Parser, LoadSnapshotAsync),
+    ];
+
+    private static GrpcStatusException Invalid(string problem) => new(GrpcStatusCode.InvalidArgument, $"harmonydb: {problem}");
+
+    private static long Number(EventQuery query, StoredEvent e) => query.Stream is null ? e.Position : e.SequenceNumber;
+
+    // Replaces what depends on the time of the query by bounds, so that any node can continue it.
+    private static async Task<EventQuery> PinAsync(IEventStreams streams, EventQuery query, CancellationToken cancellationToken)
+    {
+        long end = Math.Min(query.Through, query.Stream is null
+            ? (await streams.StatisticsAsync(cancellationToken)).Position
+            : (await streams.GetAsync(query.Stream, cancellationToken)).HighestSequenceNumber);
+        if (query.Last is not null)
+        {
+            IReadOnlyList<StoredEvent>? first = await streams
+                .ReadAsync(query with { Through = end, Limit = 1, Follow = false }, cancellationToken)
+                .FirstOrDefaultAsync(cancellationToken);
+            query = query with { After = first is null ? Math.Max(query.After, end) : Number(query, first[0]) - 1, Last = null };
+        }
+
+        return query.Follow ? query : query with { Through = end };
+    }
+
+    private async Task<WriteResponse> WriteAsync(WriteRequest request, CancellationToken cancellationToken)
+    {
+        IEventStreams streams = database.Streams(request.Journal);
+        switch (request)
+        {
+            case { Append: { } append }:
+                AppendResult appended = await streams.AppendAsync(
+                    new AppendRequest(request.Stream, [.. append.Events.Select(ToStreamEvent)])
+                    {
+                        FirstSequenceNumber = append.HasFirstSequenceNumber ? append.FirstSequenceNumber : null,
+                        LastSequenceNumber = append.HasLastSequenceNumber ? append.LastSequenceNumber : null,
+                    },
+                    cancellationToken);
+                return new WriteResponse
+                {
+                    Succeeded = appended.Succeeded,
+                    HighestSequenceNumber = appended.HighestSequenceNumber,
+                    Position = appended.Position,
+                };
+            case { Import: { } import }:
+                EventImportResult imported = await streams.ImportAsync(
+                    new EventImport(import.ExpectedPosition, [.. import.Events.Select(ToStoredEvent)])
+                    {
+                        LastPosition = import.HasLastPosition ? import.LastPosition : null,
+                    },
+                    cancellationToken);
+                return new WriteResponse { Succeeded = imported.Succeeded, Position = imported.Position };
+        }
+
+        await (request switch
+        {
+            { HasDeleteThrough: true } => streams.DeleteAsync(request.Stream, request.DeleteThrough, cancellationToken),
+            { Purge: true } => streams.PurgeAsync(request.Stream, cancellationToken),
+            { SaveSnapshot: { } s } =>
+                streams.SaveSnapshotAsync(request.Stream, new(s.SequenceNumber, s.Timestamp, s.Data.Memory), cancellationToken),
+            { DeleteSnapshots: { } filter } => streams.DeleteSnapshotsAsync(request.Stream, ToCriteria(filter), cancellationToken),
+            _ => throw Invalid("the write has no action"),
+        });
+        return new WriteResponse { Succeeded = true };
+    }
+
+    private async Task UploadAsync(RpcStream<UploadRequest, WriteResponse> call)
+    {
+        UploadRequest? part = await call.ReadAsync();
+        if (part is not { Size: > 0 and <= JournalMethods.MaxUploadBytes })
+        {
+            throw part?.Size > 0 ? new GrpcStatusException(EtcdErrors.RequestTooLarge) : Invalid("the upload has no size");
+        }
+
+        using TransferBudget.Share share = _transfers.Take(part.Size);
+        WriteRequest request = await ReceiveAsync(call, part);
+        await call.WriteAsync(await WriteAsync(request, call.Cancellation));
+    }
+
+    private async Task<WriteRequest> ReceiveAsync(RpcStream<UploadRequest, WriteResponse> call, UploadRequest first)
+    {
+        // One deadline for all parts, too: a caller that trickles must not keep its share of the budget.
+        await using var timeout = new SendTimeout(sendTimeout, call.Abort, first.Size);
+        byte[] content = GC.AllocateUninitializedArray<byte>((int)first.Size);
+        int length = 0;
+        for (UploadRequest? part = first; part is not null && part.Data.Length <= content.Length - length;)
+        {
+            part.Data.CopyTo(content, length);
+            length += part.Data.Length;
+            if (length == content.Length)
+            {
+                return GrpcMessageReader.Parse(WriteRequest.Parser, new(content));
+            }
+
+            await using var idle = new SendTimeout(sendTimeout, call.Abort, JournalMethods.PartBytes);
+            part = await call.ReadAsync();
+        }
+
+        throw Invalid($"the upload does not have the {content.Length} bytes that it announced");
+    }
+
+    private async Task<StreamState> GetAsync(GetRequest request, CancellationToken cancellationToken) =>
+        ToMessage(await database.Streams(request.Journal).GetAsync(request.Stream, cancellationToken));
+
+    private async Task<StatisticsResponse> StatisticsAsync(StatisticsRequest request, CancellationToken cancellationToken)
+    {
+        JournalStatistics s = await database.Streams(request.Journal).StatisticsAsync(cancellationToken);
+        return new StatisticsResponse
+        {
+            Position = s.Position,
+            Streams = s.Streams,
+            Events = s.Events,
+            EventBytes = s.EventBytes,
+            Snapshots = s.Snapshots,
+            SnapshotBytes = s.SnapshotBytes,
+            Pending = s.Pending,
+        };
+    }
+
+    private async Task ReadAsync(ReadRequest request, RpcStream<ReadRequest, ReadResponse> call)
+    {
+        IEventStreams streams = database.Streams(request.Journal);
+        EventQuery query = request is { HasStream: true, HasTag: true } ? throw Invalid("give a stream or a tag") : new()
+        {
+            Stream = request.HasStream ? request.Stream : null,
+            Tag = request.HasTag ? request.Tag : null,
+            After = request.After,
+            Through = request.HasThrough ? request.Through : long.MaxValue,
+            Last = request.HasLast ? request.Last : null,
+            Limit = request.HasLimit ? request.Limit : long.MaxValue,
+            Follow = request.Follow,
+        };
+        query = await PinAsync(streams, query, call.Cancellation);
+        IAsyncEnumerable<IReadOnlyList<StoredEvent>> pages = streams.ReadAsync(query, call.Cancellation);
+        await call.WriteAsync(new ReadResponse { After = query.After, Through = query.Through });
+        await foreach (IReadOnlyList<StoredEvent> page in pages)
+        {
+            // A reader may pause for as long as it likes, unless its page has a large event.
+            int bytes = page.Max(e => e.Data.Length);
+            bool isLarge = bytes > JournalMethods.PartBytes;
+            using TransferBudget.Share share = _transfers.Take(isLarge ? bytes : 0);
+            await using SendTimeout? timeout = isLarge ? new SendTimeout(sendTimeout, call.Abort, bytes) : null;
+            await call.WriteAsync(new ReadResponse
+            {
+                Events = { page.Select(ToMessage) },
+                After = Number(query, page[^1]),
+                Through = query.Through,
+            });
+        }
+    }
+
+    private async Task ListAsync(ListRequest request, RpcStream<ListRequest, ListResponse> call)
+    {
+        long limit = request.HasLimit ? request.Limit : long.MaxValue;
+        var query = new StreamListQuery { After = request.After, Limit = limit, Follow = request.Follow };
+        await foreach (StreamListPage page in database.Streams(request.Journal).ListPagesAsync(query, call.Cancellation))
+        {
+            await call.WriteAsync(new ListResponse { Streams = { page.Streams.Select(ToMessage) }, Cursor = page.Cursor });
+        }
+    }
+
+    private async Task ListSnapshotsAsync(SnapshotsRequest request, RpcStream<SnapshotsRequest, ListSnapshotsResponse> call)
+    {
+        await foreach (Snapshot[] page in database.Streams(request.Journal)
+            .ListSnapshotsAsync(request.Stream, ToCriteria(request.Filter), call.Cancellation)
+            .Select(s => new Snapshot { SequenceNumber = s.SequenceNumber, Timestamp = s.Timestamp, Size = s.Bytes })
+            .Chunk(SnapshotsPerResponse)
+            .DefaultIfEmpty([]))
+        {
+            await call.WriteAsync(new ListSnapshotsResponse { Snapshots = { page } });
+        }
+    }
+
+    private async Task LoadSnapshotAsync(SnapshotsRequest request, RpcStream<SnapshotsRequest, LoadSnapshotResponse> call)
+    {
+        (IEventStreams streams, SnapshotCriteria criteria) = (database.Streams(request.Journal), ToCriteria(request.Filter));
+        SnapshotInfo? found = await streams.ListSnapshotsAsync(request.Stream, criteria, call.Cancellation)
+            .FirstOrDefaultAsync(call.Cancellation);
+        using TransferBudget.Share share = _transfers.Take(found?.Bytes ?? 0);
+
+        // Ends the caller's deadline: loading a large snapshot may take longer.
+        await call.WriteAsync(new LoadSnapshotResponse());
+        if (found is null || await streams.LoadSnapshotAsync(request.Stream, criteria, call.Cancellation) is not { } s)
+        {
+            return;
+        }
+
+        await using var timeout = new SendTimeout(sendTimeout, call.Abort);
+        var description = new Snapshot { SequenceNumber = s.SequenceNumber, Timestamp = s.Timestamp, Size = s.Data.Length };
+        await call.WriteAsync(new LoadSnapshotResponse { Snapshot = description });
+        for (int sent = 0; sent < s.Data.Length; sent += JournalMethods.PartBytes)
+        {
+            ReadOnlyMemory<byte> part = s.Data.Slice(sent, Math.Min(s.Data.Length - sent, JournalMethods.PartBytes));
+            timeout.Restart(part.Length);
+            await call.WriteAsync(new LoadSnapshotResponse { Data = UnsafeByteOperations.UnsafeWrap(part) });
+        }
+    }
+}
