@@ -6,6 +6,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Remoting;
 using HarmonyDB.Server.Connections;
+using HarmonyDB.Server.Metrics;
 
 namespace HarmonyDB.Server;
 
@@ -62,6 +63,9 @@ public sealed class HarmonyNode : IAsyncDisposable
 
         await LocalHostName.ResolveAsync(listen.Host, settings.ResolveTimeout, Warn, cancellationToken)
             .ConfigureAwait(false);
+        
+        // Before the database starts, so that its first flushes and its first election are counted.
+        MeterCollector.Start();
         ActorSystem system = await CreateSystemAsync(config, settings, cancellationToken).ConfigureAwait(false);
         try
         {

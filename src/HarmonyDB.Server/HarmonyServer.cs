@@ -200,7 +200,8 @@ public sealed partial class HarmonyServer : IAsyncDisposable
             Startup = startup,
         };
         var browsers = new BrowserPolicy(options.ServesConsole, [options.Host, .. options.ConsoleHosts]);
-        return new RequestApplication(invoker, new HttpEndpoints(database, options.HealthTimeout), browsers);
+        var endpoints = new HttpEndpoints(database, options.HealthTimeout, invoker.Metrics);
+        return new RequestApplication(invoker, endpoints, browsers);
     }
 
     private static IPEndPoint BoundEndpoint(IServer kestrel)

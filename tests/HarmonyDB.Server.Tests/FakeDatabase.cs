@@ -45,7 +45,9 @@ internal sealed class FakeDatabase : IHarmonyDb
     /// <summary>How often its status was asked for.</summary>
     public int Looks => Volatile.Read(ref _looks);
 
-    private ResponseHeader Header => new(0xC1, 7, _revision, 3);
+    public ulong MemberId { get; set; } = 7;
+
+    private ResponseHeader Header => new(0xC1, MemberId, _revision, 3);
 
     public async Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default)
     {

@@ -12,11 +12,13 @@ namespace HarmonyDB.Server.Grpc;
 internal sealed class GrpcCall : RpcCall
 {
     private readonly GrpcMessageReader _requests;
+    private readonly RpcMetrics? _metrics;
 
-    public GrpcCall(HttpContext http, long messageBytesMax, PartialMessageBudget arriving)
+    public GrpcCall(HttpContext http, long messageBytesMax, PartialMessageBudget arriving, RpcMetrics? metrics = null)
         : base(http, arriving)
     {
-        _requests = new GrpcMessageReader(http.Request.BodyReader, messageBytesMax, arriving);
+        _requests = new GrpcMessageReader(http.Request.BodyReader, messageBytesMax, arriving, metrics);
+        _metrics = metrics;
     }
 
     public override string? Header(string name) => Http.Request.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
@@ -44,7 +46,12 @@ internal sealed class GrpcCall : RpcCall
 
     public override ValueTask StartAsync() => FlushAsync();
 
-    public override void Write(IMessage message) => UnsentBytes += GrpcFrame.Write(Http.Response.BodyWriter, message);
+    public override void Write(IMessage message)
+    {
+        var bytes = GrpcFrame.Write(Http.Response.BodyWriter, message);
+        UnsentBytes += bytes;
+        _metrics?.Sent(bytes);
+    }
 
     public override bool SendsPieces => true;
 
@@ -53,7 +60,7 @@ internal sealed class GrpcCall : RpcCall
         // The headers first: Kestrel takes back the memory that was written to before them, and would do so after the first piece.
         await FlushAsync();
 
-        GrpcFrame.WritePrefix(Http.Response.BodyWriter, whole.CalculateSize());
+        WritePrefix(whole.CalculateSize());
         foreach (var piece in pieces)
         {
             piece(Http.Response.BodyWriter);
@@ -104,7 +111,7 @@ internal sealed class GrpcCall : RpcCall
 
         // The headers first, as in WritePiecesAsync.
         await FlushAsync();
-        GrpcFrame.WritePrefix(Http.Response.BodyWriter, (int)bytes);
+        WritePrefix((int)bytes);
     }
 
     // Protobuf takes fields in any order.
@@ -112,6 +119,12 @@ internal sealed class GrpcCall : RpcCall
     {
         message.Head.WriteTo(Http.Response.BodyWriter);
         return WriteValuesAsync(message, afterValue);
+    }
+
+    private void WritePrefix(int messageBytes)
+    {
+        GrpcFrame.WritePrefix(Http.Response.BodyWriter, messageBytes);
+        _metrics?.Sent(messageBytes);
     }
 
     private async ValueTask WriteValuesAsync(PiecewiseMessage message, Func<ValueTask> afterValue)

@@ -32,6 +32,7 @@ internal sealed class GrpcDispatcher
     public Task HandleAsync(HttpContext http)
     {
         http.Response.ContentType = ContentType;
-        return _invoker.AnswerAsync(new GrpcCall(http, _invoker.MessageBytesMax, _invoker.Arriving), http.Request.Path.Value ?? "");
+        var call = new GrpcCall(http, _invoker.MessageBytesMax, _invoker.Arriving, _invoker.Metrics);
+        return _invoker.AnswerAsync(call, http.Request.Path.Value ?? "");
     }
 }

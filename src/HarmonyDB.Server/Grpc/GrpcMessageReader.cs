@@ -11,12 +11,16 @@ internal sealed class GrpcMessageReader
     private readonly PipeReader _body;
     private readonly long _messageBytesMax;
     private readonly PartialMessageBudget? _arriving;
+    private readonly RpcMetrics? _metrics;
 
     /// <param name="body">Where the messages are.</param>
     /// <param name="messageBytesMax">Longest message, in bytes.</param>
     /// <param name="arriving">Counts what has come of messages; null for nobody.</param>
-    public GrpcMessageReader(PipeReader body, long messageBytesMax, PartialMessageBudget? arriving = null)
+    /// <param name="metrics">Counts the bytes of messages; may be null.</param>
+    public GrpcMessageReader(
+        PipeReader body, long messageBytesMax, PartialMessageBudget? arriving = null, RpcMetrics? metrics = null)
     {
+        _metrics = metrics;
         _arriving = arriving;
         _body = body;
         _messageBytesMax = messageBytesMax;
@@ -79,6 +83,7 @@ internal sealed class GrpcMessageReader
     {
         try
         {
+            _metrics?.Received(bytes.Length);
             return parser.ParseFrom(bytes);
         }
         catch (Exception exception) when (exception is InvalidProtocolBufferException or IndexOutOfRangeException or ArgumentException)

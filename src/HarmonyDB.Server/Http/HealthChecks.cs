@@ -11,6 +11,7 @@ internal sealed class HealthChecks
     private const string DataCorruption = "data_corruption";
     private const string SerializableRead = "serializable_read";
     private const string LinearizableRead = "linearizable_read";
+    private const string NonLearner = "non_learner";
 
     private static readonly byte[] HealthKey = "health"u8.ToArray();
 
@@ -29,7 +30,7 @@ internal sealed class HealthChecks
         var (checks, name) = path.Split('/') switch
         {
             ["", "livez", .. var below] => ((string[])[SerializableRead], below),
-            ["", "readyz", .. var below] => ([DataCorruption, SerializableRead, LinearizableRead], below),
+            ["", "readyz", .. var below] => ([DataCorruption, SerializableRead, LinearizableRead, NonLearner], below),
             _ => ([], []),
         };
         return name.Length switch
@@ -47,8 +48,8 @@ internal sealed class HealthChecks
         var isHealthy = true;
         foreach (var check in checks.Except(http.Request.Query["exclude"]))
         {
-            var reason = check == DataCorruption
-                ? await WhyCorruptAsync(http.RequestAborted)
+            var reason = check is DataCorruption or NonLearner
+                ? await CheckStatusAsync(check, http.RequestAborted)
                 : await WhyNotReadableAsync(check == SerializableRead, http.RequestAborted);
             isHealthy &= reason is null;
             lines.Append(CultureInfo.InvariantCulture, $"{(reason is null ? $"[+]{check} ok" : $"[-]{check} failed: {reason}")}\n");
@@ -85,11 +86,33 @@ internal sealed class HealthChecks
         }
     }
 
-    private async Task<string?> WhyCorruptAsync(CancellationToken aborted)
+    /// <summary>etcd's text for the first alarm of any member that is not excluded; null if there is none.</summary>
+    public async Task<string?> FindAlarmAsync(IEnumerable<string?> excluded, CancellationToken aborted)
     {
         try
         {
             var status = await _database.StatusAsync(aborted);
+            var alarms = status.Alarms.Select(alarm => alarm.Kind.ToString().ToUpperInvariant());
+            return alarms.Except(excluded).FirstOrDefault() is { } name ? $"ALARM {name}" : null;
+        }
+        catch (HarmonyException)
+        {
+            // The read that follows decides.
+            return null;
+        }
+    }
+
+    private async Task<string?> CheckStatusAsync(string check, CancellationToken aborted)
+    {
+        try
+        {
+            var status = await _database.StatusAsync(aborted);
+            if (check == NonLearner)
+            {
+                return status.Members.Any(member => member.Id == status.Header.MemberId && member.IsLearner)
+                    ? "not supported for learner"
+                    : null;
+            }
 
             // Unlike in etcd the others go on when one member's state is wrong. While an alarm that somebody raised has all refuse writes, they still read.
             return status.Alarms.Any(alarm => alarm.Kind == AlarmKind.Corrupt && alarm.MemberId == status.Header.MemberId) ? "alarm activated: CORRUPT" : null;

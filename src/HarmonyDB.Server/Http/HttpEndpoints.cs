@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using HarmonyDB.Client;
+using HarmonyDB.Server.Rpc;
 using HarmonyDB.Server.Services;
 using Microsoft.AspNetCore.Http;
 
@@ -10,9 +11,11 @@ namespace HarmonyDB.Server.Http;
 internal sealed class HttpEndpoints
 {
     private readonly HealthChecks _checks;
+    private readonly MetricsEndpoint _metrics;
 
-    public HttpEndpoints(IHarmonyDb database, TimeSpan healthTimeout)
+    public HttpEndpoints(IHarmonyDb database, TimeSpan healthTimeout, RpcMetrics calls)
     {
+        _metrics = new MetricsEndpoint(database, calls);
         _checks = new HealthChecks(database, healthTimeout);
     }
 
@@ -23,7 +26,7 @@ internal sealed class HttpEndpoints
         {
             "/health" => HealthAsync,
             "/version" => VersionAsync,
-            "/metrics" => PrometheusMetrics.HandleAsync,
+            "/metrics" => _metrics.HandleAsync,
             _ => HealthChecks.Of(path) is { Count: > 0 } checks ? context => _checks.HandleAsync(context, checks) : null,
         };
         if (endpoint is null)
@@ -45,12 +48,17 @@ internal sealed class HttpEndpoints
         => WriteAsync(http, statusCode, new JsonObject { ["error"] = reason });
 
     /// <summary>
-    /// Healthy means that this node can serve a linearizable read: there is a leader, it has a quorum, and this node follows it. With <c>?serializable=true</c>, as in etcd, that it can
-    /// read at all: for those who would restart it, which brings back neither leader nor quorum.
+    /// Healthy means that no alarm is raised and this node can serve a linearizable read; with
+    /// <c>?serializable=true</c>, a local one. <c>?exclude=</c> names alarms to ignore.
     /// </summary>
     private async Task HealthAsync(HttpContext http)
     {
-        var reason = await _checks.WhyNotReadableAsync(http.Request.Query["serializable"] == "true", http.RequestAborted);
+        var isLocal = http.Request.Query["serializable"] == "true";
+
+        // The local form is a liveness probe. A corrupt member rebuilds itself, and restarts would only delay that.
+        string?[] excluded = [.. http.Request.Query["exclude"], isLocal ? "CORRUPT" : null];
+        var reason = await _checks.FindAlarmAsync(excluded, http.RequestAborted)
+            ?? await _checks.WhyNotReadableAsync(isLocal, http.RequestAborted);
         await WriteAsync(
             http,
             reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,

@@ -34,6 +34,7 @@ internal sealed partial class RpcInvoker
         RpcMethodTable methods, Func<Exception, GrpcStatus?> toStatus, RpcLimits limits, RequestPacer pacer, CallRequirement requirement, CancellationToken stopping, ILogger logger)
     {
         Methods = methods;
+        Metrics = new RpcMetrics(methods.Declared);
         _toStatus = toStatus;
         _limits = limits;
         Arriving = new PartialMessageBudget(limits.ArrivingBytesMax, limits.SendTimeout + SendTimeout.TimeFor(limits.MessageBytesMax));
@@ -45,6 +46,9 @@ internal sealed partial class RpcInvoker
 
     /// <summary>The methods served.</summary>
     public RpcMethodTable Methods { get; }
+
+    /// <summary>Counts the calls.</summary>
+    public RpcMetrics Metrics { get; }
 
     /// <summary>Holds calls back while the node starts; null if none have to wait.</summary>
     public StartupGate? Startup { get; init; }
@@ -67,6 +71,7 @@ internal sealed partial class RpcInvoker
         }
 
         var activity = RpcActivities.HasListeners ? RpcActivities.Start(Methods.IsDeclared(path) ? path : null, call) : null;
+        var counted = Metrics.Start(path);
         CancellationTokenSource? deadline = null;
         GrpcStatus status;
         try
@@ -123,6 +128,7 @@ internal sealed partial class RpcInvoker
             deadline?.Dispose();
         }
 
+        counted.End(status.Code);
         if (activity is not null)
         {
             RpcActivities.Ended(activity, status);

@@ -14,7 +14,9 @@ internal sealed class RpcMethodTable
     /// <param name="served">The methods that are served. Each must be declared.</param>
     public RpcMethodTable(IEnumerable<ServiceDescriptor> services, IEnumerable<RpcMethod> served)
     {
-        foreach (var service in services)
+        ServiceDescriptor[] all = [.. services];
+        Declared = [.. all.SelectMany(service => service.Methods)];
+        foreach (var service in all)
         {
             _services.Add(service.FullName);
             foreach (var method in service.Methods)
@@ -29,6 +31,9 @@ internal sealed class RpcMethodTable
             throw new ArgumentException($"{undeclared} is served, but the API declares no such method.", nameof(served));
         }
     }
+
+    /// <summary>The methods of the API, served or not.</summary>
+    public IReadOnlyList<MethodDescriptor> Declared { get; }
 
     /// <summary>Whether a path belongs to the API, served or not.</summary>
     public bool IsDeclared(string path) => _declared.Contains(path);

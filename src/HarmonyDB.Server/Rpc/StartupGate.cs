@@ -43,7 +43,8 @@ internal sealed class StartupGate(TimeSpan timeout, int maxWaiting)
     /// <exception cref="OperationCanceledException">The call is over.</exception>
     public async Task WaitAsync(RpcCall call, RpcMethod method, bool needsLeader)
     {
-        if (method.Path == EtcdMethods.Status || call.Header(EtcdMethods.FailFastHeader) is not null)
+        if (method.Path == EtcdMethods.Status || method.Path.StartsWith("/grpc.health.", StringComparison.Ordinal)
+            || call.Header(EtcdMethods.FailFastHeader) is not null)
         {
             return;
         }

@@ -31,11 +31,13 @@ internal static class EtcdApi
         var auth = new AuthService(database);
         return new RpcMethodTable(
             [
+                .. HealthReflection.Descriptor.Services,
                 .. RpcReflection.Descriptor.Services, .. LockReflection.Descriptor.Services,
                 .. ElectionReflection.Descriptor.Services, .. HarmonyReflection.Descriptor.Services,
                 .. Journal.JournalReflection.Descriptor.Services,
             ],
             [
+                .. new HealthService(database).Methods,
                 new ReadMethod<Etcd.RangeRequest, RangeResponse>(EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvPieces.Of),
                 new ServerStreamingMethod<Etcd.RangeRequest, RangeStreamResponse>(RangeStream, Etcd.RangeRequest.Parser, kv.RangeStreamAsync),
                 new UnaryMethod<Etcd.PutRequest, PutResult, PutResponse>(Put, Etcd.PutRequest.Parser, kv.PutAsync, KvConversions.ToWire),

@@ -2,6 +2,7 @@ using Akka.Actor;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using HarmonyDB.Raft.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Requests;
 using HarmonyDB.Telemetry;
@@ -29,6 +30,7 @@ internal sealed class RaftActor : ReceiveActor
     private Behaviour? _behaviour;
     private Action<ReplicaView>? _onExit;
     private CommitNoticeDelay? _notices;
+    private PeerMeter? _peerMeter;
     private LeaderKnown? _announced;
     private TimeSpan _tickAt = TimeSpan.MaxValue;
     private TimeSpan _firesAt = TimeSpan.MaxValue;
@@ -107,10 +109,11 @@ internal sealed class RaftActor : ReceiveActor
     private void Leader()
     {
         CommitNoticeDelay notices = _notices = new CommitNoticeDelay(_peers, Self, _settings.CommitNoticeDelay);
+        _peerMeter = new PeerMeter(_log.Metrics, _settings.Clock);
         _onExit = _ =>
         {
             notices.Stop();
-            _notices = null;
+            (_notices, _peerMeter) = (null, null);
         };
 
         On<ProposeBatch>(propose =>
@@ -200,6 +203,11 @@ internal sealed class RaftActor : ReceiveActor
             _peers.Heard(address, Sender);
         }
 
+        if (message is PeerFrame { Message: HeartbeatResponse response })
+        {
+            _peerMeter?.Received(response);
+        }
+
         _replica.Receive(message, address);
     }
 
@@ -263,6 +271,11 @@ internal sealed class RaftActor : ReceiveActor
         switch (effect)
         {
             case SendEffect send:
+                if (send.Message is PeerFrame { Message: Heartbeat heartbeat })
+                {
+                    _peerMeter?.Sent(heartbeat);
+                }
+
                 _peers.Send(send.Address, send.Message, Self);
                 break;
             case AppendEffect or ReadLogEffect or TruncateLogEffect or InstallSnapshotEffect or SaveIdentityEffect:

@@ -65,7 +65,23 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     };
 
     /// <inheritdoc/>
-    public override byte[] ToBinary(object obj) => WireWriter.ToBytes(obj switch
+    public override byte[] ToBinary(object obj)
+    {
+        byte[] bytes = Encode(obj);
+        PeerTraffic.Sent.Add((obj as PeerFrame)?.Message.To ?? MemberId.None, bytes.Length);
+        return bytes;
+    }
+
+    /// <inheritdoc/>
+    /// <exception cref="MalformedMessageException">Its kind is unknown, or it cannot be decoded or is invalid.</exception>
+    public override object FromBinary(byte[] bytes, string manifest)
+    {
+        object message = Decode(bytes, manifest);
+        PeerTraffic.Received.Add((message as PeerFrame)?.Message.From ?? MemberId.None, bytes.Length);
+        return message;
+    }
+
+    private static byte[] Encode(object obj) => WireWriter.ToBytes(obj switch
     {
         PeerFrame frame => (IMessage)RaftMessageCodec.ToWire(frame),
         Hello greeting => ToWire(greeting),
@@ -93,9 +109,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         _ => throw new ArgumentException($"{obj.GetType().Name} does not travel between nodes.", nameof(obj)),
     });
 
-    /// <inheritdoc/>
-    /// <exception cref="MalformedMessageException">It is of no kind this version knows, cannot be decoded, or breaks a rule of ours.</exception>
-    public override object FromBinary(byte[] bytes, string manifest) => manifest switch
+    private static object Decode(byte[] bytes, string manifest) => manifest switch
     {
         FrameManifest => RaftMessageCodec.FromWire(WireParser.Parse(PeerFrameMessage.Parser, bytes)),
         HelloManifest => FromWire(WireParser.Parse(HelloMessage.Parser, bytes)),

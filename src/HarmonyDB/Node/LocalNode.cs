@@ -58,7 +58,8 @@ internal sealed class LocalNode
         _incarnation = new NodeIncarnation(Settings.Limits.PendingRequestsMaximum);
         _incarnation.Opened(files, LacksData(Settings, files, restore));
         _view = ViewOf(restore);
-        _gauges = new NodeGauges(settings.Name, () => View, () => Incarnation.OpenFiles, log.Metrics);
+        _gauges = new NodeGauges(
+            settings.Name, () => View, () => Incarnation.OpenFiles, () => Gateway.FailedWrites, log.Metrics);
     }
 
     /// <summary>Raised on RaftActor's thread when the node learns of another leader, or loses its leader.</summary>

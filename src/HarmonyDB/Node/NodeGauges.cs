@@ -18,8 +18,10 @@ internal sealed class NodeGauges : IDisposable
     /// <param name="name">The node's name.</param>
     /// <param name="view">What its replica shows.</param>
     /// <param name="files">Its store; null while none is open.</param>
+    /// <param name="failedWrites">How many of its writes have failed.</param>
     /// <param name="metrics">Has the database's tag.</param>
-    public NodeGauges(string name, Func<ReplicaView> view, Func<NodeFiles?> files, NodeMetrics metrics)
+    public NodeGauges(
+        string name, Func<ReplicaView> view, Func<NodeFiles?> files, Func<long> failedWrites, NodeMetrics metrics)
     {
         _tags = metrics.Tags;
         _meter = new Meter(NodeMetrics.MeterName, null, [new KeyValuePair<string, object?>("node", name)]);
@@ -31,6 +33,11 @@ internal sealed class NodeGauges : IDisposable
         Gauge("harmonydb.raft.proposals.applied", () => (long)view().Applied.Value, null, "Index of the last log entry applied.");
         Gauge(
             "harmonydb.raft.proposals.pending", () => Pending(view()), "{entry}", "Log entries of this node that are not known to be committed.");
+        _meter.CreateObservableCounter(
+            "harmonydb.raft.proposals.failed",
+            () => new Measurement<long>(failedWrites(), _tags),
+            "{write}",
+            "Writes that were rejected by the leader, timed out, were canceled, or have an unknown outcome.");
         Gauge(
             "harmonydb.cluster.version", () => files()?.Keyspace.ClusterVersion ?? 0, null, "The cluster version.");
         Gauge(

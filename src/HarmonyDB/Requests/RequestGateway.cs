@@ -38,6 +38,7 @@ internal sealed class RequestGateway
     private NodeStoppedException? _stopped;
 
     private int _isTimerSet;
+    private long _failedWrites;
 
     /// <summary>Creates a gateway that is not connected yet.</summary>
     public RequestGateway(LimitSettings limits, TimeProvider time, IVersionGate? versions = null)
@@ -52,6 +53,9 @@ internal sealed class RequestGateway
 
     /// <summary>Sees each valid command before it is sent, and throws to reject it.</summary>
     public Action<Command>? Admit { get; init; }
+
+    /// <summary>How many admitted writes ended without a result: rejected, timed out, canceled or unknown.</summary>
+    public long FailedWrites => Interlocked.Read(ref _failedWrites);
 
     /// <summary>Commits and applies a command.</summary>
     /// <inheritdoc cref="WriteAsync{TResult}" path="/exception"/>
@@ -211,6 +215,11 @@ internal sealed class RequestGateway
         if (!call.IsSent)
         {
             call.Uncount();
+        }
+
+        if (outcome is Exception && call.Request is SubmitCommand)
+        {
+            Interlocked.Increment(ref _failedWrites);
         }
 
         _completions.Add(call, outcome);

@@ -17,6 +17,7 @@ internal sealed class DiskStallMeter : IDisposable
     private readonly ITimer _timer;
     private string? _underWay;
     private long _began;
+    private long _stepBegan;
     private bool _isTimed;
 
     /// <summary>Creates it.</summary>
@@ -46,8 +47,10 @@ internal sealed class DiskStallMeter : IDisposable
     {
         string? what = _underWay;
         long rested = _time.GetTimestamp();
+        EndStep();
         Watch(null, _began);
         Thread.Sleep(duration);
+        _stepBegan = _time.GetTimestamp();
         Watch(what, _began + _time.GetTimestamp() - rested);
     }
 
@@ -56,7 +59,7 @@ internal sealed class DiskStallMeter : IDisposable
 
     private TimeSpan Measure(string what, Action work)
     {
-        Watch(what, _time.GetTimestamp());
+        Watch(what, _stepBegan = _time.GetTimestamp());
         try
         {
             work();
@@ -66,6 +69,7 @@ internal sealed class DiskStallMeter : IDisposable
             Watch(null, _began);
         }
 
+        EndStep();
         TimeSpan took = _time.GetElapsedTime(_began);
         if (took >= _threshold)
         {
@@ -74,6 +78,14 @@ internal sealed class DiskStallMeter : IDisposable
         }
 
         return took;
+    }
+
+    private void EndStep()
+    {
+        if (_part == DiskPart.Store)
+        {
+            _log.Metrics.StoreFlushed(_time.GetElapsedTime(_stepBegan));
+        }
     }
 
     private void Watch(string? what, long began)

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 
 namespace HarmonyDB.Telemetry;
@@ -30,6 +32,15 @@ internal sealed class NodeMetrics
     private static readonly Histogram<double> BootstrapDuration = Meter.CreateHistogram<double>(
         "harmonydb.bootstrap.duration", "s", "Time that an uninitialized node took to become a member.");
 
+    private static readonly Histogram<double> StoreFlushDuration = Meter.CreateHistogram<double>(
+        "harmonydb.store.flush.duration", "s", "Time to write and flush one step of a checkpoint.");
+
+    private static readonly Histogram<double> PeerRoundTrip = Meter.CreateHistogram<double>(
+        "harmonydb.peer.round_trip", "s", "Round-trip time of a leader's sampled heartbeats, by peer.");
+
+    private static readonly Counter<long> PeerFailures = Meter.CreateCounter<long>(
+        "harmonydb.peer.failures", "{heartbeat}", "Sampled heartbeats without a response within a second, by peer.");
+
     private static readonly ConcurrentDictionary<string, NodeMetrics> ByDatabase = new(StringComparer.Ordinal);
 
     private readonly KeyValuePair<string, object?>[] _tags;
@@ -41,6 +52,8 @@ internal sealed class NodeMetrics
 
     static NodeMetrics()
     {
+        ObserveTraffic("harmonydb.peer.sent", PeerTraffic.Sent, "Bytes of messages sent, by peer.");
+        ObserveTraffic("harmonydb.peer.received", PeerTraffic.Received, "Bytes of messages received, by peer.");
         Meter.CreateObservableCounter(
             "harmonydb.log.cut",
             () => ByDatabase.Values.Select(m => new Measurement<long>(Volatile.Read(ref m._cutBytes), m._tags)),
@@ -97,6 +110,16 @@ internal sealed class NodeMetrics
     /// <summary>A flush of the log is done.</summary>
     public void Flushed(TimeSpan took) => FlushDuration.Record(took.TotalSeconds, _tags);
 
+    /// <summary>A step of a checkpoint is written and flushed.</summary>
+    public void StoreFlushed(TimeSpan took) => StoreFlushDuration.Record(took.TotalSeconds, _tags);
+
+    /// <summary>A peer responded to a sampled heartbeat.</summary>
+    public void PeerResponded(MemberId peer, TimeSpan took) =>
+        PeerRoundTrip.Record(took.TotalSeconds, With("peer", peer.ToString()));
+
+    /// <summary>Sampled heartbeats got no response. A count of 0 creates the peer's series.</summary>
+    public void PeerSendsFailed(MemberId peer, int count) => PeerFailures.Add(count, With("peer", peer.ToString()));
+
     /// <summary>A write or flush took too long.</summary>
     public void Stalled(DiskPart part, TimeSpan took) => StallDuration.Record(took.TotalSeconds, With(part));
 
@@ -117,6 +140,14 @@ internal sealed class NodeMetrics
 
     /// <summary>A damaged file was set aside.</summary>
     public void FileQuarantined(DiskPart part) => Interlocked.Increment(ref _quarantinedFiles[(int)part]);
+
+    private static void ObserveTraffic(string name, PeerTraffic traffic, string description) =>
+        Meter.CreateObservableCounter(
+            name,
+            () => traffic.Totals.Select(total =>
+                new Measurement<long>(total.Bytes, new KeyValuePair<string, object?>("peer", total.Peer.ToString()))),
+            "By",
+            description);
 
     private KeyValuePair<string, object?>[] With(DiskPart part) => With("part", part.ToString().ToLowerInvariant());
 

@@ -1,0 +1,63 @@
+using System.Diagnostics.Metrics;
+
+namespace HarmonyDB.Server.Metrics;
+
+/// <summary>The measurements of one instrument with one set of tags. Thread-safe.</summary>
+internal sealed class MeterSeries
+{
+    private readonly DurationHistogram? _histogram;
+    private readonly KeyValuePair<string, object?>[] _tags;
+    private long _value;
+
+    public MeterSeries(Instrument instrument, string labels, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    {
+        (Instrument, Labels) = (instrument, labels);
+        _tags = [.. instrument.Meter.Tags ?? [], .. tags];
+        _histogram = instrument is Histogram<double> ? new DurationHistogram() : null;
+        Type = _histogram is not null ? PrometheusText.Histogram
+            : instrument is Counter<long> or ObservableCounter<long> ? PrometheusText.Counter
+            : PrometheusText.Gauge;
+        string unit = instrument.Unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" };
+        Name = instrument.Name.Replace('.', '_') + unit + (Type == PrometheusText.Counter ? "_total" : "");
+    }
+
+    public Instrument Instrument { get; }
+
+    /// <summary>The name in Prometheus: underscores for dots, with the unit and <c>_total</c> appended.</summary>
+    public string Name { get; }
+
+    public string Type { get; }
+
+    public string Labels { get; }
+
+    /// <summary>The value of a tag; null if the series has none of that name.</summary>
+    public string? Tag(string name) => Array.Find(_tags, tag => tag.Key == name).Value?.ToString();
+
+    public void Record(double value)
+    {
+        if (_histogram is not null)
+        {
+            _histogram.Record(value);
+        }
+        else if (Instrument.IsObservable)
+        {
+            Volatile.Write(ref _value, BitConverter.DoubleToInt64Bits(value));
+        }
+        else
+        {
+            Interlocked.Add(ref _value, (long)value);
+        }
+    }
+
+    public void Write(PrometheusText text, string name, string labels)
+    {
+        if (_histogram is not null)
+        {
+            _histogram.Write(text, name, labels);
+            return;
+        }
+
+        long value = Volatile.Read(ref _value);
+        text.Sample(name, labels, Instrument.IsObservable ? BitConverter.Int64BitsToDouble(value) : value);
+    }
+}
