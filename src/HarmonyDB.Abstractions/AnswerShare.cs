@@ -54,8 +54,8 @@ public sealed class AnswerShare : IDisposable
         {
             WantedBytes = total;
             throw new TooManyRequestsException(
-                $"The answer takes {bytes} bytes, and all that are under way may take {_budget.BytesMaximum} together. "
-                + "Ask again later, for fewer keys at a time, or page by page.");
+                $"The response needs {bytes} bytes, and all responses in flight may take {_budget.BytesMaximum} "
+                    + "together. Retry later, or read fewer keys at a time.");
         }
 
         (Bytes, _heldBytes) = (total, Math.Max(_heldBytes, total));

@@ -155,7 +155,7 @@ public sealed class CompactedRevisionException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
     public CompactedRevisionException(long revision, long oldestRevision)
-        : base($"Revision {revision} has been compacted; the oldest that can be asked for is {oldestRevision}.")
+        : base($"Revision {revision} has been compacted; the oldest available is {oldestRevision}.")
     {
         OldestRevision = oldestRevision;
     }
@@ -180,7 +180,7 @@ public sealed class FutureRevisionException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
     public FutureRevisionException(long revision, long newestRevision)
-        : base($"Revision {revision} is still to come; the newest is {newestRevision}.")
+        : base($"Revision {revision} is in the future; the newest is {newestRevision}.")
     {
         NewestRevision = newestRevision;
     }

@@ -36,7 +36,8 @@ internal sealed class HarmonyCommandLine
     {
         _host = host;
         _globals = new GlobalOptions(host);
-        _root = new RootCommand("harmony runs, uses and looks into HarmonyDB, a replicated, ordered key-value database.");
+        _root = new RootCommand("harmony runs, queries and inspects HarmonyDB, a replicated, ordered key-value "
+            + "database.");
         _globals.AddTo(_root);
 
         Add(_root, new StartCommand(host, _globals));
@@ -47,7 +48,7 @@ internal sealed class HarmonyCommandLine
         Add(_root, new DeleteCommand(host, _globals));
         Add(_root, new WatchCommand(host, _globals));
         Add(_root, new TxnCommand(host, _globals));
-        var lease = new Command("lease", "Leases: keys that are put with one go when it ends.");
+        var lease = new Command("lease", "Manage leases. A lease's keys are deleted when it ends.");
         _root.Add(lease);
         Add(lease, new LeaseGrantCommand(host, _globals));
         Add(lease, new LeaseRevokeCommand(host, _globals));
@@ -60,7 +61,7 @@ internal sealed class HarmonyCommandLine
         Add(_root, new ImportCommand(host, _globals));
         Add(_root, new ExportCommand(host, _globals));
         Add(_root, new StatusCommand(host, _globals));
-        var member = new Command("member", "The members of the cluster.");
+        var member = new Command("member", "Manage the members of the cluster.");
         _root.Add(member);
         Add(member, new MemberListCommand(host, _globals));
         Add(member, new MemberAddCommand(host, _globals));
@@ -76,16 +77,16 @@ internal sealed class HarmonyCommandLine
         Add(_root, new DefragCommand(host, _globals));
         Add(_root, new HashKvCommand(host, _globals));
         Add(_root, new BenchCommand(host, _globals));
-        var upgrade = new Command("upgrade", "Upgrades of a running cluster.");
+        var upgrade = new Command("upgrade", "Upgrade a running cluster.");
         _root.Add(upgrade);
         Add(upgrade, new UpgradeFinalizeCommand(host, _globals));
-        var snapshot = new Command("snapshot", "The whole content of a cluster in a file, and a new cluster made of it.");
+        var snapshot = new Command("snapshot", "Save, verify and restore snapshots.");
         _root.Add(snapshot);
         Add(snapshot, new SnapshotSaveCommand(host, _globals));
         Add(snapshot, new SnapshotStatusCommand(host, _globals));
         Add(snapshot, new SnapshotRestoreCommand(host, _globals));
         Add(_root, new RecoverCommand(host, _globals));
-        var store = new Command("store", "Looks into a store file that no node runs on, and mends it.");
+        var store = new Command("store", "Inspect and repair a store file offline.");
         _root.Add(store);
         Add(store, new StoreStatCommand(host, _globals));
         Add(store, new StoreCheckCommand(host, _globals));

@@ -117,11 +117,13 @@ public sealed class EtcdClient : IDisposable
                 using var stream = await _transport.OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
                     endpoint, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, deadline.Remaining, deadline.Token, request, needsLeader: true);
                 return await stream.ReadAsync(deadline.Token)
-                    ?? throw new EtcdException(GrpcStatusCode.Internal, "the node answered without a message", endpoint, mayHaveHappened: false);
+                    ?? throw new EtcdException(GrpcStatusCode.Internal,
+                        "the node responded without a message", endpoint, mayHaveHappened: false);
             }
             catch (OperationCanceledException exception) when (!deadline.IsCancelledByCaller)
             {
-                throw new EtcdException(GrpcStatusCode.DeadlineExceeded, "no answer before the deadline", endpoint, mayHaveHappened: false, exception);
+                throw new EtcdException(GrpcStatusCode.DeadlineExceeded,
+                    "no response before the deadline", endpoint, mayHaveHappened: false, exception);
             }
         }, cancellationToken);
     }
@@ -295,11 +297,13 @@ public sealed class EtcdClient : IDisposable
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            return new NodeHealth(endpoint, Healthy: false, $"the answer is not that of a node: {exception.Message}");
+            return new NodeHealth(endpoint, Healthy: false,
+                $"the response is not from a HarmonyDB node: {exception.Message}");
         }
         catch (OperationCanceledException) when (!deadline.IsCancelledByCaller)
         {
-            return new NodeHealth(endpoint, Healthy: false, deadline.IsOver ? "no answer before the deadline" : "no connection in time");
+            return new NodeHealth(endpoint, Healthy: false, deadline.IsOver ?
+                "no response before the deadline" : "no connection in time");
         }
     }
 

@@ -42,7 +42,8 @@ public sealed record EtcdClientOptions
         var text = endpoint.Contains("://", StringComparison.Ordinal) ? endpoint : $"{(Tls is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps)}://{endpoint}";
         return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" && url.Host.Length > 0 && url.PathAndQuery == "/"
             ? url
-            : throw new ArgumentException($"'{endpoint}' is no endpoint: it must be host:port, http://host:port or https://host:port.", nameof(Endpoints));
+            : throw new ArgumentException($"'{endpoint}' is not an endpoint: it must be host:port, http://host:port or "
+                + "https://host:port.", nameof(Endpoints));
     }
 
     private static void ThrowUnlessTimeout(TimeSpan timeout, string name)

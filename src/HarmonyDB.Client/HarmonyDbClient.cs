@@ -215,7 +215,8 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
             }
         }
 
-        throw new MembershipException(MembershipRefusal.NotLeader, "None of the endpoints leads; only the leader can hand leadership over. Name it among them.");
+        throw new MembershipException(MembershipRefusal.NotLeader,
+            "None of the endpoints is the leader, and only the leader can transfer leadership. Add its endpoint.");
     }
 
     /// <inheritdoc/>
@@ -276,7 +277,8 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     /// <summary>Closes the connections; requests under way fail, and watches end. One made by <see cref="WithTimeout"/> has none of its own, and this does nothing.</summary>
     public void Dispose() => _etcd.Dispose();
 
-    private static LeaseException NoLease(long id) => new(LeaseRefusal.NotFound, $"There is no lease {id:x}: it ended, or never was.");
+    private static LeaseException NoLease(long id) => new(LeaseRefusal.NotFound,
+        $"There is no lease {id:x}: it has ended or never existed.");
 
     private async Task<AlarmsResult> AlarmAsync(Wire.AlarmRequest request, CancellationToken cancellationToken)
     {

@@ -378,7 +378,7 @@ public sealed partial class RaftNode
 
     internal void Campaign(bool isLeadershipTransfer)
     {
-        Invariant.Check(_membership.MayBeNeededToWin, $"Member {Id} has no vote and cannot stand for election.");
+        Invariant.Check(_membership.MayBeNeededToWin, $"Member {Id} is not a voter and cannot campaign.");
         Term = Term.Next;
         Vote = Id;
         Leader = MemberId.None;

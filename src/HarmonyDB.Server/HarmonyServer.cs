@@ -225,21 +225,24 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         {
             SocketError.AddressAlreadyInUse =>
                 "another program has the port. Stop it (an etcd or another node, perhaps), or choose another port in harmony.server.listen.",
-            SocketError.AccessDenied => "the user may not take this port. Choose one from 1024 up in harmony.server.listen.",
+            SocketError.AccessDenied => "this user may not bind that port. Choose one from 1024 up in "
+                + "harmony.server.listen.",
             SocketError.AddressNotAvailable => "this machine has no such address. Set harmony.server.listen to one that it has.",
             null => null,
-            _ => $"the system refused ({error}). Check harmony.server.listen.",
+            _ => $"the OS returned {error}. Check harmony.server.listen.",
         };
         return reason is null ? null : new ListenException($"Cannot listen at {endpoint}: {reason}", exception);
     }
 
     [LoggerMessage(
         EventId = 5, Level = LogLevel.Warning,
-        Message = "Everyone who can reach {Endpoint} may read and write everything: harmony.server.tls.trusted-ca-file, which makes clients show a certificate, is not set")]
+        Message = "Everyone who can reach {Endpoint} may read and write everything. Set "
+            + "harmony.server.tls.trusted-ca-file to require client certificates")]
     private static partial void LogOpen(ILogger logger, IPEndPoint endpoint);
 
     [LoggerMessage(
         EventId = 7, Level = LogLevel.Warning,
-        Message = "This process may have {Limit} open files, so it takes {Connections} connections instead of {Wanted}. Raise the limit (ulimit -n, LimitNOFILE), or lower harmony.server.max-connections")]
+        Message = "The open file limit is {Limit}, so the node accepts {Connections} connections instead of {Wanted}. "
+            + "Raise the limit (ulimit -n, LimitNOFILE), or lower harmony.server.max-connections")]
     private static partial void LogFewFiles(ILogger logger, long limit, long connections, int wanted);
 }

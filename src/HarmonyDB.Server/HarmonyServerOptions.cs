@@ -139,7 +139,8 @@ public sealed record HarmonyServerOptions
 
     /// <exception cref="ConfigurationProblemException">Nothing says where clients are served.</exception>
     internal static DnsEndPoint ListenOf(HarmonySettings settings) => settings.Server.Listen ?? throw new ConfigurationProblemException(
-        $"Nothing says where clients are served. Give {settings.Name} client-urls in harmony.cluster.members, or set harmony.server.listen.");
+        $"No client address is configured. Give {settings.Name} client-urls in harmony.cluster.members, or set "
+            + "harmony.server.listen.");
 
     /// <exception cref="ArgumentException">A setting is out of its range (S16).</exception>
     internal void ThrowIfOutOfRange()

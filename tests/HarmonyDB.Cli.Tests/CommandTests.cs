@@ -185,7 +185,7 @@ public sealed class CommandTests
     [Theory]
     [InlineData("harmony lease list", "lease", "grant", "60")]
     [InlineData("harmony member list", "member", "add", "10.0.0.4:4053")]
-    [InlineData("the same again", "compact", "7")]
+    [InlineData("run it again", "compact", "7")]
     [InlineData("read the key", "put", "a", "1")]
     [InlineData("harmony get", "del", "a")]
     public async Task UnknownOutcome_RemedyIsOfTheCommand(string remedy, params string[] arguments)

@@ -37,7 +37,7 @@ public sealed class LeaseCommandTests
         Assert.Equal(ExitCode.NotFound, run.ExitCode);
         Assert.Equal(2, run.Output.Count(c => c == '\n'));
         Assert.Equal(
-            "not renewed, trying again while the lease lives: 127.0.0.1:2379: etcdserver: server stopped\n"
+            "not renewed, trying again until the lease expires: 127.0.0.1:2379: etcdserver: server stopped\n"
                 + "error: 127.0.0.1:2379: etcdserver: requested lease not found\n",
             run.Error);
         Assert.Equal(TimeSpan.FromSeconds(21), time.Elapsed);
@@ -65,8 +65,8 @@ public sealed class LeaseCommandTests
 
     [Theory]
     [InlineData("revoke", "127.0.0.1:2379: etcdserver: requested lease not found")]
-    [InlineData("keep-alive", "there is no lease 0000000000000099: it ended, or never was")]
-    [InlineData("timetolive", "there is no lease 0000000000000099: it ended, or never was")]
+    [InlineData("keep-alive", "there is no lease 0000000000000099: it has ended or never existed")]
+    [InlineData("timetolive", "there is no lease 0000000000000099: it has ended or never existed")]
     public async Task Lease_ThatIsNotThere_ExitsWith3(string command, string error)
     {
         var run = await CommandRun.OfAsync(new FakeCluster(), "lease", command, "99");

@@ -95,7 +95,7 @@ public sealed class MemberCommandTests
         var run = await CommandRun.OfAsync(client, "member", "replace", "a1", "N2.example:4053");
 
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Contains("member a2 at N2.example:4053 votes already", run.Error, StringComparison.Ordinal);
+        Assert.Contains("member a2 at N2.example:4053 is already a voter", run.Error, StringComparison.Ordinal);
         Assert.Equal([0xa1ul, 0xa2ul], client.Members.Select(m => m.Id));
     }
 
@@ -118,7 +118,7 @@ public sealed class MemberCommandTests
         var run = await CommandRun.OfAsync(client, "member", "replace", "a1", "10.0.0.4:4053", "--wait", "1ms");
 
         Assert.Equal(ExitCode.Unavailable, run.ExitCode);
-        Assert.Contains("the old one is still there", run.Error, StringComparison.Ordinal);
+        Assert.Contains("the old one is still a member", run.Error, StringComparison.Ordinal);
         Assert.Contains(client.Members, m => m.Id == 0xa1);
     }
 

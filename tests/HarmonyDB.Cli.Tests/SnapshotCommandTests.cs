@@ -38,7 +38,7 @@ public sealed class SnapshotCommandTests : IDisposable
         var data = Path.Combine(_folder, "data");
         var status = await CommandRun.OfAsync(new FakeCluster(), "snapshot", "status", path);
         Assert.Equal(ExitCode.Failed, status.ExitCode);
-        Assert.Contains("damaged", status.Error, StringComparison.Ordinal);
+        Assert.Contains("corrupt", status.Error, StringComparison.Ordinal);
         string[] restore = ["--data-dir", data, "--name", "n1", "--raft-address", "127.0.0.1:4053"];
         Assert.Equal(ExitCode.Failed, (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path, .. restore])).ExitCode);
         Assert.Equal(ExitCode.Failed, (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path + ".none", .. restore])).ExitCode);
@@ -55,7 +55,7 @@ public sealed class SnapshotCommandTests : IDisposable
         var restore = await CommandRun.OfAsync(new FakeCluster(), "store", "restore", Path.Combine(_folder, "new.hdb"), backup);
 
         Assert.Equal((ExitCode.Failed, ExitCode.Failed), (recover.ExitCode, restore.ExitCode));
-        Assert.Contains("no data directory", recover.Error, StringComparison.Ordinal);
+        Assert.Contains("not a data directory", recover.Error, StringComparison.Ordinal);
         Assert.Equal([backup], Directory.EnumerateFileSystemEntries(_folder));
     }
 }

@@ -227,7 +227,7 @@ public sealed class StoreCommandTests : IDisposable
         await AssertRefusedAsync(bytes, "cannot be restored");
         bytes[^1000] ^= 1;
         await AssertRefusedAsync(bytes[..^1], "ends early");
-        await AssertRefusedAsync(bytes[100..], "does not begin like one");
+        await AssertRefusedAsync(bytes[100..], "does not begin with a backup header");
         File.Delete(backup);
         Assert.Equal(ExitCode.Failed, (await RunAsync("store", "restore", restored, backup)).ExitCode);
 

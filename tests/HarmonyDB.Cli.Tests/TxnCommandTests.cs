@@ -39,7 +39,7 @@ public sealed class TxnCommandTests
         };
         await run.RunAsync("txn");
         Assert.Equal(ExitCode.Usage, run.ExitCode);
-        Assert.Contains("a key is expected", run.Error, StringComparison.Ordinal);
+        Assert.Contains("key is expected", run.Error, StringComparison.Ordinal);
 
         run = new CommandRun { ClientFor = _ => client, Input = run.Input.Replace("get \"\"", "get n", StringComparison.Ordinal) + "get a\n\n" };
         await run.RunAsync("txn");
@@ -99,7 +99,7 @@ public sealed class TxnCommandTests
     [InlineData("\nget a b --prefix", "either the end of a range or --prefix")]
     [InlineData("\nget a --limit=x", "--limit takes a number")]
     [InlineData("\ndel a --rev=2", "has no meaning here")]
-    [InlineData("\nput a b --lease=xyz", "not a lease's id")]
+    [InlineData("\nput a b --lease=xyz", "not a hexadecimal lease ID")]
     public async Task Txn_MalformedLine_IsRefusedBeforeAnythingIsSent(string input, string what)
     {
         var client = new FakeCluster();

@@ -66,7 +66,7 @@ public sealed class ServerCertificatesTests : IDisposable
         _authority.Issue("server", TestAuthority.ForServers, fromDays: -2, untilDays: -1).Dispose();
         await using var server = await StartAsync();
         _time.Ring(2);
-        Assert.Contains("ended at", Assert.Single(_log.Lines), StringComparison.Ordinal);
+        Assert.Contains("expired at", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
     [Fact]

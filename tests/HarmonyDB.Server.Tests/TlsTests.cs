@@ -63,7 +63,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(null, "shows no certificate")]
+    [InlineData(null, "presents no certificate")]
     [InlineData("stranger", "UntrustedRoot|PartialChain")]
     [InlineData("expired", "NotTimeValid")]
     [InlineData("early", "NotTimeValid")]

@@ -79,7 +79,7 @@ internal sealed record PemFile(string Setting, string Path)
         }
         catch (CryptographicException exception)
         {
-            throw Fault($"has a damaged certificate: {exception.Message}", exception);
+            throw Fault($"has an invalid certificate: {exception.Message}", exception);
         }
 
         return certificates.Count > 0 ? certificates : throw Fault("has no certificate in PEM, which begins with -----BEGIN CERTIFICATE-----.");

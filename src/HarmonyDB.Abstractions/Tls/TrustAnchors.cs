@@ -57,7 +57,7 @@ internal sealed class TrustAnchors(X509Certificate2Collection anchors)
     {
         if (chain is not { ChainElements.Count: > 0 })
         {
-            return "it shows no certificate";
+            return "it presents no certificate";
         }
 
         X509ChainStatusFlags errors = X509ChainStatusFlags.NoError;

@@ -29,8 +29,9 @@ internal sealed class GlobalOptions
         _tls = new TlsOptions(host);
         _endpoints = new Option<string>("--endpoints")
         {
-            Description = $"Nodes to ask, separated by commas; the next one is tried when one cannot be reached. Without http:// or https://, TLS is used if an option says something of it. "
-                + $"[env: {EndpointsVariable}] [default: {DefaultEndpoint}]",
+            Description = "Nodes to connect to, separated by commas; if one is unreachable, the next is tried. An "
+                + $"endpoint without http:// or https:// uses TLS if a TLS option is given. [env: {EndpointsVariable}] "
+                + $"[default: {DefaultEndpoint}]",
             HelpName = "URL,...",
             Recursive = true,
             Arity = ArgumentArity.OneOrMore,
@@ -45,7 +46,7 @@ internal sealed class GlobalOptions
         _timeout.Recursive = true;
         _writeOut = new Option<string>("--write-out", "-w")
         {
-            Description = "table for people; json for programs, with keys and values in base64 as etcd has them.",
+            Description = "table for people; json for programs, with keys and values in base64 as in etcd.",
             HelpName = "table|json",
             Recursive = true,
             DefaultValueFactory = _ => "table",

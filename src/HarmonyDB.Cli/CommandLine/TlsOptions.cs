@@ -12,13 +12,15 @@ internal sealed class TlsOptions
 
     private readonly CommandHost _host;
     private readonly Option<string?> _authorities = FileOption(
-        "--cacert", $"PEM file with the CAs that the nodes' certificates must come from; without it, those that this machine trusts. [env: {AuthoritiesVariable}]");
+        "--cacert", "PEM file with the CAs that issue the nodes' certificates. Default: the CAs that this machine "
+            + $"trusts. [env: {AuthoritiesVariable}]");
 
-    private readonly Option<string?> _certificate = FileOption("--cert", $"PEM file with the certificate to show to the nodes. [env: {CertificateVariable}]");
+    private readonly Option<string?> _certificate = FileOption("--cert",
+        $"PEM file with the client certificate. [env: {CertificateVariable}]");
     private readonly Option<string?> _key = FileOption("--key", $"PEM file with its private key. [env: {KeyVariable}]");
     private readonly Option<bool> _skipVerification = new("--insecure-skip-tls-verify")
     {
-        Description = "Take whatever certificate a node shows. Danger: it may be anybody's.",
+        Description = "Do not verify the node's certificate. Danger: anyone can then impersonate the node.",
         Recursive = true,
     };
 

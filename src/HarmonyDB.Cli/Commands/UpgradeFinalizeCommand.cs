@@ -20,7 +20,7 @@ internal sealed class UpgradeFinalizeCommand(CommandHost host, GlobalOptions glo
     public string UnknownOutcomeRemedy => "run it again; that does no harm";
 
     /// <inheritdoc/>
-    public Command Describe() => new("finalize", "Raises the cluster version to the newest that all members support.");
+    public Command Describe() => new("finalize", "Raise the cluster version to the newest that all members support.");
 
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)

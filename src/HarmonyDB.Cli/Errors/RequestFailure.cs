@@ -24,7 +24,8 @@ internal sealed record RequestFailure(FailureKind Kind, string Message)
     /// <summary>What the user can do. For an unknown outcome the command supplies that.</summary>
     public string Remedy => Kind switch
     {
-        FailureKind.Unavailable => "harmony status shows which nodes answer; --endpoints or HARMONY_ENDPOINTS names others",
+        FailureKind.Unavailable => "harmony status shows which nodes respond; --endpoints or HARMONY_ENDPOINTS names "
+            + "others",
         FailureKind.Busy => "again in a moment, with fewer requests at a time; large reads with a limit",
         FailureKind.NoSpace => "free space on the leader's disk; harmony status shows which node has NOSPACE",
         FailureKind.TooLarge => "smaller keys and values, fewer at a time; large reads with a limit",

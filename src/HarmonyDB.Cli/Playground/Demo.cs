@@ -55,7 +55,8 @@ internal sealed class Demo
         catch (IOException exception)
         {
             throw new CommandException(
-                ExitCode.Failed, $"cannot read the sample data: {exception.Message}", "building or unpacking harmony again, with its samples folder", exception);
+                ExitCode.Failed, $"cannot read the sample data: {exception.Message}",
+                    "rebuild or unpack harmony again, with its samples directory", exception);
         }
     }
 

@@ -16,20 +16,21 @@ internal sealed class PlaygroundCommand : ICommand
     private readonly Option<int> _nodes = new("--nodes") { Description = "Number of nodes, 1 to 7.", HelpName = "N", DefaultValueFactory = _ => 3 };
     private readonly Option<string?> _dir = new("--dir")
     {
-        Description = "Folder for data, configurations and logs, kept for the next time. Without it, a temporary one that is removed at the end.",
+        Description = "The directory for data, configuration and logs, kept for the next run. Default: a temporary "
+            + "one that is removed at the end.",
         HelpName = "DIR",
     };
 
     private readonly Option<int> _clientPort = new("--client-port")
     {
-        Description = $"Client port of the first node; each next one takes one {PlaygroundLayout.PortStep} higher.",
+        Description = $"The client port of the first node; each further node adds {PlaygroundLayout.PortStep}.",
         HelpName = "PORT",
         DefaultValueFactory = _ => 2379,
     };
 
     private readonly Option<int> _remotePort = new("--remote-port")
     {
-        Description = "Port on which the first node hears its peers; likewise.",
+        Description = "The peer port of the first node; likewise.",
         HelpName = "PORT",
         DefaultValueFactory = _ => 4053,
     };
@@ -56,7 +57,8 @@ internal sealed class PlaygroundCommand : ICommand
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("playground", "Runs several nodes on this machine, each a process of its own, until Ctrl+C.")
+        var command = new Command("playground", "Run several nodes on this machine, each in its own process, until "
+            + "Ctrl+C.")
         {
             _nodes, _dir, _clientPort, _remotePort, _demo,
         };
@@ -93,7 +95,7 @@ internal sealed class PlaygroundCommand : ICommand
         {
             foreach (var forced in await cluster.StopAsync())
             {
-                _host.Terminal.WriteError($"{forced} did not stop in time and was ended by force");
+                _host.Terminal.WriteError($"{forced} did not stop in time and was killed");
             }
         }
     }
@@ -104,7 +106,7 @@ internal sealed class PlaygroundCommand : ICommand
     private void Print(PlaygroundLayout layout, PlaygroundCluster cluster, IReadOnlyList<EndpointReport> reports, bool isTemporary)
     {
         _host.Terminal.WriteTable(
-            ["name", "role", "clients", "raft", "data folder", ">process"],
+            ["name", "role", "clients", "raft", "data directory", ">process"],
             cluster.Nodes.Zip(reports, (node, report) => (IReadOnlyList<string>)
             [
                 node.Layout.Name, report.Role, report.Endpoint, node.Layout.RaftAddress, node.Layout.DataFolder,

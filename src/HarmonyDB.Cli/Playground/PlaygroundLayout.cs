@@ -49,7 +49,7 @@ internal sealed class PlaygroundLayout
     public string ConfigOf(PlaygroundNodeLayout node)
     {
         var text = new StringBuilder();
-        text.Append("# Written by harmony playground, and written anew each time it starts here.\n\n");
+        text.Append("# Written by harmony playground, which overwrites it at each start.\n\n");
         text.Append(SharedConfig()).Append('\n');
         text.Append("harmony {\n");
         text.Append("  name = ").Append(node.Name).Append('\n');
@@ -75,7 +75,8 @@ internal sealed class PlaygroundLayout
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new CommandException(
-                ExitCode.Failed, $"cannot write to {Folder}: {exception.Message}", "--dir with a folder that this user may write to", exception);
+                ExitCode.Failed, $"cannot write to {Folder}: {exception.Message}",
+                    "--dir with a directory that this user may write to", exception);
         }
     }
 
@@ -111,7 +112,8 @@ internal sealed class PlaygroundLayout
             throw new CommandException(
                 ExitCode.Failed,
                 $"port {port}, {whose}, cannot be used: {exception.Message}",
-                $"{option} with another port (each next node takes one {PortStep} higher), or stopping what listens there",
+                $"{option} with another port (each further node adds {PortStep}), or stop the process that listens "
+                    + "there",
                 exception);
         }
     }

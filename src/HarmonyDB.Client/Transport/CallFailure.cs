@@ -28,7 +28,7 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
             _ when isDisposed && (cause is not null || code == StatusCode.Cancelled) => Disposed(exception),
             _ when (code == StatusCode.DeadlineExceeded && (cause is not null || detail.Length == 0))
                 || (code == StatusCode.Cancelled && isPastDeadline)
-                => Local(GrpcStatusCode.DeadlineExceeded, "no answer before the deadline", exception),
+                => Local(GrpcStatusCode.DeadlineExceeded, "no response before the deadline", exception),
             (_, OperationCanceledException) when cause.GetBaseException() is TimeoutException =>
                 Local(GrpcStatusCode.Unavailable, "no connection in time", cause),
             (_, HttpRequestException or IOException or SocketException) and not (_, InvalidProtocolBufferException) =>

@@ -42,7 +42,7 @@ internal sealed class EtcdStream<TRequest, TResponse>(
         catch (Exception exception)
             when (exception is RpcException or InvalidOperationException or IOException or OperationCanceledException)
         {
-            throw new EtcdException(GrpcStatusCode.Unavailable, "the call is over", endpoint, false, exception);
+            throw new EtcdException(GrpcStatusCode.Unavailable, "the call has ended", endpoint, false, exception);
         }
     }
 

@@ -109,7 +109,8 @@ internal sealed class WatchCaller
         {
             throw new EtcdException(
                 GrpcStatusCode.FailedPrecondition,
-                $"the watch began with cluster {cluster:x16}, and this node is of {answering:x16}, whose revisions are others: read anew, and watch from there",
+                $"the watch began on cluster {cluster:x16}, but this node belongs to cluster {answering:x16}, whose "
+                    + "revisions differ: read the keys again, and watch from that revision",
                 endpoint,
                 mayHaveHappened: false);
         }

@@ -153,7 +153,8 @@ internal static class RemoteConversions
         Etcd.ResponseOp.ResponseOneofCase.ResponseDeleteRange => operation.ResponseDeleteRange.ToResult(header with { Revision = operation.ResponseDeleteRange.Header.Revision }),
         Etcd.ResponseOp.ResponseOneofCase.ResponseRange => operation.ResponseRange.ToResult(header with { Revision = operation.ResponseRange.Header.Revision }),
         Etcd.ResponseOp.ResponseOneofCase.ResponseTxn => operation.ResponseTxn.ToResult(header),
-        _ => throw new ServerFailedException("The node answered an operation of a transaction with nothing.", mayHaveHappened: true),
+        _ => throw new ServerFailedException("The node returned no result for an operation of a "
+            + "transaction.", mayHaveHappened: true),
     };
 
     private static KeyValue ToKeyValue(this Mvcc.KeyValue keyValue) =>

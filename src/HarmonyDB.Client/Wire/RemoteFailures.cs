@@ -43,7 +43,7 @@ internal static class RemoteFailures
     public static HarmonyException OfCancelledWatch(string reason) =>
         ByText.TryGetValue(reason, out var create)
             ? create(reason, new InvalidOperationException(reason))
-            : new InvalidRequestException(InvalidRequestReason.Malformed, $"The watch is refused: {reason}");
+            : new InvalidRequestException(InvalidRequestReason.Malformed, $"The watch was rejected: {reason}");
 
     private static Dictionary<string, Func<string, Exception, HarmonyException>> Texts()
     {

@@ -139,7 +139,7 @@ internal sealed class RaftLog
     /// </summary>
     public void Replace(LogIndex index, Term term)
     {
-        Invariant.Check(index > Commit, $"A snapshot of {index} would take back what is committed up to {Commit}.");
+        Invariant.Check(index > Commit, $"A snapshot at {index} would roll back entries committed up to {Commit}.");
         Durability.Truncated(Commit.Next);
         _terms.Replace(index, term);
         _tail.Restart(index.Next);

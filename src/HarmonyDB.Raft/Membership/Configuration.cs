@@ -34,7 +34,8 @@ public sealed class Configuration
         {
             if (!VotersOutgoing.Contains(learner) || Voters.Contains(learner))
             {
-                throw new ArgumentException($"Member {learner} cannot become a learner: it is no outgoing voter, or stays a voter.", nameof(learnersNext));
+                throw new ArgumentException($"Member {learner} cannot become a learner: it is not an outgoing voter, "
+                    + "or remains a voter.", nameof(learnersNext));
             }
         }
         Members = [.. Voters.Union(VotersOutgoing).Union(Learners).Order()];
@@ -93,7 +94,7 @@ public sealed class Configuration
         catch (ArgumentException impossible)
         {
             // Well encoded, but no configuration: a member twice, for example. What a peer sends must not look like a mistake made here.
-            throw new FormatException("The payload names members in a way that no configuration can.", impossible);
+            throw new FormatException("The payload is not a valid configuration.", impossible);
         }
     }
 
@@ -134,7 +135,7 @@ public sealed class Configuration
         {
             if (sorted[i].IsNone || (i > 0 && sorted[i] == sorted[i - 1]))
             {
-                throw new ArgumentException($"Member {sorted[i]} is no member, or is named twice.", parameter);
+                throw new ArgumentException($"Member {sorted[i]} is not a valid member, or is listed twice.", parameter);
             }
         }
         return sorted;

@@ -17,7 +17,8 @@ internal sealed class ConfigurationHistory
         }
         Append(restore.ConfigurationIndex, restore.Configuration);
         Invariant.Check(restore.ConfigurationIndex <= restore.LastIndex,
-            $"The configuration stands at {restore.ConfigurationIndex}, beyond the end of the log at {restore.LastIndex}.");
+            $"The configuration is at index {restore.ConfigurationIndex}, beyond the end of the log at "
+                + $"{restore.LastIndex}.");
         foreach (var (index, configuration) in _history)
         {
             Invariant.Check(!configuration.IsJoint || !configuration.Payload.IsEmpty,

@@ -110,13 +110,17 @@ internal sealed partial class ServerCertificates : IDisposable
         return problem is null;
     }
 
-    [LoggerMessage(EventId = 2, Level = LogLevel.Warning, Message = "The client at {Caller} is refused: {Reason}. Others may be, too; the next is told after ten seconds")]
+    [LoggerMessage(EventId = 2, Level = LogLevel.Warning, Message =
+        "The client at {Caller} is rejected: {Reason}. Further rejections are not logged for ten seconds")]
     private static partial void LogRefusal(ILogger logger, EndPoint? caller, string reason);
 
-    [LoggerMessage(EventId = 3, Level = LogLevel.Error, Message = "The new files for TLS cannot be used, and what was there before them holds on: {Problem}")]
+    [LoggerMessage(EventId = 3, Level = LogLevel.Error, Message =
+        "The new TLS files cannot be used, so the old ones stay in use: {Problem}")]
     private static partial void LogUnusable(ILogger logger, string problem);
 
-    [LoggerMessage(EventId = 4, Level = LogLevel.Error, Message = "The certificate in '{Path}' ended at {End:u}: clients refuse it. Put a new one there; no restart is needed")]
+    [LoggerMessage(EventId = 4, Level = LogLevel.Error, Message =
+        "The certificate in '{Path}' expired at {End:u}, so clients reject it. Replace the file; no restart is "
+        + "needed")]
     private static partial void LogEnded(ILogger logger, string path, DateTime end);
 
     [LoggerMessage(EventId = 20, Level = LogLevel.Warning, Message = "{Text}")]

@@ -32,7 +32,8 @@ internal sealed partial class TlsConnectionLimit
         connection.Features.Set(place);
         try
         {
-            Add(place)?.Abort(new ConnectionAbortedException("Newer connections took its place before its handshake was done."));
+            Add(place)?.Abort(new ConnectionAbortedException(
+                "The connection was evicted by newer ones before its handshake completed."));
             await next(connection);
         }
         finally

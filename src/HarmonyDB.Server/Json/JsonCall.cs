@@ -141,7 +141,8 @@ internal sealed class JsonCall : RpcCall
         }
         catch (JsonException exception)
         {
-            throw new GrpcStatusException(GrpcStatusCode.InvalidArgument, $"the body is no JSON: {exception.Message}");
+            throw new GrpcStatusException(GrpcStatusCode.InvalidArgument,
+                $"the body is not valid JSON: {exception.Message}");
         }
         catch (FormatException exception)
         {

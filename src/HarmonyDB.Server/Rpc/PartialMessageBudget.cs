@@ -23,7 +23,8 @@ internal sealed class PartialMessageBudget
 
     /// <summary>What a message that does not come in time is answered.</summary>
     public GrpcStatusException Late() =>
-        new(GrpcStatusCode.DeadlineExceeded, $"grpc: the message did not come within {Timeout.TotalSeconds:F0} s; nothing was done");
+        new(GrpcStatusCode.DeadlineExceeded, $"grpc: the message did not arrive within {Timeout.TotalSeconds:F0} s; "
+            + "nothing was executed");
 
     private void Change(long before, long now)
     {

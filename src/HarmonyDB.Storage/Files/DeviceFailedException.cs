@@ -8,8 +8,9 @@ public sealed class DeviceFailedException : IOException
     /// <param name="path">The file or directory.</param>
     /// <param name="errorNumber">The system's error number (<c>errno</c>).</param>
     public DeviceFailedException(string operation, string path, int errorNumber)
-        : base($"{operation} failed on '{path}' with error {errorNumber} ({System.Runtime.InteropServices.Marshal.GetPInvokeErrorMessage(errorNumber)}). "
-            + "Writes to it are refused from now on. Check the disk, then restart the process: it recovers what was acknowledged.")
+        : base($"{operation} failed on '{path}' with error {errorNumber} "
+            + $"({System.Runtime.InteropServices.Marshal.GetPInvokeErrorMessage(errorNumber)}). Further writes are "
+            + "rejected. Check the disk, then restart the process: it recovers all acknowledged writes.")
     {
         Operation = operation;
         Path = path;

@@ -25,7 +25,7 @@ public static class DiskSelfTest
         try
         {
             disk.Lock(lockPath).Dispose();
-            return $"it let '{lockPath}' be locked twice, so two nodes could use one folder";
+            return $"it let '{lockPath}' be locked twice, so two nodes could use one directory";
         }
         catch (FileLockedException)
         {

@@ -6,7 +6,8 @@ public sealed class FileLockedException : IOException
     /// <summary>Creates the exception.</summary>
     /// <param name="path">The lock file.</param>
     public FileLockedException(string path)
-        : base($"'{path}' is locked by another process. Stop the other one, or use another folder; never delete the lock of a running process.")
+        : base($"'{path}' is locked by another process. Stop the other one, or use another directory; never delete the "
+            + "lock of a running process.")
     {
         Path = path;
     }

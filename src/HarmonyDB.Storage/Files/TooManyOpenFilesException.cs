@@ -6,7 +6,8 @@ public sealed class TooManyOpenFilesException : IOException
     /// <summary>Creates the exception.</summary>
     /// <param name="path">What could not be opened.</param>
     public TooManyOpenFilesException(string path)
-        : base($"Cannot open '{path}': too many files and connections are open already. Raise the limit (ulimit -n, LimitNOFILE=), or find out who keeps them open.")
+        : base($"Cannot open '{path}': too many open files and connections. Raise the limit (ulimit -n, LimitNOFILE=), "
+            + "or look for a leak.")
     {
         Path = path;
     }

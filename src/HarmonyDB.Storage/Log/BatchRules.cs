@@ -11,7 +11,8 @@ internal static class BatchRules
     {
         if (next is { } state && (state.Term < recorded.Term || (state.Term == recorded.Term && recorded.Vote != 0 && state.Vote != recorded.Vote)))
         {
-            throw new InvalidOperationException($"A vote cannot be taken back: {recorded} is recorded, {state} was asked for.");
+            throw new InvalidOperationException($"A vote cannot be revoked: {recorded} is recorded, and {state} was "
+                + "requested.");
         }
     }
 

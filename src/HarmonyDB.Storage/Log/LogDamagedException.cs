@@ -8,8 +8,9 @@ public sealed class LogDamagedException : IOException
     /// <param name="offset">Where in the file the damage begins, in bytes.</param>
     /// <param name="finding">What is wrong, as a clause without a full stop.</param>
     public LogDamagedException(string path, long offset, string finding)
-        : base($"The log '{path}' is damaged at byte {offset}: {finding}. Acknowledged entries may be missing, so it is not opened; nothing was changed. "
-            + "Put an undamaged copy of the file back, or remove this member from the cluster, empty its data folder and add it as a new one.")
+        : base($"The log '{path}' is corrupt at byte {offset}: {finding}. Acknowledged entries may be missing, so it "
+            + "is not opened; nothing was changed. Restore an intact copy of the file, or remove this member from the "
+            + "cluster, empty its data directory and add it as a new member.")
     {
         Path = path;
         Offset = offset;

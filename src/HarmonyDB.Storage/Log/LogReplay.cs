@@ -183,7 +183,8 @@ internal sealed class LogReplay : IDisposable
         // A segment is flushed before the next one is created, so nothing that is missing here can be a torn tail.
         if (segment.End != limit || segment.LastChecksum != next.Header.PreviousChecksum)
         {
-            throw new LogDamagedException(segment.File.Path, segment.End, $"no valid record begins here, and the segment goes on to byte {limit}");
+            throw new LogDamagedException(segment.File.Path, segment.End,
+                $"no valid record begins here, but the segment continues to byte {limit}");
         }
 
         if (next.Header.FirstIndex != Index.LastIndex + 1 || next.Header.PreviousTerm != Index.LastTerm || next.Header.HardState != HardState)

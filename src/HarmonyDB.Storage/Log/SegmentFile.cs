@@ -18,7 +18,7 @@ internal static class SegmentFile
     {
         return SectorReader.TryRead(file, offset, destination, out var count, out var unreadableAt)
             ? count
-            : throw new LogDamagedException(file.Path, unreadableAt, "the device cannot read what is there");
+            : throw new LogDamagedException(file.Path, unreadableAt, "the device cannot read it");
     }
 
     /// <summary>Creates an empty segment. When it returns, the file with all its space, its header and its name are durable (W9).</summary>

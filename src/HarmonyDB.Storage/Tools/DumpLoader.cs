@@ -143,7 +143,7 @@ internal sealed class DumpLoader
         _reader.Expect('\n');
         if (treeCount != (ulong)trees || recordCount != (ulong)_records || !isNumber || number != checksum)
         {
-            throw _reader.Fault("its counts or its checksum are not those of the lines above: the dump is damaged");
+            throw _reader.Fault("its counts or checksum do not match the lines above: the dump is corrupt");
         }
 
         if (!_reader.IsAtEnd())

@@ -28,7 +28,7 @@ public sealed unsafe class StorePages : IDisposable
     {
         ArgumentNullException.ThrowIfNull(disk);
         return new StorePages(SalvageSource.TryOpen(path, disk)
-            ?? throw new StoreDamagedException(path, new PageId(0), "no page of a store can be told in this file"));
+            ?? throw new StoreDamagedException(path, new PageId(0), "the file has no recognizable store page"));
     }
 
     /// <summary>Describes a page. A sound checksum is required for every kind but <see cref="PageKind.Unknown"/>.</summary>

@@ -59,7 +59,7 @@ public sealed class StoreSalvage
         }
 
         using SalvageSource source = SalvageSource.TryOpen(sourcePath, disk)
-            ?? throw new StoreDamagedException(sourcePath, new PageId(0), "no page of a store can be told in this file");
+            ?? throw new StoreDamagedException(sourcePath, new PageId(0), "the file has no recognizable store page");
         var options = new StoreOptions { Disk = disk, PageSizeBytes = source.PageSizeBytes, StoreId = source.Meta?.StoreId ?? Guid.Empty };
         using var target = Store.Open(targetPath, options);
         return new StoreSalvage(source, target, progress, cancellationToken).Run();

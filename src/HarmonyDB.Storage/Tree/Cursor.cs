@@ -10,7 +10,7 @@ namespace HarmonyDB.Storage.Tree;
 /// <remarks>Dispose it to give its key buffer back; that it is not disposed costs an allocation, nothing else.</remarks>
 public unsafe ref struct Cursor
 {
-    private const string BrokenMessage = "An earlier move of the cursor met damage. Seek before moving on.";
+    private const string BrokenMessage = "An earlier move of the cursor hit corruption. Seek before moving on.";
 
     private readonly PageSource _pages;
     private readonly TreeWriter? _writer;

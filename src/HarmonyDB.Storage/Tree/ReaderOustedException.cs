@@ -10,7 +10,8 @@ public sealed class ReaderOustedException : InvalidOperationException
     /// <param name="name">The reader's name.</param>
     /// <param name="txId">The state that it read.</param>
     public ReaderOustedException(string? name, TxId txId)
-        : base($"The read transaction '{name}' of state {txId} kept pages from being reused for too long and was ousted. Dispose it, and read again in a new one.")
+        : base($"The read transaction '{name}' of state {txId} kept pages from being reused for too long and was "
+            + "evicted. Dispose it, and read again in a new one.")
     {
         Name = name;
         TxId = txId;

@@ -149,7 +149,7 @@ public sealed partial class Store
         ArgumentNullException.ThrowIfNull(destination);
         if (state.Store != this)
         {
-            throw new ArgumentException("The reader is another store's.", nameof(state));
+            throw new ArgumentException("The reader belongs to another store.", nameof(state));
         }
 
         return new BackupWriter(state, StoreId, PageSizeBytes, destination, progress, cancellationToken).Run();
@@ -239,7 +239,7 @@ public sealed partial class Store
             CheckReport report = Check();
             if (!report.IsHealthy)
             {
-                throw new InvalidOperationException($"The store is not in order: {string.Join(' ', report.Problems)}");
+                throw new InvalidOperationException($"The store is inconsistent: {string.Join(' ', report.Problems)}");
             }
         }
     }

@@ -123,8 +123,9 @@ public static class StoreBackup
         {
             Span<byte> header = stackalloc byte[BackupFormat.HeaderBytes];
             Read(header);
-            ThrowIf(!header[..8].SequenceEqual(BackupFormat.Magic), "it does not begin like one");
-            ThrowIf(BinaryPrimitives.ReadUInt32LittleEndian(header[60..]) != Crc32C.Compute(header[..60]), "its header is damaged");
+            ThrowIf(!header[..8].SequenceEqual(BackupFormat.Magic), "it does not begin with a backup header");
+            ThrowIf(BinaryPrimitives.ReadUInt32LittleEndian(header[60..]) != Crc32C.Compute(header[..60]),
+                "its header is corrupt");
             uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
             _hasLongKeys = version == BackupFormat.LongKeysFormatVersion;
             if (version != BackupFormat.FormatVersion && !_hasLongKeys)
@@ -136,7 +137,7 @@ public static class StoreBackup
 
             _pageSizeBytes = BinaryPrimitives.ReadInt32LittleEndian(header[12..]);
             bool isSound = _pageSizeBytes is >= StoreLimits.PageBytesMinimum and <= StoreLimits.PageBytesMaximum && int.PopCount(_pageSizeBytes) == 1;
-            ThrowIf(!isSound, "its page size makes no sense");
+            ThrowIf(!isSound, "its page size is invalid");
             _storeId = new Guid(header.Slice(16, 16), bigEndian: true);
             _txId = BinaryPrimitives.ReadUInt64LittleEndian(header[32..]);
             _mark = BinaryPrimitives.ReadUInt64LittleEndian(header[40..]);
@@ -147,7 +148,8 @@ public static class StoreBackup
         {
             fixed (byte* page = first)
             {
-                ThrowIf(PageHeader.Id(page) != pageId || PageHeader.Transaction(page) > _txId, $"page {pageId} is damaged");
+                ThrowIf(PageHeader.Id(page) != pageId || PageHeader.Transaction(page) > _txId,
+                    $"page {pageId} is corrupt");
                 _writer.Write((long)pageId * _pageSizeBytes, first);
                 if (PageHeader.Kind(page) != (ushort)PageType.Overflow)
                 {
@@ -157,7 +159,7 @@ public static class StoreBackup
 
                 // The value is covered by the checksum of the whole.
                 ulong valueBytes = PageHeader.Tail(page);
-                ThrowIf(valueBytes > StoreLimits.ValueBytesMaximum, $"page {pageId} is damaged");
+                ThrowIf(valueBytes > StoreLimits.ValueBytesMaximum, $"page {pageId} is corrupt");
                 int count = OverflowRun.PageCount((int)valueBytes, _pageSizeBytes);
                 CopyBytes((long)(pageId + 1) * _pageSizeBytes, (long)(count - 1) * _pageSizeBytes);
                 return (ulong)count;

@@ -10,7 +10,8 @@ public sealed class StoreDamagedException : IOException
     /// <param name="page">The damaged page, or the page that was pointed at wrongly.</param>
     /// <param name="reason">What is wrong with it.</param>
     public StoreDamagedException(string path, PageId page, string reason)
-        : base($"Page {page} of the store '{path}' is damaged: {reason}. Restore the store from a backup or from another node.")
+        : base($"Page {page} of the store '{path}' is corrupt: {reason}. Restore the store from a backup or from "
+            + "another node.")
     {
         Path = path;
         Page = page;

@@ -7,7 +7,8 @@ public sealed class StoreFailedException : IOException
     /// <param name="path">The store file.</param>
     /// <param name="cause">The failure that made the store refuse writes.</param>
     public StoreFailedException(string path, Exception cause)
-        : base($"The store '{path}' refuses writes because one failed: {cause.Message} Reopen the store: it recovers the last durable state.", cause)
+        : base($"The store '{path}' rejects writes after a failed one: {cause.Message} Reopen the store: it recovers "
+            + "the last durable state.", cause)
     {
         Path = path;
     }

@@ -11,7 +11,8 @@ public sealed class StoreSizeLimitException : IOException
     /// <param name="wantedBytes">The length that was asked for, reserve included, in bytes.</param>
     /// <param name="maximumBytes">The limit, in bytes.</param>
     public StoreSizeLimitException(string path, long wantedBytes, long maximumBytes)
-        : base($"The store '{path}' may have {maximumBytes} bytes; the commit needs {wantedBytes}, its reserve included. Delete entries, then write again, or raise the limit.")
+        : base($"The store '{path}' is limited to {maximumBytes} bytes; the commit needs {wantedBytes}, including its "
+            + "reserve. Delete entries, then write again, or raise the limit.")
     {
         Path = path;
         WantedBytes = wantedBytes;

@@ -189,7 +189,7 @@ internal sealed class ClusterMembershipActor : ReceiveActor, IWithTimers
         if (listed != _listed)
         {
             _listed = listed;
-            _log.MembersFound(joins ? "asking to be taken in:" : "to be born with:", string.Join(", ", list));
+            _log.MembersFound(joins ? "asking to join:" : "bootstrapping with:", string.Join(", ", list));
             NodeIdentity self = _settings.View().Identity;
             _settings.Raft.Tell(new ListMembers(
                 [.. list.Select(a => a == self.RaftAddress ? self : new NodeIdentity(DiscoverySettings.NameOf(a), a, [], default, 0, 0))], joins));

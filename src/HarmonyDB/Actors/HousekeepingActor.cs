@@ -235,7 +235,8 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
                 Fail(new PartFailed("The state differs from the other members'", new StateDivergedException(finding)));
                 break;
             case HashVerdict.NoMajority:
-                Context.Parent.Tell(new StopNode($"The members do not agree on the state, and no majority does. Nothing is served until an operator has chosen. {finding}"));
+                Context.Parent.Tell(new StopNode("The members' states differ, and no majority agrees. Nothing is "
+                    + $"served until an operator chooses one (docs/recovery.md). {finding}"));
                 break;
         }
     }
@@ -286,7 +287,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
 
         if (failure.Cause.GetBaseException() is not OperationCanceledException)
         {
-            Context.Parent.Tell(new PartFailed("Reading the whole store failed", failure.Cause.GetBaseException()));
+            Context.Parent.Tell(new PartFailed("The background scan of the store failed", failure.Cause.GetBaseException()));
         }
     }
 
@@ -307,7 +308,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         }
         else
         {
-            Fail(new PartFailed("The store is not what it should be", new StateDivergedException(
+            Fail(new PartFailed("The store does not match its recorded hash", new StateDivergedException(
                 $"After entry {scan.Index} its content hashes to {scan.Computed.Value:x16}, and its record says {scan.Recorded.Value:x16}.")));
         }
     }

@@ -230,7 +230,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         {
             (_promotedAt, IReadOnlyList<(long Id, LeaseRecord Record)> leases) = _settings.ReadLeases();
             _lessor.Promote(leases, now);
-            _log.Debug("Counting the time of {0} leases in term {1}", leases.Count, _leader!.Term);
+            _log.Debug("Timing {0} leases in term {1}", leases.Count, _leader!.Term);
             return true;
         }
         catch (TooManyReadersException)

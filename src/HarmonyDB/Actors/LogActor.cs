@@ -130,7 +130,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         // Deleting flushes them anyway, and takes its time.
         FlushGathered();
         LogIndex? first = null;
-        _meter.Time("shortening of the log", () => first = _log.Truncate(truncate));
+        _meter.Time("compaction of the log", () => first = _log.Truncate(truncate));
         if (first is { } index)
         {
             Sender.Tell(new LogTruncated(index));

@@ -80,7 +80,8 @@ internal sealed class PendingLeaseRequests
 
         if (answer.Outcome == LeaseOutcome.Overloaded)
         {
-            Fail(pending.Requester, new TooManyRequestsException("Too many questions about leases wait for the leader already."));
+            Fail(pending.Requester, new TooManyRequestsException(
+                "Too many lease requests are waiting for the leader already."));
         }
         else
         {
@@ -96,7 +97,8 @@ internal sealed class PendingLeaseRequests
             if (pending.Deadline <= now)
             {
                 _pending.Remove(id);
-                Fail(pending.Requester, new RequestTimeoutException("No leader answered for the lease before the deadline."));
+                Fail(pending.Requester, new RequestTimeoutException(
+                    "No leader responded to the lease request before the deadline."));
             }
             else if (now - pending.SentAt >= _retryAfter)
             {

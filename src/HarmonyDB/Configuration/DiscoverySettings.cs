@@ -38,7 +38,8 @@ public sealed record DiscoverySettings
 
         if (settings.ExpectedMembers % 2 == 0)
         {
-            reader.Problems.Add($"harmony.cluster.expected-members is {settings.ExpectedMembers}; it must be odd: an even number survives no more than the odd one below it.");
+            reader.Problems.Add($"harmony.cluster.expected-members is {settings.ExpectedMembers}; it must be odd: an "
+                + "even number tolerates no more failures than the odd one below it.");
         }
 
         return settings;

@@ -298,7 +298,8 @@ public sealed partial record HarmonySettings
 
         if (Raft.ElectionTimeoutMaximum <= Raft.ElectionTimeoutMinimum)
         {
-            problems.Add("harmony.raft.election-timeout-max must be larger than election-timeout-min, or votes split again and again.");
+            problems.Add("harmony.raft.election-timeout-max must be larger than election-timeout-min, or split votes "
+                + "repeat.");
         }
 
         if (Raft.LeaseReads == LeaseReadMode.On && !Raft.CheckQuorum)
@@ -308,7 +309,8 @@ public sealed partial record HarmonySettings
 
         if (Raft.InflightBytesMaximum < Raft.AppendBytesMaximum)
         {
-            problems.Add("harmony.raft.max-inflight-bytes must be at least harmony.raft.max-append-bytes, or no append could leave.");
+            problems.Add("harmony.raft.max-inflight-bytes must be at least harmony.raft.max-append-bytes, or no "
+                + "append could be sent.");
         }
 
         if (LogSegmentBytes < Limits.RequestBytesMaximum + (64 << 10))

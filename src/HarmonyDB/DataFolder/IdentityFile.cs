@@ -44,7 +44,7 @@ internal static class IdentityFile
         if (!isOther && (file.LengthBytes != LengthBytes || count != LengthBytes || !bytes.StartsWith(Magic)
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChecksumOffset..]) != Checksum(bytes[..ChecksumOffset])))
         {
-            throw new DataFolderException($"'{path}' is damaged. {FolderChecks.RemedyForLoss}");
+            throw new DataFolderException($"'{path}' is corrupt. {FolderChecks.RemedyForLoss}");
         }
 
         if (format != FormatVersion)

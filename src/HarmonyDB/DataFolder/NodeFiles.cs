@@ -132,7 +132,8 @@ internal sealed class NodeFiles : IDisposable
             @lock?.Dispose();
             if (e is UnauthorizedAccessException or DirectoryNotFoundException or FileNotFoundException)
             {
-                throw new DataFolderException($"The data folder '{directory}' cannot be used: {e.Message} Check that it belongs to the user who runs this node.", e);
+                throw new DataFolderException($"The data directory '{directory}' cannot be used: {e.Message} Check "
+                    + "that it belongs to the user who runs this node.", e);
             }
 
             throw;
@@ -226,7 +227,8 @@ internal sealed class NodeFiles : IDisposable
         if (Identity.ClusterId != 0 && Log.LastIndex == 0 && (Log.HardState.Term == 0 || configuration is not null))
         {
             throw new DataFolderException(
-                $"'{_directory}' belongs to cluster {Identity.ClusterId:x16}, but its log is empty: part of the folder was lost. "
+                $"'{_directory}' belongs to cluster {Identity.ClusterId:x16}, but its log is empty: part of the "
+                    + "directory was lost. "
                 + FolderChecks.RemedyForLoss);
         }
 
@@ -234,7 +236,8 @@ internal sealed class NodeFiles : IDisposable
         {
             // A crash between the first log entry and the identity file: the log is the truth, say it again.
             ClusterMember member = configuration.Find(Identity.BirthId)
-                ?? throw new DataFolderException($"The log in '{_directory}' is that of another folder. Bring the folder back as it was.");
+                ?? throw new DataFolderException($"The log in '{_directory}' belongs to another data directory. Put "
+                    + "the original files back.");
             SaveIdentity(configuration.ClusterId, member.Id.Value);
         }
 
@@ -246,7 +249,8 @@ internal sealed class NodeFiles : IDisposable
         if (Log.LastIndex < Keyspace.AppliedIndex)
         {
             throw new DataFolderException(
-                $"The store in '{_directory}' has applied entry {Keyspace.AppliedIndex}, but the log ends at {Log.LastIndex}: part of the folder was lost. "
+                $"The store in '{_directory}' has applied entry {Keyspace.AppliedIndex}, but the log ends at "
+                    + $"{Log.LastIndex}: part of the directory was lost. "
                 + FolderChecks.RemedyForLoss);
         }
 
@@ -255,7 +259,8 @@ internal sealed class NodeFiles : IDisposable
         {
             // It is written only once the entries are durable (R58); but for the first one, which may be torn off while there is no member yet.
             throw new DataFolderException(
-                $"The log in '{_directory}' says that entry {hard.Commit} is committed, but ends at {Log.LastIndex}: part of the folder was lost. "
+                $"The log in '{_directory}' says that entry {hard.Commit} is committed, but ends at {Log.LastIndex}: "
+                    + "part of the directory was lost. "
                 + FolderChecks.RemedyForLoss);
         }
 
@@ -366,7 +371,8 @@ internal sealed class NodeFiles : IDisposable
         FolderIdentity? identity = IdentityFile.Read(disk, directory);
         if (identity is null && disk.FileExists(SnapshotFile.UnfinishedPath(directory)))
         {
-            throw new DataFolderException($"A snapshot was to be restored to '{directory}', and that did not come to its end. Empty the folder, and restore it again.");
+            throw new DataFolderException($"A snapshot restore to '{directory}' was interrupted. Empty the directory, "
+                + "and restore it again.");
         }
 
         if (identity is null)
@@ -376,7 +382,7 @@ internal sealed class NodeFiles : IDisposable
             if (disk.FileExists(StorePath(directory)) || (disk.DirectoryExists(log) && disk.ListFiles(log).Count > 0))
             {
                 throw new DataFolderException(
-                    $"'{directory}' has a store or a log but no identity: part of the folder was lost. "
+                    $"'{directory}' has a store or a log but no identity: part of the directory was lost. "
                     + FolderChecks.RemedyForLoss);
             }
 

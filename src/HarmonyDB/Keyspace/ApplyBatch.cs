@@ -491,7 +491,8 @@ internal sealed class ApplyBatch : IDisposable
         ObjectDisposedException.ThrowIf(_state == BatchState.Disposed, this);
         if (_state != BatchState.Open)
         {
-            throw new InvalidOperationException($"The batch takes no more entries: it is {(_state == BatchState.Failed ? "broken" : "committed")}.");
+            throw new InvalidOperationException("The batch accepts no more entries: it is "
+                + $"{(_state == BatchState.Failed ? "broken" : "committed")}.");
         }
     }
 }

@@ -92,5 +92,6 @@ internal static class CommandBatchDecoder
         }
     }
 
-    private static string? Problem(TxnRuleProblem? problem) => problem is null ? null : $"with an operation that cannot be: {problem}";
+    private static string? Problem(TxnRuleProblem? problem) => problem is null ? null :
+        $"with an invalid operation: {problem}";
 }

@@ -248,7 +248,7 @@ internal sealed class KeyspaceWriter
             // Deleting the key detaches it, so the next one becomes the first.
             deleted += DeleteKey(key[..length], previous: null) == 1
                 ? 1
-                : throw new KeyspaceCorruptException($"Lease {lease:x} has a key that is not there.");
+                : throw new KeyspaceCorruptException($"Lease {lease:x} has a key that does not exist.");
         }
 
         _leases.Remove(lease);

@@ -23,14 +23,16 @@ internal static class CommandRefusals
     /// <summary>The exception for a command that was refused for a lease that is not there, or is already; null when it was not.</summary>
     public static LeaseException? ForLease(Command command, CommandResult result) => result.Refusal switch
     {
-        CommandRefusal.LeaseExists => new LeaseException(LeaseRefusal.AlreadyExists, $"There is a lease {command.LeaseGrant?.Id:x} already."),
+        CommandRefusal.LeaseExists => new LeaseException(LeaseRefusal.AlreadyExists,
+            $"Lease {command.LeaseGrant?.Id:x} already exists."),
         CommandRefusal.LeaseNotFound => LeaseNotFound(command.LeaseRevoke?.Id ?? command.Put?.Lease ?? 0),
         _ => null,
     };
 
     /// <summary>The exception for a lease that is not there; 0 for one that is not known.</summary>
     public static LeaseException LeaseNotFound(long id) => new(
-        LeaseRefusal.NotFound, id == 0 ? "A lease that the request names is not there: it ended, or never was." : $"There is no lease {id:x}: it ended, or never was.");
+        LeaseRefusal.NotFound, id == 0 ? "A lease that the request names has ended or never existed." :
+            $"There is no lease {id:x}: it has ended or never existed.");
 
     /// <summary>Throws if the command was refused.</summary>
     /// <param name="result">What applying gave.</param>
@@ -47,9 +49,11 @@ internal static class CommandRefusals
             case CommandRefusal.FutureRevision:
                 throw new FutureRevisionException(revision, result.Revision);
             case CommandRefusal.KeyNotFound:
-                throw new InvalidRequestException(InvalidRequestReason.KeyNotFound, "There is no such key, whose value or lease could be kept.");
+                throw new InvalidRequestException(InvalidRequestReason.KeyNotFound,
+                    "The key does not exist, so its value or lease cannot be kept.");
             default:
-                throw new InvalidRequestException(InvalidRequestReason.Malformed, "The lease is not there, or is already.");
+                throw new InvalidRequestException(InvalidRequestReason.Malformed,
+                    "The lease does not exist, or already exists.");
         }
     }
 }

@@ -62,7 +62,8 @@ internal static class MemberChangeCodec
             ForwardedChangeMessage.Types.Kind.Update => new UpdateMember(member, wire.RaftAddress),
             ForwardedChangeMessage.Types.Kind.FinalizeUpgrade => new FinalizeUpgrade(),
             ForwardedChangeMessage.Types.Kind.TransferLeadership => new TransferLeadership(member),
-            _ => throw new MalformedMessageException($"A change of the members is of kind {(int)wire.Kind}, which this version does not know."),
+            _ => throw new MalformedMessageException($"A membership change is of kind {(int)wire.Kind}, which this "
+                + "version does not know."),
         };
         return new ForwardedChange(wire.ClusterId, wire.ChangeId, change);
     }

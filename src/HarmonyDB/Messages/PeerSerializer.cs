@@ -61,7 +61,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         LeaseAnswers => LeaseAnswersManifest,
         ClientFrames => ClientFramesManifest,
         MemberFrames => MemberFramesManifest,
-        _ => throw new ArgumentException($"{o.GetType().Name} does not travel between nodes.", nameof(o)),
+        _ => throw new ArgumentException($"{o.GetType().Name} is not a peer message.", nameof(o)),
     };
 
     /// <inheritdoc/>
@@ -106,7 +106,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         LeaseQuestions questions => LeaseCodec.ToWire(questions),
         LeaseAnswers answers => LeaseCodec.ToWire(answers),
         ClientFrames or MemberFrames => (IMessage)obj,
-        _ => throw new ArgumentException($"{obj.GetType().Name} does not travel between nodes.", nameof(obj)),
+        _ => throw new ArgumentException($"{obj.GetType().Name} is not a peer message.", nameof(obj)),
     });
 
     private static object Decode(byte[] bytes, string manifest) => manifest switch

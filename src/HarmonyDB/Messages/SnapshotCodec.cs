@@ -35,7 +35,7 @@ internal static class SnapshotCodec
         new MemberId(wire.To),
         new Term(wire.Term),
         wire.TransferId,
-        FromWire(wire.Snapshot ?? throw new MalformedMessageException("A part of a snapshot does not say of which.")),
+        FromWire(wire.Snapshot ?? throw new MalformedMessageException("A snapshot chunk does not name its snapshot.")),
         Length(wire.Offset),
         wire.Data.Memory,
         wire.Checksum,
@@ -57,7 +57,8 @@ internal static class SnapshotCodec
     public static SnapshotAnswer FromWire(SnapshotAnswerMessage wire) => Enum.IsDefined(wire.Status)
         ? new SnapshotAnswer(
             wire.ClusterId, new MemberId(wire.From), new MemberId(wire.To), wire.TransferId, Length(wire.ReceivedBytes), (SnapshotStatus)wire.Status)
-        : throw new MalformedMessageException($"The answer to a snapshot has status {wire.Status}, which this version does not know.");
+        : throw new MalformedMessageException($"The response to a snapshot has status {wire.Status}, which this "
+            + "version does not know.");
 
     private static SnapshotMetadata FromWire(SnapshotNameMessage wire) => new(
         new LogIndex(wire.Index),

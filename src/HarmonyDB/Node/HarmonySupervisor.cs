@@ -97,7 +97,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
     // All children have stopped by now: nobody uses the files any more. One that failed while it was asked to stop has failed all the same.
     /// <inheritdoc/>
     protected override void PostStop() => _parts.Stopped(_failure is not null && !_failed
-        ? new NodeStopReason($"A part failed while the node was stopping: {_failure.Message}", true, _failure)
+        ? new NodeStopReason($"A child actor failed while the node was stopping: {_failure.Message}", true, _failure)
         : new NodeStopReason(_reason, _failed, _failure));
 
     private void Failed(PartFailed failed)
@@ -137,7 +137,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
     {
         string reason = TextOf(_anewFor!);
         (_anewFor, _failure) = (null, failure);
-        Fail($"{reason} The store could not be made anew: {failure.Message}");
+        Fail($"{reason} The store could not be rebuilt: {failure.Message}");
     }
 
     private static string TextOf(PartFailed failed) => $"{failed.Reason}: {failed.Failure.Message}";

@@ -90,7 +90,7 @@ internal sealed class LeaseAdministration
         }
         catch (AskTimeoutException e)
         {
-            throw new RequestTimeoutException($"The node did not answer in time: {e.Message}");
+            throw new RequestTimeoutException($"The node did not respond in time: {e.Message}");
         }
 
         return reply.Failure is not null ? throw (reply.Failure is NodeStoppedException ? incarnation.IsOver(reply.Failure) : reply.Failure) : reply.Answer.Outcome == LeaseOutcome.Found ? reply.Answer : throw CommandRefusals.LeaseNotFound(id);

@@ -163,7 +163,7 @@ internal sealed class LocalNode
                 Incarnation.Stop();
                 if (!await _supervisor.GracefulStop(timeout, new StopParts()).WaitAsync(timeout).ConfigureAwait(false) && !Completion.IsCompleted)
                 {
-                    throw new TimeoutException("Its parts have not stopped.");
+                    throw new TimeoutException("Its actors have not stopped.");
                 }
             }
 
@@ -272,7 +272,8 @@ internal sealed class LocalNode
         }
         catch (TooManyReadersException)
         {
-            throw new Client.TooManyRequestsException($"{Settings.Store.ReadersMaximum} reads are under way on this node already (harmony.store.max-readers).");
+            throw new Client.TooManyRequestsException($"{Settings.Store.ReadersMaximum} reads are in progress on this "
+                + "node already (harmony.store.max-readers).");
         }
         catch (StoreDamagedException e)
         {
@@ -292,9 +293,10 @@ internal sealed class LocalNode
             return incarnation.IsOver(damage);
         }
 
-        string finding = damage.IsUnreadable ? "cannot be read" : "is damaged";
+        string finding = damage.IsUnreadable ? "cannot be read" : "is corrupt";
         _supervisor.Tell(new PartFailed($"The store {finding}", damage));
-        return new Client.NodeStoppedException($"The node stops, its store {finding}: {damage.Message}", damage);
+        return new Client.NodeStoppedException($"The node is stopping because its store {finding}: "
+            + $"{damage.Message}", damage);
     }
 
     /// <summary>Waits until a read of the local store has the requested consistency.</summary>
@@ -493,8 +495,9 @@ internal sealed class LocalNode
         TimeSpan now = Clock();
         if (_begunAnewAt is { } before && now - before < interval)
         {
-            return $" That was so {(now - before).TotalMinutes:F0} minutes ago already, and the store was made anew then. Look for a fault of this machine's memory or disk before "
-                + "the node is started again (harmony.recovery.refetch-interval).";
+            return $" The same happened {(now - before).TotalMinutes:F0} minutes ago, and the store was rebuilt then. "
+                + "Check this machine's memory and disk before you restart the node "
+                + "(harmony.recovery.refetch-interval).";
         }
 
         (_begunAnewAt, _divergence) = (now, failure);
@@ -522,7 +525,7 @@ internal sealed class LocalNode
         ulong servesFrom = Math.Max(_ending.ServesFrom, ended.Keyspace.AppliedIndex);
         Gateway.Requeue();
         ended.Dispose();
-        _ending.End(new Client.NodeStoppedException("The node has begun anew."));
+        _ending.End(new Client.NodeStoppedException("The node has restarted in-process."));
         _ending = null;
 
         // Not sooner: a checkpoint may have been under way until the store was disposed.
@@ -558,7 +561,7 @@ internal sealed class LocalNode
         NodeFiles? files = (_ending ?? _incarnation).OpenFiles;
         if (!reason.Failed && _reopening.Exception?.GetBaseException() is { } problem)
         {
-            reason = new NodeStopReason($"The store could not be made anew: {problem.Message}", true, problem);
+            reason = new NodeStopReason($"The store could not be rebuilt: {problem.Message}", true, problem);
         }
 
         try
@@ -575,14 +578,15 @@ internal sealed class LocalNode
         }
         catch (IOException e)
         {
-            reason = new NodeStopReason($"Closing the data folder failed: {e.Message}", true, e);
+            reason = new NodeStopReason($"Closing the data directory failed: {e.Message}", true, e);
         }
         finally
         {
             files?.Dispose();
             reason = reason.Failed || !IsDowned
                 ? reason
-                : new NodeStopReason("Akka.Cluster has ended this ActorSystem, as it does when a node is cut off from the majority, or finds no cluster to join.", true);
+                : new NodeStopReason("Akka.Cluster has terminated this ActorSystem: the node was partitioned from the "
+                    + "majority, or found no cluster to join.", true);
             _completion.TrySetResult(reason);
             var stopped = new Client.NodeStoppedException(reason.Reason, reason.Failure);
             Gateway.Stop(stopped);

@@ -95,7 +95,8 @@ internal sealed class MemberAdministration
     {
         if (_node.View is { IsLeader: true, Configuration: { } configuration } && configuration.Members.Count(m => !m.IsLearner) == 1)
         {
-            throw new MembershipException(MembershipRefusal.BadTransferTarget, "This node is the only voter: there is nobody to lead instead. Add a member first.");
+            throw new MembershipException(MembershipRefusal.BadTransferTarget,
+                "This node is the only voter, so no other can lead. Add a member first.");
         }
 
         ChangeAnswer answer = await AskAsync(_node.Incarnation, timeout => new SubmitTransfer(new MemberId(memberId), timeout), cancellationToken).ConfigureAwait(false);
@@ -103,8 +104,11 @@ internal sealed class MemberAdministration
         {
             throw answer.Outcome switch
             {
-                ChangeOutcome.NotTaken => new MembershipException(MembershipRefusal.NotLeader, "This node does not lead; only the leader can hand leadership over. Ask it."),
-                ChangeOutcome.Busy => new MembershipException(MembershipRefusal.TransferTimedOut, "The member was not ready to take over in time; this node leads on."),
+                ChangeOutcome.NotTaken => new MembershipException(MembershipRefusal.NotLeader,
+                    "This node is not the leader, and only the leader can transfer leadership. Send the request to "
+                    + "the leader."),
+                ChangeOutcome.Busy => new MembershipException(MembershipRefusal.TransferTimedOut,
+                    "The member did not catch up in time; this node remains the leader."),
                 _ => Failure(answer, null),
             };
         }
@@ -112,22 +116,30 @@ internal sealed class MemberAdministration
 
     private static HarmonyException Failure(ChangeAnswer answer, MemberChange? change) => answer.Outcome switch
     {
-        ChangeOutcome.NotTaken => new RequestTimeoutException("No leader took the change before the deadline. Nothing happened."),
-        ChangeOutcome.Busy => new MembershipException(MembershipRefusal.Busy, "Another change of the members is under way. Nothing happened; try again in a moment."),
+        ChangeOutcome.NotTaken => new RequestTimeoutException(
+            "No leader accepted the change before the deadline. Nothing was changed."),
+        ChangeOutcome.Busy => new MembershipException(MembershipRefusal.Busy,
+            "Another membership change is in progress. Nothing was changed; try again in a moment."),
         ChangeOutcome.NotFound => new MembershipException(MembershipRefusal.NotFound, $"There is no member {answer.Member}; see: harmony member list."),
         ChangeOutcome.AddressTaken => new MembershipException(MembershipRefusal.AddressTaken, $"Another member has this address already: {change}."),
-        ChangeOutcome.NotLearner => new MembershipException(MembershipRefusal.NotLearner, $"Member {answer.Member} has a vote already; only a learner can be promoted."),
+        ChangeOutcome.NotLearner => new MembershipException(MembershipRefusal.NotLearner,
+            $"Member {answer.Member} is already a voter; only a learner can be promoted."),
         ChangeOutcome.NotCaughtUp => new MembershipException(
             MembershipRefusal.NotCaughtUp, $"Member {answer.Member} has not caught up with the leader yet, or its node was never started. Try again when it has."),
         ChangeOutcome.TooFewVoters => new MembershipException(
-            MembershipRefusal.TooFewVoters, "Too few of the voters that would remain are there to decide anything. Bring one back, or add and promote one, first."),
+            MembershipRefusal.TooFewVoters, "Too few of the remaining voters are up to form a quorum. Bring one back, "
+                + "or add and promote one, first."),
         ChangeOutcome.MembersTooOld => new ClusterVersionException(
-            "The cluster version stays: the leader has not heard lately from every member that it supports a newer "
-            + "one. Start or remove the members that are down (harmony member list)."),
-        ChangeOutcome.TooManyMembers => new MembershipException(MembershipRefusal.TooManyMembers, "The cluster has as many members as it can have. Remove one first."),
-        ChangeOutcome.BadTransferTarget => new MembershipException(MembershipRefusal.BadTransferTarget, $"Member {answer.Member} cannot lead: it is no voter of this cluster."),
-        ChangeOutcome.TransferTimedOut => new MembershipException(MembershipRefusal.TransferTimedOut, "The member did not take over in time; this node leads on."),
-        _ => new OutcomeUnknownException("The leader fell, or did not answer before the deadline, after it was given the change: it may or may not have happened. List the members to find out."),
+            "The cluster version is unchanged: not every member has recently reported that it supports a newer one. "
+                + "Start or remove the members that are down (harmony member list)."),
+        ChangeOutcome.TooManyMembers => new MembershipException(MembershipRefusal.TooManyMembers,
+            "The cluster has the maximum number of members. Remove one first."),
+        ChangeOutcome.BadTransferTarget => new MembershipException(MembershipRefusal.BadTransferTarget,
+            $"Member {answer.Member} cannot lead: it is not a voter of this cluster."),
+        ChangeOutcome.TransferTimedOut => new MembershipException(MembershipRefusal.TransferTimedOut,
+            "The member did not take over in time; this node remains the leader."),
+        _ => new OutcomeUnknownException("The leader failed or did not respond after it received the change: it may "
+            + "or may not have happened. List the members to find out."),
     };
 
     private async Task<ChangeAnswer> AskAsync(NodeIncarnation incarnation, Func<TimeSpan, object> question, CancellationToken cancellationToken)
@@ -140,11 +152,13 @@ internal sealed class MemberAdministration
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new OutcomeUnknownException("The node stopped while the change was under way: it may or may not have happened. List the members to find out.");
+            throw new OutcomeUnknownException("The node stopped while the change was in progress: it may or may not "
+                + "have happened. List the members to find out.");
         }
         catch (AskTimeoutException)
         {
-            throw new OutcomeUnknownException("The node did not answer in time: the change may or may not have happened. List the members to find out.");
+            throw new OutcomeUnknownException("The node did not respond in time: the change may or may not have "
+                + "happened. List the members to find out.");
         }
     }
 }

@@ -142,11 +142,11 @@ internal sealed class NodeMaintenance
             }
             catch (AskTimeoutException e)
             {
-                throw new NodeTimeoutException($"The node's disk did not answer in time: {e.Message}", e);
+                throw new NodeTimeoutException($"The node's disk did not respond in time: {e.Message}", e);
             }
 
             CompactionProgress progress = step.Progress
-                ?? throw new DiskSpaceException("The disk is full: even moving pages inside the file takes some space.");
+                ?? throw new DiskSpaceException("The disk is full, and defragmenting needs some free space.");
             moved += progress.MovedPages;
             idle = progress.MovedPages > 0 ? 0 : progress.IsInPass ? idle : idle + 1;
             if (progress.IsFinished || idle >= IdleStepsMax)
@@ -168,7 +168,7 @@ internal sealed class NodeMaintenance
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && patience.IsCancellationRequested)
         {
-            throw new NodeTimeoutException("Nothing of the snapshot was taken for longer than harmony.snapshot.pin-timeout.");
+            throw new NodeTimeoutException("The snapshot was not read for longer than harmony.snapshot.pin-timeout.");
         }
         catch (OperationCanceledException)
         {
@@ -227,7 +227,8 @@ internal sealed class NodeMaintenance
         if (Interlocked.Increment(ref _scans) > ScansMax)
         {
             Interlocked.Decrement(ref _scans);
-            throw new TooManyRequestsException($"{ScansMax} snapshots or hashes are under way on this node; that is as many as it makes at a time.");
+            throw new TooManyRequestsException($"{ScansMax} snapshots or hashes are in progress on this node, which is "
+                + "the limit. Retry later.");
         }
 
         return new Turn(this);

@@ -134,7 +134,7 @@ internal static class NodeRequirements
             && !Akka.Cluster.Cluster.Get(system).SelfRoles.Contains(settings.Discovery.Role))
         {
             yield return $"harmony.cluster.role is \"{settings.Discovery.Role}\", which is not among this node's "
-                + "akka.cluster.roles. Add it: nodes without it are no members.";
+                + "akka.cluster.roles. Add it: nodes without it cannot be members.";
         }
 
         Address own = system.Provider.DefaultAddress;

@@ -121,7 +121,7 @@ internal sealed class TlsTransport : Transport
             // An outbound connection names its peer by an Akka address, an inbound one by its socket's endpoint.
             string? dialedHost = peer.Contains("://", StringComparison.Ordinal) ? new Uri(peer).DnsSafeHost : null;
             string? problem = certificate is null
-                ? "it shows no certificate"
+                ? "it presents no certificate"
                 : trust.FindProblem(certificate, chain?.ChainPolicy.ExtraStore ?? [], dialedHost);
             if (problem is not null)
             {

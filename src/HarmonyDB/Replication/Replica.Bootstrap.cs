@@ -30,7 +30,9 @@ internal sealed partial class Replica
         if (_identity.Replaces == default && _adopted is null && _bootstrap.TryCreate(_identity) is { } created)
         {
             Adopt(new HelloResponse(_identity, created, ""));
-            _effects.Add(new NoticeEffect(NoticeKind.Membership, false, $"All {created.Members.Count} listed members are blank: creating cluster {created.ClusterId:x16}."));
+            _effects.Add(new NoticeEffect(NoticeKind.Membership, false,
+                $"All {created.Members.Count} listed members are uninitialized: bootstrapping cluster "
+                + $"{created.ClusterId:x16}."));
         }
     }
 

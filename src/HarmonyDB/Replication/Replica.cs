@@ -291,7 +291,8 @@ internal sealed partial class Replica
             // What makes this folder a member is in the log; now the folder may say so.
             if (_adopted?.Configuration is not { } configuration || number != InitialMembership.AppendNumber)
             {
-                throw new InvalidOperationException($"Append {number} was reported, but only the birth entry is appended before there is a cluster.");
+                throw new InvalidOperationException($"Append {number} was reported, but only the bootstrap entry is "
+                    + "appended before there is a cluster.");
             }
 
             ClusterMember self = configuration.Find(_identity.BirthId)!;

@@ -91,7 +91,8 @@ internal static class CommandLimits
     {
         if (TxnRules.IsTooDeep(txn))
         {
-            return new InvalidRequestException(InvalidRequestReason.Malformed, $"More than {TxnRules.LevelsMaximum} transactions are inside one another.");
+            return new InvalidRequestException(InvalidRequestReason.Malformed,
+                $"More than {TxnRules.LevelsMaximum} transactions are nested.");
         }
 
         int operations = TxnRules.Operations(txn);
@@ -111,22 +112,27 @@ internal static class CommandLimits
     private static InvalidRequestException? RuleProblem(TxnRuleProblem? problem) => problem switch
     {
         null => null,
-        TxnRuleProblem.ValueProvided => new(InvalidRequestReason.ValueProvided, "The put keeps the key's value and gives another."),
-        TxnRuleProblem.LeaseProvided => new(InvalidRequestReason.LeaseProvided, "The put keeps the key's lease and gives another."),
-        TxnRuleProblem.InvalidSortOption => new(InvalidRequestReason.InvalidSortOption, "The sort order or the sort target is none."),
-        _ => new(InvalidRequestReason.Malformed, "The transaction has a comparison or an operation that is none."),
+        TxnRuleProblem.ValueProvided => new(InvalidRequestReason.ValueProvided,
+            "The put has both a value and ignore_value."),
+        TxnRuleProblem.LeaseProvided => new(InvalidRequestReason.LeaseProvided,
+            "The put has both a lease and ignore_lease."),
+        TxnRuleProblem.InvalidSortOption => new(InvalidRequestReason.InvalidSortOption,
+            "The sort order or the sort target is invalid."),
+        _ => new(InvalidRequestReason.Malformed, "The transaction has an invalid comparison or operation."),
     };
 
     private static InvalidRequestException? LeaseProblem(Command command)
     {
         if (command.OperationCase == Command.OperationOneofCase.LeaseRevoke)
         {
-            return command.LeaseRevoke.Id == 0 ? new InvalidRequestException(InvalidRequestReason.Malformed, "No lease has the id 0.") : null;
+            return command.LeaseRevoke.Id == 0 ? new InvalidRequestException(InvalidRequestReason.Malformed,
+                "A lease id cannot be 0.") : null;
         }
 
         LeaseGrantCommand grant = command.LeaseGrant;
         return grant.Id != 0 && grant.TimeToLive is >= 1 and <= KeyspaceLayout.LeaseSecondsMax
             ? null
-            : new InvalidRequestException(InvalidRequestReason.Malformed, $"Lease {grant.Id:x} is to live {grant.TimeToLive} s.");
+            : new InvalidRequestException(InvalidRequestReason.Malformed,
+                $"Lease {grant.Id:x} has an invalid TTL of {grant.TimeToLive} s.");
     }
 }

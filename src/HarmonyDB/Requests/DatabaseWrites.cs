@@ -87,8 +87,8 @@ internal sealed class DatabaseWrites
         catch (HarmonyException e)
         {
             throw new OutcomeUnknownException(
-                $"Revision {request.Revision} is compacted, and need not be again. Not all of its space is free yet; "
-                + "later writes do the rest.",
+                $"Revision {request.Revision} is compacted; do not repeat the request. Not all of its space is free "
+                    + "yet; later writes free the rest.",
                 e);
         }
 
@@ -103,7 +103,7 @@ internal sealed class DatabaseWrites
         {
             throw new LeaseException(
                 LeaseRefusal.TimeToLiveTooLong,
-                $"A lease can live {KeyspaceLayout.LeaseSecondsMax} s at most, not {seconds} s.");
+                $"A lease's TTL is at most {KeyspaceLayout.LeaseSecondsMax} s, not {seconds} s.");
         }
 
         // As in etcd: a holder must be able to renew it across an election.

@@ -429,7 +429,8 @@ internal sealed class PendingWrites
             {
                 _waitingBytes -= command.Bytes;
                 waiting.Remove(node);
-                Fail(command, command.HandedOver > 0 ? WriteOutcomes.Unknown() : new RequestTimeoutException("No leader took the write before its deadline. Nothing was written."));
+                Fail(command, command.HandedOver > 0 ? WriteOutcomes.Unknown() : new RequestTimeoutException(
+                    "No leader accepted the write before its deadline. Nothing was written."));
             }
 
             node = next;

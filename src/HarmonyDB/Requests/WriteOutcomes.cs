@@ -12,11 +12,13 @@ internal static class WriteOutcomes
 
     /// <summary>A leader had it, and nobody knows what became of it.</summary>
     public static OutcomeUnknownException Unknown() => new(
-        "The leader fell, or did not answer before the deadline, after it was given the write: it may or may not have happened. Read to find out.");
+        "The leader failed or did not respond after it received the write: it may or may not have happened. Read to "
+            + "find out.");
 
     /// <summary>It was tried more than once, and what an earlier time did is not remembered any more.</summary>
     public static OutcomeUnknownException Expired() => new(
-        "The leader fell, or did not answer, after it was given the write, and the session that it belongs to is gone: it may or may not have happened. Read to find out.");
+        "The leader failed or did not respond after it received the write, and the write's session has expired: it "
+            + "may or may not have happened. Read to find out.");
 
     /// <summary>The node has no usable store yet.</summary>
     public static RequestTimeoutException NotServing() => new(
@@ -29,11 +31,13 @@ internal static class WriteOutcomes
     /// <summary>A batch was not applied.</summary>
     public static HarmonyException Failure(BatchOutcome outcome) => outcome switch
     {
-        BatchOutcome.Overloaded => new TooManyRequestsException("The leader holds too much that is not committed or not applied yet. Nothing was written; try again in a moment."),
+        BatchOutcome.Overloaded => new TooManyRequestsException(
+            "The leader has too many uncommitted or unapplied entries. Nothing was written; try again in a moment."),
         BatchOutcome.DiskFull => new DiskSpaceException(
             "The leader's disk is full. Nothing was written. Compact and defragment, or add space, then retry."),
         BatchOutcome.Invalid => new InvalidRequestException(InvalidRequestReason.Malformed,
-            "The leader does not take the request: its harmony.limits are lower than this node's, or its version is older. Its log says what is wrong. Nothing was written."),
+            "The leader rejected the request: its harmony.limits are lower than this node's, or its version is older. "
+                + "Its log has the reason. Nothing was written."),
         _ => Unknown(),
     };
 
@@ -57,5 +61,7 @@ internal static class WriteOutcomes
     }
 
     private static OutcomeUnknownException LeftOut(CommandResult result) => new(
-        $"The write was applied at revision {result.Revision}, but what it replaced or read is too large to be held, to travel from the leader, or to be kept for a second answer. Ask the leader itself, or for less.");
+        $"The write was applied at revision {result.Revision}, but the values that it replaced or read are too large "
+            + "to hold, to forward from the leader, or to cache for a retry. Send the request to the leader, or ask "
+            + "for less.");
 }

@@ -74,7 +74,8 @@ internal sealed class DiskStallMeter : IDisposable
         if (took >= _threshold)
         {
             _log.Metrics.Stalled(_part, took);
-            _log.DiskStalled(what, took.TotalSeconds, _part == DiskPart.Log ? "A leader whose disk stands still hands over." : "The log was not shortened meanwhile.");
+            _log.DiskStalled(what, took.TotalSeconds, _part == DiskPart.Log ?
+                "A leader whose disk stalls transfers leadership." : "The log was not compacted meanwhile.");
         }
 
         return took;
@@ -122,7 +123,8 @@ internal sealed class DiskStallMeter : IDisposable
             }
 
             _log.DiskStalls(
-                _underWay, _threshold.TotalSeconds, _part == DiskPart.Log ? "Nothing is acknowledged meanwhile." : "The log is not shortened meanwhile.");
+                _underWay, _threshold.TotalSeconds, _part == DiskPart.Log ? "Nothing is acknowledged meanwhile." :
+                    "The log is not compacted meanwhile.");
         }
     }
 }

@@ -70,7 +70,8 @@ internal sealed partial class NodeLog
     /// <summary>More authorities than a cluster's own can make somebody a peer.</summary>
     [LoggerMessage(
         EventId = 24, Level = LogLevel.Warning,
-        Message = "Whoever has a certificate of any of the {Authorities} authorities that this process trusts can be a peer. Let it trust none but the cluster's own.")]
+        Message = "This process trusts {Authorities} CAs, and a certificate from any of them is accepted as a peer. "
+            + "Trust only the cluster's own CA, or use harmony.peer.tls.")]
     public partial void TrustsMany(int authorities);
 
     /// <summary>Akka.Remote answers through connections that peers have opened.</summary>
@@ -82,7 +83,8 @@ internal sealed partial class NodeLog
     /// <summary>The daily reading of the whole store found what may not be there the next time.</summary>
     [LoggerMessage(
         EventId = 25, Level = LogLevel.Warning,
-        Message = "After entry {Index} the store's content hashes to {Computed}, and its record says {Recorded}. It is read once more. If it is right then, look for a fault of this machine's memory.")]
+        Message = "After entry {Index} the store's content hashes to {Computed}, and its record says {Recorded}. The "
+            + "store is scanned again; if it matches then, check this machine's memory.")]
     public partial void ContentDoubted(ulong index, string computed, string recorded);
 
     /// <summary>The node stops by itself.</summary>
@@ -96,28 +98,30 @@ internal sealed partial class NodeLog
     /// <summary>A write or flush took longer than <c>harmony.log.stall-threshold</c>.</summary>
     [LoggerMessage(
         EventId = 3, Level = LogLevel.Warning,
-        Message = "The disk stalled: a {Operation} took {Seconds:F3} s. {Consequence} Look at what else uses the disk.")]
+        Message = "The disk stalled: a {Operation} took {Seconds:F3} s. {Consequence} Check what else uses the disk.")]
     public partial void DiskStalled(string operation, double seconds, string consequence);
 
     /// <summary>The same while it lasts.</summary>
     [LoggerMessage(
         EventId = 4, Level = LogLevel.Warning,
-        Message = "The disk stalls: a {Operation} has lasted for {Seconds:F3} s and goes on. {Consequence}")]
+        Message = "The disk is stalling: a {Operation} has lasted for {Seconds:F3} s and is still in progress. "
+            + "{Consequence}")]
     public partial void DiskStalls(string operation, double seconds, string consequence);
 
     /// <summary>RaftActor's timer rang so late that it may explain an election.</summary>
     [LoggerMessage(
         EventId = 5, Level = LogLevel.Warning,
-        Message = "The timer of the raft actor rang {LateMilliseconds:F0} ms late. Since it rang before, the collector paused for {CollectorPauseMilliseconds:F0} ms, "
-            + "and the thread waited {RunDelayMilliseconds:F0} ms for a processor.")]
+        Message = "The Raft tick fired {LateMilliseconds:F0} ms late. Since the previous tick, the GC paused for "
+            + "{CollectorPauseMilliseconds:F0} ms, and the thread waited {RunDelayMilliseconds:F0} ms for a CPU.")]
     public partial void TimerLate(double lateMilliseconds, double collectorPauseMilliseconds, double runDelayMilliseconds);
 
     /// <summary>Another node forwarded a batch that breaks a limit.</summary>
-    [LoggerMessage(EventId = 6, Level = LogLevel.Warning, Message = "Refusing a batch from {Peer}: {Problem}")]
+    [LoggerMessage(EventId = 6, Level = LogLevel.Warning, Message = "Rejecting a batch from {Peer}: {Problem}")]
     public partial void BatchRefused(ActorPath peer, string problem);
 
     /// <summary>Another node asks this leader for a change of the members.</summary>
-    [LoggerMessage(EventId = 7, Level = LogLevel.Information, Message = "A change of the members comes from {Peer}: {Change}")]
+    [LoggerMessage(EventId = 7, Level = LogLevel.Information, Message =
+        "Membership change forwarded by {Peer}: {Change}")]
     public partial void ChangeForwarded(Address peer, MemberChange change);
 
     /// <summary>The members follow Akka.Cluster: one change is made.</summary>
@@ -170,8 +174,8 @@ internal sealed partial class NodeLog
     /// <summary>A write failed after longer than <c>harmony.slow-operation-threshold</c>.</summary>
     [LoggerMessage(
         EventId = 22, Level = LogLevel.Warning,
-        Message = "Slow write: {Operation} failed after {TotalMilliseconds:F0} ms. Leaders that had it and did not say what became of it: {HandedOver}. "
-            + "Key of {KeyBytes} bytes, {Bytes} bytes in all. Others as slow: {Others}.")]
+        Message = "Slow write: {Operation} failed after {TotalMilliseconds:F0} ms. Leaders that received it and did "
+            + "not respond: {HandedOver}. Key of {KeyBytes} bytes, {Bytes} bytes in all. Others as slow: {Others}.")]
     public partial void SlowFailedWrite(string operation, double totalMilliseconds, int handedOver, int keyBytes, long bytes, int others);
 
     /// <summary>A linearizable read was given up after longer than <c>harmony.slow-operation-threshold</c>.</summary>
@@ -179,7 +183,8 @@ internal sealed partial class NodeLog
     public partial void SlowFailedRead(double totalMilliseconds, int others);
 
     /// <summary>The node's state was not that of the others: it makes its store anew.</summary>
-    [LoggerMessage(EventId = 21, Level = LogLevel.Error, Message = "The node serves nothing until it has made its store anew: {Reason}")]
+    [LoggerMessage(EventId = 21, Level = LogLevel.Error, Message =
+        "The node is rebuilding its store and serves nothing meanwhile: {Reason}")]
     public partial void Rebuilding(string reason);
 
     /// <summary>The store is running out of room, and most of it is history.</summary>

@@ -31,6 +31,6 @@ internal sealed partial record LateTick(TimeSpan Late, TimeSpan CollectorPauses,
     private static TimeSpan Milliseconds(Match match, string group) =>
         TimeSpan.FromMilliseconds(double.Parse(match.Groups[group].Value, CultureInfo.InvariantCulture));
 
-    [GeneratedRegex(@"rang (?<late>\d+) ms late\..* paused for (?<paused>\d+) ms, .* waited (?<waited>\d+) ms")]
+    [GeneratedRegex(@"fired (?<late>\d+) ms late\..* paused for (?<paused>\d+) ms, .* waited (?<waited>\d+) ms")]
     private static partial Regex Notice();
 }

@@ -128,7 +128,7 @@ public sealed class SlowDiskTests : RaftScenario
         using var meter = new DiskStallMeter(new NodeLog(new AkkaLogger(Akka.Event.Logging.GetLogger(Sys, this))), DiskPart.Log, TimeSpan.FromMilliseconds(20), TimeProvider.System);
         using var over = new ManualResetEventSlim();
         Task flush = Task.CompletedTask;
-        EventFilter.Warning(contains: "The disk stalls: a flush of the log has lasted for 0.020 s")
+        EventFilter.Warning(contains: "The disk is stalling: a flush of the log has lasted for 0.020 s")
             .ExpectOne(() => flush = Task.Run(() => meter.TimeFlush("flush of the log", over.Wait)));
         Assert.False(flush.IsCompleted);
         EventFilter.Warning(contains: "The disk stalled: a flush of the log took").ExpectOne(() =>

@@ -47,7 +47,7 @@ public sealed class DamageTests
             Assert.Equal((0ul, 0ul, 0ul), (restore.HardState.Term.Value, restore.LastIndex.Value, restore.Applied.Value));
         }
 
-        Assert.Contains(told, t => t.Contains("is damaged at byte 4096", StringComparison.Ordinal) && t.Contains(QuarantineDirectory, StringComparison.Ordinal));
+        Assert.Contains(told, t => t.Contains("is corrupt at byte 4096", StringComparison.Ordinal) && t.Contains(QuarantineDirectory, StringComparison.Ordinal));
         string[] kept = [.. disk.ListFiles(QuarantineDirectory).Select(name => $"{QuarantineDirectory}/{name}")];
         Assert.Equal(log, Read(disk, kept.Single(f => f.EndsWith(".log", StringComparison.Ordinal))));
         Assert.Equal(store, Read(disk, $"{QuarantineDirectory}/1-store.hdb"));
@@ -93,12 +93,12 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Member(5, others: Others);
         DamageLog(disk);
-        AssertRefusedUnchanged(disk, Alone, "127.0.0.1:4063, 127.0.0.1:4073 can have the data", "harmony.cluster.members");
+        AssertRefusedUnchanged(disk, Alone, "127.0.0.1:4063, 127.0.0.1:4073 may have the data", "harmony.cluster.members");
 
         using (SimulatedDisk unreadable = disk.CrashedCopy(CrashKind.PowerLost, 0))
         {
             DamageStore(unreadable);
-            AssertRefusedUnchanged(unreadable, Alone, "127.0.0.1:4063, 127.0.0.1:4073 can have the data");
+            AssertRefusedUnchanged(unreadable, Alone, "127.0.0.1:4063, 127.0.0.1:4073 may have the data");
 
             // All but the last record, without which nothing says that there were others.
             int last = EndOfLog(unreadable) - 100;
@@ -120,7 +120,7 @@ public sealed class DamageTests
     public void W4_Open_LogIsDamagedAndTheStoreIsOlderThanTheOtherMembers_KnowsThemFromWhatIsWhole(ulong damagedIndex)
     {
         using SimulatedDisk disk = Grown(damagedIndex);
-        AssertRefusedUnchanged(disk, Alone, "127.0.0.1:4063, 127.0.0.1:4073 can have the data");
+        AssertRefusedUnchanged(disk, Alone, "127.0.0.1:4063, 127.0.0.1:4073 may have the data");
         using NodeFiles anew = Open(disk, birth: 2);
         Assert.Equal((ClusterId, 1ul), anew.Identity.Replaces);
     }
@@ -149,7 +149,7 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Member(5, others: Others);
         disk.MakeUnreadable(Segments(disk)[0], FirstRecordOffset / 512);
-        AssertRefusedUnchanged(disk, Stays, "at byte 4096: the device cannot read what is there");
+        AssertRefusedUnchanged(disk, Stays, "at byte 4096: the device cannot read it");
 
         using NodeFiles files = Open(disk, birth: 2);
         Assert.Equal((ClusterId, 1ul), files.Identity.Replaces);
@@ -182,13 +182,13 @@ public sealed class DamageTests
         string segment = Segments(disk)[0];
         byte[] log = Read(disk, segment);
         Write(disk, segment, IdentityBytes.WithFormat(log, 9, (0, 4092, 0)));
-        AssertRefusedUnchanged(disk, Settings, "The log has format version 9", "Start the version of HarmonyDB that wrote it");
+        AssertRefusedUnchanged(disk, Settings, "The log has format version 9", "Start the release of HarmonyDB that wrote it");
         Write(disk, segment, log);
 
         byte[] store = Read(disk, StorePath);
         (int, int, int)[] metas = [.. new[] { 0, 4096 }.Select(at => (at, 124, 128 + (12 * BitConverter.ToInt32(store, at + 88))))];
         Write(disk, StorePath, IdentityBytes.WithFormat(store, 9, metas));
-        AssertRefusedUnchanged(disk, Settings, "The store has format version 9", "Start the version of HarmonyDB that wrote it");
+        AssertRefusedUnchanged(disk, Settings, "The store has format version 9", "Start the release of HarmonyDB that wrote it");
     }
 
     [Fact]
@@ -202,7 +202,7 @@ public sealed class DamageTests
             transaction.Commit(Durability.Flushed);
         }
 
-        AssertRefusedUnchanged(disk, Settings, "has no state record", "Start the version of HarmonyDB that wrote it");
+        AssertRefusedUnchanged(disk, Settings, "has no state record", "Start the release of HarmonyDB that wrote it");
     }
 
     [Fact]
@@ -210,7 +210,7 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Shortened();
         DamageStore(disk);
-        AssertRefusedUnchanged(disk, Alone, "neither meta page is valid", "it cannot make the store again", "harmony.cluster.members names no other member");
+        AssertRefusedUnchanged(disk, Alone, "neither meta page is valid", "it cannot rebuild the store", "harmony.cluster.members names no other member");
 
         Lose(disk, StorePath);
         AssertRefusedUnchanged(disk, Alone, "store.hdb' is missing", "harmony.cluster.members names no other member");
@@ -277,7 +277,7 @@ public sealed class DamageTests
         using SimulatedDisk disk = Shortened(Others);
         DamageStore(disk);
         string refusal = Assert.Throws<DataFolderException>(() => NodeFiles.Open(Stays, disk, Guid.NewGuid)).Message;
-        Assert.Contains("it cannot make the store again", refusal, StringComparison.Ordinal);
+        Assert.Contains("it cannot rebuild the store", refusal, StringComparison.Ordinal);
 
         using NodeFiles files = Open(disk, birth: 2);
         Assert.Equal(new FolderIdentity("n1", BirthId(2), 0, 0) { Replaces = (ClusterId, 1) }, files.Identity);
@@ -400,7 +400,7 @@ public sealed class DamageTests
     private static void AssertNamesTheDamage(ReplicaRestore restore)
     {
         Assert.StartsWith($"The log '{DataDirectory}/log/", restore.Damage, StringComparison.Ordinal);
-        Assert.Contains("is damaged at byte 4096", restore.Damage, StringComparison.Ordinal);
+        Assert.Contains("is corrupt at byte 4096", restore.Damage, StringComparison.Ordinal);
         Assert.Contains($"'{QuarantineDirectory}'; harmony store salvage", restore.Damage, StringComparison.Ordinal);
     }
 

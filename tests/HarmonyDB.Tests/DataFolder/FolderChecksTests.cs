@@ -51,8 +51,8 @@ public sealed class FolderChecksTests
     }
 
     [Theory]
-    [InlineData(ClusterId + 1, 1, "says cluster 00000000000000c2, but the log is one of cluster 00000000000000c1")]
-    [InlineData(ClusterId, 2, "says member 2, but the log knows this folder as member 1")]
+    [InlineData(ClusterId + 1, 1, "says cluster 00000000000000c2, but the log belongs to cluster 00000000000000c1")]
+    [InlineData(ClusterId, 2, "says member 2, but the log knows this directory as member 1")]
     public void Refusal36_Restore_IdentityThatIsNotTheLogs_IsRefused(ulong clusterId, ulong memberId, string why)
     {
         using SimulatedDisk disk = Member();

@@ -266,7 +266,7 @@ public sealed class IncomingSnapshotTests
         Write(disk, StorePath, old);
         DataFolderException refusal = Assert.Throws<DataFolderException>(() => Open(disk));
         Assert.Contains($"has gone back to entry {OldIndex}. The log begins at entry {SnapshotIndex + 1}", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("Put an undamaged copy of the whole folder back", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("Put an intact copy of the whole directory back", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

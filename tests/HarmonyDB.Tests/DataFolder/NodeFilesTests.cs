@@ -84,7 +84,7 @@ public sealed class NodeFilesTests
         {
             byte mask = (byte)(1 << (offset % 8));
             disk.FlipBits(IdentityPath, offset, mask);
-            AssertLost(disk, "is damaged");
+            AssertLost(disk, "is corrupt");
             disk.FlipBits(IdentityPath, offset, mask);
         }
 
@@ -99,11 +99,11 @@ public sealed class NodeFilesTests
         for (int length = 0; length < whole.Length; length++)
         {
             Write(disk, IdentityPath, whole[..length]);
-            AssertLost(disk, "is damaged");
+            AssertLost(disk, "is corrupt");
         }
 
         Write(disk, IdentityPath, [.. whole, 0]);
-        AssertLost(disk, "is damaged");
+        AssertLost(disk, "is corrupt");
         Write(disk, IdentityPath, whole);
         AssertOpens(disk);
     }
@@ -147,7 +147,7 @@ public sealed class NodeFilesTests
 
         disk.Crash(CrashKind.PowerLost);
         Assert.Equal(1, Read(disk, IdentityPath)[112]);
-        AssertRefused(disk, "which was removed from cluster 00000000000000c1 and cannot come back");
+        AssertRefused(disk, "which was removed from cluster 00000000000000c1 and cannot rejoin");
         AssertRefused(disk, "harmony member add 127.0.0.1:4053");
     }
 
@@ -178,7 +178,7 @@ public sealed class NodeFilesTests
         using SimulatedDisk disk = Member();
         using SimulatedDisk other = Member(birth: 2);
         Write(disk, StorePath, Read(other, StorePath));
-        AssertRefused(disk, "of another folder");
+        AssertRefused(disk, "another directory");
     }
 
     [Fact]
@@ -191,7 +191,7 @@ public sealed class NodeFilesTests
             Write(disk, segment, Read(other, segment));
         }
 
-        AssertRefused(disk, "is of the log of another folder");
+        AssertRefused(disk, "belongs to the log of another directory");
     }
 
     [Fact]
@@ -232,7 +232,7 @@ public sealed class NodeFilesTests
             AppendBirth(files, memberBirthId: BirthId(99));
         }
 
-        AssertRefused(disk, "of another folder");
+        AssertRefused(disk, "another directory");
     }
 
     [Fact]

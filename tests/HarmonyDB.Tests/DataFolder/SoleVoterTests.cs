@@ -30,7 +30,7 @@ public sealed class SoleVoterTests
 
         disk.FlipBits(Segments(disk)[0], 4096 + 24, 0x10);
         string refusal = Assert.Throws<DataFolderException>(() => Open(disk)).Message;
-        Assert.Contains("No other member has a vote", refusal, StringComparison.Ordinal);
+        Assert.Contains("No other member is a voter", refusal, StringComparison.Ordinal);
         Assert.False(disk.DirectoryExists(DataDirectory + "/quarantine"));
     }
 }

@@ -61,7 +61,7 @@ public sealed class DataFolderMixupTests(EmbeddedCluster cluster) : IClassFixtur
         EmbeddedNode blank = await cluster.StartAsync("n2");
         NodeStopReason reason = await blank.Database.Completion.WaitAsync(StopLimit);
         Assert.True(reason.Failed);
-        Assert.Contains("its data folder is new to cluster", reason.Reason, StringComparison.Ordinal);
+        Assert.Contains("its data directory is new to cluster", reason.Reason, StringComparison.Ordinal);
 
         Directory.Delete(cluster.DataFolder("n2"), recursive: true);
         Directory.Move(kept, cluster.DataFolder("n2"));

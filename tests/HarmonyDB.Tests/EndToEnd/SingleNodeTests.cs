@@ -260,7 +260,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
         Assert.StartsWith("Revision 2 has been compacted", refusal.Message, StringComparison.Ordinal);
         FutureRevisionException early = await Assert.ThrowsAsync<FutureRevisionException>(
             () => database.TxnAsync(new TxnRequest { Success = [newest with { Revision = 3 }, newest with { Revision = 4 }] }));
-        Assert.StartsWith("Revision 4 is still to come", early.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Revision 4 is in the future", early.Message, StringComparison.Ordinal);
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]

@@ -47,7 +47,7 @@ public sealed class NodeRequirementsTests : TestKit
 
         NodeStopReason reason = await database.Completion;
         Assert.True(reason.Failed);
-        Assert.StartsWith("Akka.Cluster has ended", reason.Reason, StringComparison.Ordinal);
+        Assert.StartsWith("Akka.Cluster has terminated", reason.Reason, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -78,7 +78,7 @@ public sealed class BootstrapTests
         Assert.Empty(Reminders(cluster["n1"]));
         cluster.Run(TimeSpan.FromSeconds(70));
         Assert.Equal(2, Reminders(cluster["n1"]).Length);
-        Assert.All(Reminders(cluster["n1"]), text => Assert.Contains("no answer from n3@n3:4053. All members in harmony.cluster.members have to run", text, StringComparison.Ordinal));
+        Assert.All(Reminders(cluster["n1"]), text => Assert.Contains("no response from n3@n3:4053. All members in harmony.cluster.members must be running", text, StringComparison.Ordinal));
 
         cluster.Down.Clear();
         cluster.Run(TimeSpan.FromMinutes(2));
@@ -94,7 +94,7 @@ public sealed class BootstrapTests
         cluster.Down.UnionWith(["n1", "n2", "n3"]);
         cluster.Join("n4");
         cluster.Run(TimeSpan.FromSeconds(12));
-        Assert.Contains("no answer from any member that it knows: n1@n1:4053, n2@n2:4053, n3@n3:4053", Assert.Single(Reminders(cluster["n4"])), StringComparison.Ordinal);
+        Assert.Contains("no response from any member that it knows: n1@n1:4053, n2@n2:4053, n3@n3:4053", Assert.Single(Reminders(cluster["n4"])), StringComparison.Ordinal);
 
         cluster.Down.Clear();
         cluster.Down.Add("n3");
@@ -111,7 +111,7 @@ public sealed class BootstrapTests
         cluster.Loses = (from, to, _) => (from == "n4" && to == leader) || (from == leader && to == "n4");
         cluster.Join("n4");
         cluster.Run(TimeSpan.FromSeconds(12));
-        Assert.Contains($"the leader at {leader}:4053 has not given it one", Assert.Single(Reminders(cluster["n4"])), StringComparison.Ordinal);
+        Assert.Contains($"the leader at {leader}:4053 has not admitted it", Assert.Single(Reminders(cluster["n4"])), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -139,7 +139,7 @@ public sealed class BootstrapTests
         cluster.Down.Add(gone);
         cluster.Damage(damaged, 999);
         cluster.Run(TimeSpan.FromSeconds(12));
-        Assert.Contains($"waits for its old place in its cluster, and has no answer from {gone}@{gone}:4053", Assert.Single(Reminders(cluster[damaged])), StringComparison.Ordinal);
+        Assert.Contains($"is waiting to rejoin its cluster, and has no response from {gone}@{gone}:4053", Assert.Single(Reminders(cluster[damaged])), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public sealed class BootstrapTests
     }
 
     private static string[] Reminders(ReplicaCluster.Node node) =>
-        [.. node.Told.OfType<NoticeEffect>().Where(n => n.IsWarning && n.Text.StartsWith("This node waits", StringComparison.Ordinal)).Select(n => n.Text)];
+        [.. node.Told.OfType<NoticeEffect>().Where(n => n.IsWarning && n.Text.StartsWith("This node is waiting", StringComparison.Ordinal)).Select(n => n.Text)];
 
     [Fact]
     public void Settings_PeerHasOthers_IsToldOnceForEachDifference()
@@ -198,7 +198,7 @@ public sealed class BootstrapTests
         Assert.Null(Take(null));
         ElectionSettings other = own with { LeaseReads = true, TimeoutMinimum = TimeSpan.FromMilliseconds(100) };
         string told = Take(other)!;
-        Assert.Contains("n2 has other settings", told, StringComparison.Ordinal);
+        Assert.Contains("n2 has different settings", told, StringComparison.Ordinal);
         Assert.Contains("harmony.raft.election-timeout-min is 250 ms here and 100 ms there, harmony.raft.lease-reads is off here and not off there", told, StringComparison.Ordinal);
         Assert.Null(Take(other));
         Assert.NotNull(Take(own with { CheckQuorum = false }));
@@ -239,7 +239,7 @@ public sealed class BootstrapTests
         NodeIdentity first = Node("n1", Guid.NewGuid(), 0, 0);
         NodeIdentity second = Node("n2", Guid.NewGuid(), 0, 0);
         var answer = (HelloResponse)NewBirth(joins: true).Answer(new Hello(second, ["another list"]), first, null, default, leads: false).Message;
-        Assert.Contains("founds none", answer.Refusal, StringComparison.Ordinal);
+        Assert.Contains("does not bootstrap one", answer.Refusal, StringComparison.Ordinal);
 
         Assert.Null(NewBirth(joins: true).Take(answer, second, null).Stop);
         Assert.NotNull(NewBirth(joins: false).Take(answer, second, null).Stop);

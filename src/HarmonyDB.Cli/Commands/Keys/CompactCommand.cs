@@ -11,8 +11,14 @@ internal sealed class CompactCommand : ICommand
 {
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
-    private readonly Argument<long> _revision = new("REVISION") { Description = "The oldest revision that can still be read and watched from afterwards." };
-    private readonly Option<bool> _physical = new("--physical") { Description = "Wait until the space can be used again, for as long as --timeout, instead of leaving that to later writes." };
+    private readonly Argument<long> _revision = new("REVISION")
+    {
+        Description = "The oldest revision that stays readable and watchable.",
+    };
+    private readonly Option<bool> _physical = new("--physical")
+    {
+        Description = "Wait, up to --timeout, until the space is free for reuse. By default later writes free it.",
+    };
 
     public CompactCommand(CommandHost host, GlobalOptions globals)
     {
@@ -24,16 +30,18 @@ internal sealed class CompactCommand : ICommand
     public string[] Examples => ["harmony compact 1200", "harmony compact --physical --timeout 60m 1200"];
 
     /// <inheritdoc/>
-    public string Notes => "No key is lost: the newest version of each stays. The file becomes no shorter, but what is freed in it is used again.";
+    public string Notes => "The newest version of each key is kept. Freed space is reused; 'harmony defrag' shrinks "
+        + "the file.";
 
     /// <inheritdoc/>
-    public string UnknownOutcomeRemedy => "the same again: 'has been compacted' says that it happened, and later writes free the rest";
+    public string UnknownOutcomeRemedy => "run it again: 'has been compacted' means that it succeeded, and later "
+        + "writes free the rest";
 
     /// <inheritdoc/>
     public Command Describe()
     {
-        _revision.Expect(revision => revision >= 1, "REVISION is one that was, so it is 1 or more.");
-        return new Command("compact", "Lets the history of keys before a revision go.") { _revision, _physical };
+        _revision.Expect(revision => revision >= 1, "REVISION must be 1 or more.");
+        return new Command("compact", "Discard the history of keys before a revision.") { _revision, _physical };
     }
 
     /// <inheritdoc/>

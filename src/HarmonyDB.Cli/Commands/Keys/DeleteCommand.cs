@@ -25,12 +25,13 @@ internal sealed class DeleteCommand : ICommand
     public string[] Examples => ["harmony del greeting", "harmony del --prefix unicode/"];
 
     /// <inheritdoc/>
-    public string UnknownOutcomeRemedy => "harmony get, to see whether it is still there";
+    public string UnknownOutcomeRemedy => "harmony get, to see whether it still exists";
 
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("del", "Deletes a key, or all keys with a prefix. Deleting what is not there is no error.") { _key, _prefix, _keys.Hex };
+        var command = new Command("del", "Delete a key, or all keys with a prefix. A missing key is not an "
+            + "error.") { _key, _prefix, _keys.Hex };
         _keys.Check(command, _key, allowEmpty: false);
         return command;
     }

@@ -11,7 +11,10 @@ internal sealed class KeyArguments
     private const char Replacement = '\ufffd';
 
     /// <summary>The option that switches to hexadecimal, for arguments and for output.</summary>
-    public Option<bool> Hex { get; } = new("--hex") { Description = "Keys and values are written in hexadecimal digits, here and in the output." };
+    public Option<bool> Hex { get; } = new("--hex")
+    {
+        Description = "Keys and values are hexadecimal, in arguments and in the output.",
+    };
 
     /// <summary>Whether bytes of a text are lost, or may be.</summary>
     public static bool IsDamaged(string? text) => text?.Contains(Replacement) == true;
@@ -30,7 +33,8 @@ internal sealed class KeyArguments
         }
         else if (!IsHex(result) && IsDamaged(text))
         {
-            result.AddError($"{argument.Name} has bytes that are not UTF-8, or U+FFFD, which stands for them: write it in hexadecimal digits, with --hex.");
+            result.AddError($"{argument.Name} has bytes that are not UTF-8, or U+FFFD: write it in hexadecimal, with "
+                + "--hex.");
         }
         else if (!ByteText.TryParse(text, IsHex(result), out _))
         {

@@ -13,7 +13,11 @@ internal sealed class RangeCommand : ICommand
     private readonly KeyArguments _keys = new();
     private readonly ReadOptions _options = new();
     private readonly Argument<string> _from = new("FROM") { Description = "The first key, included." };
-    private readonly Argument<string> _to = new("TO") { Description = "The end, excluded; to the last key without it.", Arity = ArgumentArity.ZeroOrOne };
+    private readonly Argument<string> _to = new("TO")
+    {
+        Description = "The end of the range, exclusive. Default: to the last key.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
 
     public RangeCommand(CommandHost host, GlobalOptions globals)
     {
@@ -27,7 +31,8 @@ internal sealed class RangeCommand : ICommand
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("range", "Prints the keys from FROM to before TO, in key order. Linearizable unless --serializable.") { _from, _to, _keys.Hex };
+        var command = new Command("range", "Print the keys from FROM up to TO, in key order. Linearizable unless "
+            + "--serializable.") { _from, _to, _keys.Hex };
         _options.AddTo(command);
         _keys.Check(command, _from, allowEmpty: false);
         _keys.Check(command, _to, allowEmpty: false);

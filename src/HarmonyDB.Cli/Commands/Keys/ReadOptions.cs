@@ -7,11 +7,16 @@ namespace HarmonyDB.Cli.Commands.Keys;
 /// <summary>The options that <c>get</c> and <c>range</c> share.</summary>
 internal sealed class ReadOptions
 {
-    private readonly Option<long> _limit = new("--limit") { Description = "Most keys to print; 0 for all.", HelpName = "N" };
+    private readonly Option<long> _limit = new("--limit")
+    {
+        Description = "The maximum number of keys to print; 0 for all.",
+        HelpName = "N",
+    };
 
     private readonly Option<bool> _serializable = new("--serializable")
     {
-        Description = "Read what the asked node has, without asking the leader: works without a quorum, may be stale.",
+        Description = "Read the node's local state without asking the leader. Works without a quorum, but may be "
+            + "stale.",
     };
 
     private readonly Option<long> _revision = RevisionOption("Read this revision instead of the latest.");

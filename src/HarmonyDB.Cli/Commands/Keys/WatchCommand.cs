@@ -17,7 +17,7 @@ internal sealed class WatchCommand : ICommand
     private readonly Option<bool> _prefix = new("--prefix") { Description = "Watch all keys that begin with KEY." };
     private readonly Option<long> _revision = new("--rev")
     {
-        Description = "Begin with the changes of this revision instead of those to come; it must not be compacted.",
+        Description = "Start at this revision instead of now; it must not be compacted.",
         HelpName = "REVISION",
     };
 
@@ -36,7 +36,8 @@ internal sealed class WatchCommand : ICommand
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("watch", "Prints each change of a key, or of all keys with a prefix, until it is interrupted: PUT or DELETE, the key, the value.")
+        var command = new Command("watch", "Print each change of a key, or of all keys with a prefix, until "
+            + "interrupted.")
         {
             _key,
             _prefix,
@@ -44,7 +45,7 @@ internal sealed class WatchCommand : ICommand
             _keys.Hex,
         };
         _keys.CheckKeyOrPrefix(command, _key, _prefix);
-        _revision.Expect(revision => revision >= 0, "--rev is a revision, so it is 0, for the changes to come, or more.");
+        _revision.Expect(revision => revision >= 0, "--rev must be a revision, or 0 to watch from now.");
         return command;
     }
 
@@ -64,8 +65,7 @@ internal sealed class WatchCommand : ICommand
             if (wire.Canceled)
             {
                 throw new CommandException(ExitCode.Failed, wire.CompactRevision > 0
-                    ? "the changes that would come next are compacted; "
-                        + $"the oldest revision to watch from is {wire.CompactRevision}"
+                    ? $"the next changes are compacted; the oldest revision to watch from is {wire.CompactRevision}"
                     : wire.CancelReason);
             }
 

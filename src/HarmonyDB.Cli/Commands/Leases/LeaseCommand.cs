@@ -29,7 +29,7 @@ internal abstract class LeaseCommand : ICommand
     private protected CommandHost Host { get; }
 
     /// <inheritdoc/>
-    public virtual string UnknownOutcomeRemedy => "harmony lease list, to see whether it is there";
+    public virtual string UnknownOutcomeRemedy => "harmony lease list, to see whether it exists";
 
     /// <inheritdoc/>
     public abstract Command Describe();
@@ -57,7 +57,7 @@ internal abstract class LeaseCommand : ICommand
         }
         catch (LeaseException exception) when (exception.InnerException is null)
         {
-            throw new CommandException(ExitCode.NotFound, $"there is no lease {id:x16}: it ended, or never was");
+            throw new CommandException(ExitCode.NotFound, $"there is no lease {id:x16}: it has ended or never existed");
         }
     }
 }

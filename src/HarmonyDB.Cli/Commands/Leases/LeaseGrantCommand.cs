@@ -10,7 +10,10 @@ internal sealed class LeaseGrantCommand(CommandHost host, GlobalOptions globals)
 {
     private const long SecondsMax = 9_000_000_000;
 
-    private readonly Argument<long> _seconds = new("SECONDS") { Description = "How long it lives unless it is renewed. Very short times are raised to what an election may take." };
+    private readonly Argument<long> _seconds = new("SECONDS")
+    {
+        Description = "The TTL. A very short one is raised to outlast an election.",
+    };
 
     /// <inheritdoc/>
     public override string[] Examples => ["harmony lease grant 60"];
@@ -19,7 +22,7 @@ internal sealed class LeaseGrantCommand(CommandHost host, GlobalOptions globals)
     public override Command Describe()
     {
         _seconds.Expect(seconds => seconds is >= 1 and <= SecondsMax, $"SECONDS must be 1 to {SecondsMax}.");
-        return new Command("grant", "Creates a lease and prints its id.") { _seconds };
+        return new Command("grant", "Create a lease and print its ID.") { _seconds };
     }
 
     private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)

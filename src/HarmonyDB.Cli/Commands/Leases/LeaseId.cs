@@ -13,7 +13,7 @@ internal static class LeaseId
     /// <summary>An argument that is one.</summary>
     public static Argument<long> Argument() => new("ID")
     {
-        Description = "The lease, as harmony lease grant and list print it.",
+        Description = "The lease ID, as harmony lease grant and list print it.",
         CustomParser = Parse,
     };
 
@@ -28,7 +28,7 @@ internal static class LeaseId
             return id;
         }
 
-        result.AddError($"'{text}' is not a lease's id; harmony lease list prints them, in hexadecimal.");
+        result.AddError($"'{text}' is not a lease ID; harmony lease list prints them, in hexadecimal.");
         return 0;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
     public override bool Lasts => true;
 
     /// <inheritdoc/>
-    public override Command Describe() => new("keep-alive", "Gives a lease its whole time again, again and again until it is interrupted.") { _id, _once };
+    public override Command Describe() => new("keep-alive", "Keep renewing a lease until interrupted.") { _id, _once };
 
     private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
@@ -55,7 +55,7 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
             {
                 if (!isFailing)
                 {
-                    Host.Terminal.WriteRemark($"not renewed, trying again while the lease lives: {failure.Message}");
+                    Host.Terminal.WriteRemark($"not renewed, trying again until the lease expires: {failure.Message}");
                 }
 
                 isFailing = true;
@@ -81,7 +81,7 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
         {
             if (!isUnheard)
             {
-                Host.Terminal.WriteRemark($"renewing the lease all the same: {exception.Message}");
+                Host.Terminal.WriteRemark($"renewing the lease anyway: {exception.Message}");
             }
 
             return false;

@@ -12,7 +12,7 @@ internal sealed class LeaseListCommand(CommandHost host, GlobalOptions globals) 
     public override string[] Examples => ["harmony lease list"];
 
     /// <inheritdoc/>
-    public override Command Describe() => new("list", "Prints the ids of all leases.");
+    public override Command Describe() => new("list", "List the IDs of all leases.");
 
     private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {

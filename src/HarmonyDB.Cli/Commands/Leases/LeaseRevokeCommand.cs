@@ -14,7 +14,7 @@ internal sealed class LeaseRevokeCommand(CommandHost host, GlobalOptions globals
     public override string[] Examples => ["harmony lease revoke 694d81417acd4754"];
 
     /// <inheritdoc/>
-    public override Command Describe() => new("revoke", "Ends a lease now, and deletes the keys that were put with it.") { _id };
+    public override Command Describe() => new("revoke", "End a lease now, and delete its keys.") { _id };
 
     private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {

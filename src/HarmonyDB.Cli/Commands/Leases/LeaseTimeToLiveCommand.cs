@@ -9,13 +9,13 @@ namespace HarmonyDB.Cli.Commands.Leases;
 internal sealed class LeaseTimeToLiveCommand(CommandHost host, GlobalOptions globals) : LeaseCommand(host, globals)
 {
     private readonly Argument<long> _id = LeaseId.Argument();
-    private readonly Option<bool> _keys = new("--keys") { Description = "Also the keys that were put with it." };
+    private readonly Option<bool> _keys = new("--keys") { Description = "Also print the keys attached to it." };
 
     /// <inheritdoc/>
     public override string[] Examples => ["harmony lease timetolive 694d81417acd4754 --keys"];
 
     /// <inheritdoc/>
-    public override Command Describe() => new("timetolive", "Prints what is left of a lease.") { _id, _keys };
+    public override Command Describe() => new("timetolive", "Print the remaining TTL of a lease.") { _id, _keys };
 
     private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {

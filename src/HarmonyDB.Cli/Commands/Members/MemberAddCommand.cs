@@ -20,11 +20,12 @@ internal sealed class MemberAddCommand : MemberChangeCommand
 
     /// <inheritdoc/>
     public override string Notes =>
-        "A new member has no vote at first, so that the cluster waits for nobody. Start its node next, with a blank data folder,\n"
-        + "harmony.cluster.join = on, and this address; once it has caught up it gets its vote, or keeps waiting for one with --learner.";
+        "A new member starts as a learner, so it does not affect the quorum. Start its node next, with an empty data "
+            + "directory, harmony.cluster.join = on, and this address. It is promoted to voter when it has caught up, "
+            + "unless --learner is given.";
 
     /// <inheritdoc/>
-    public override Command Describe() => new("add", "Adds a member to the cluster.") { _address, _learner };
+    public override Command Describe() => new("add", "Add a member to the cluster.") { _address, _learner };
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)

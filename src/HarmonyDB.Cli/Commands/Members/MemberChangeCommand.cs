@@ -37,7 +37,7 @@ internal abstract class MemberChangeCommand : ICommand
     /// <summary>An argument that takes the address of a member's remoting.</summary>
     private protected static Argument<string> AddressArgument() => new("RAFT-ADDRESS")
     {
-        Description = "host:port at which the new node's remoting listens, just as its own configuration has it.",
+        Description = "The new node's raft-address (host:port), exactly as in its configuration.",
         CustomParser = result =>
         {
             string text = result.Tokens[0].Value;

@@ -29,7 +29,7 @@ internal sealed class MemberListCommand : ICommand
         [MemberId.Text(member.Id), member.Name, member.RaftAddress, string.Join(',', member.ClientUrls), member.IsLearner ? "no, learner" : "yes"];
 
     /// <inheritdoc/>
-    public Command Describe() => new("list", "Prints the members of the cluster.");
+    public Command Describe() => new("list", "List the members of the cluster.");
 
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)

@@ -18,7 +18,7 @@ internal sealed class MemberPromoteCommand : MemberChangeCommand
     public override string[] Examples => ["harmony member promote 4"];
 
     /// <inheritdoc/>
-    public override Command Describe() => new("promote", "Gives a learner that has caught up a vote.") { _id };
+    public override Command Describe() => new("promote", "Promote a caught-up learner to voter.") { _id };
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)

@@ -18,10 +18,11 @@ internal sealed class MemberRemoveCommand : MemberChangeCommand
     public override string[] Examples => ["harmony member remove 3"];
 
     /// <inheritdoc/>
-    public override string Notes => "Its node stops when it learns of it, and its data folder is of no more use. Refused when too few voters would remain.";
+    public override string Notes => "Its node stops when it learns of the removal, and its data directory cannot be "
+        + "used again. Rejected if the remaining voters would have no quorum.";
 
     /// <inheritdoc/>
-    public override Command Describe() => new("remove", "Removes a member from the cluster, for good.") { _id };
+    public override Command Describe() => new("remove", "Remove a member from the cluster permanently.") { _id };
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)

@@ -31,11 +31,12 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
 
     /// <inheritdoc/>
     public override string Notes =>
-        "Adds the new member, waits until its node (blank data folder, harmony.cluster.join = on) has caught up, then gives it the vote of the old one, which leaves.\n"
-        + "Interrupted, it can be run again: a learner at that address that is there already is taken for the new one.";
+        "Adds a learner and waits until its node (empty data directory, harmony.cluster.join = on) has caught up, "
+            + "then promotes it and removes the old member in one change.\nIf interrupted, run it again: it continues "
+            + "with the learner at that address.";
 
     /// <inheritdoc/>
-    public override Command Describe() => new("replace", "Puts a new node in the place of a member.") { _id, _address, _wait };
+    public override Command Describe() => new("replace", "Replace a member with a new node.") { _id, _address, _wait };
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
@@ -58,7 +59,8 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
         if (replacement is { IsLearner: false })
         {
             throw new CommandException(
-                ExitCode.Failed, $"member {MemberId.Text(replacement.Id)} at {address} votes already, so it can take nobody's place; nothing was changed",
+                ExitCode.Failed, $"member {MemberId.Text(replacement.Id)} at {address} is already a voter, so it "
+                    + "cannot replace another; nothing was changed",
                 $"the address of a new node; or harmony member remove {MemberId.Text(old)}, if the cluster is to have one voter less");
         }
 
@@ -97,7 +99,8 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
                 if (TimeProvider.System.GetElapsedTime(began) >= patience)
                 {
                     throw new CommandException(
-                        ExitCode.Unavailable, $"member {MemberId.Text(id)} has not caught up within {patience.TotalSeconds} s; the old one is still there",
+                        ExitCode.Unavailable, $"member {MemberId.Text(id)} has not caught up within "
+                            + $"{patience.TotalSeconds} s; the old one is still a member",
                         "start the new node, then run the same command again");
                 }
             }

@@ -22,13 +22,13 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
     public override string[] Examples => ["harmony move-leader 2", "harmony move-leader"];
 
     /// <inheritdoc/>
-    public override string Notes => "A node that stops in good order hands over by itself.";
+    public override string Notes => "A leader that stops gracefully transfers leadership by itself.";
 
     /// <inheritdoc/>
-    public override string UnknownOutcomeRemedy => "harmony status, to see who leads";
+    public override string UnknownOutcomeRemedy => "harmony status, to see which member leads";
 
     /// <inheritdoc/>
-    public override Command Describe() => new("move-leader", "Hands leadership to another member.") { _id };
+    public override Command Describe() => new("move-leader", "Transfer leadership to another member.") { _id };
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
@@ -80,7 +80,8 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
         }
 
         throw new CommandException(
-            ExitCode.Unavailable, $"the leader, member {MemberId.Text(id)}, is none of the endpoints, and has no client URL that can be used",
-            "--endpoints with the leader's, too");
+            ExitCode.Unavailable, $"the leader, member {MemberId.Text(id)}, is not among the endpoints, and has no "
+                + "usable client URL",
+            "add the leader to --endpoints");
     }
 }

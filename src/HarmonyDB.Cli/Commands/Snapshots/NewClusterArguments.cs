@@ -10,34 +10,36 @@ internal sealed class NewClusterArguments(bool needsMember)
 {
     private readonly Option<string> _name = new("--name")
     {
-        Description = "The member's name, as harmony.name will be.",
+        Description = "The member's name, as in harmony.name.",
         HelpName = "NAME",
         Required = needsMember,
     };
 
     private readonly Option<string> _raftAddress = new("--raft-address")
     {
-        Description = "host:port at which its peers will reach it, as its configuration has it.",
+        Description = "The member's raft-address (host:port), as in its configuration.",
         HelpName = "ADDRESS",
         Required = needsMember,
     };
 
     private readonly Option<string[]> _clientUrls = new("--client-urls")
     {
-        Description = "Where clients will reach it, such as http://10.0.0.1:2379.",
+        Description = "The member's client URLs, such as http://10.0.0.1:2379.",
         HelpName = "URL",
         AllowMultipleArgumentsPerToken = true,
     };
 
     private readonly Option<long> _bumpRevision = new("--bump-revision")
     {
-        Description = "Adds N to the revision, so that clients see none twice. 1000000000 covers a week of 1,500 writes a second.",
+        Description = "Add N to the revision, so that clients see none twice. 1000000000 covers a week of 1,500 "
+            + "writes a second.",
         HelpName = "N",
     };
 
     private readonly Option<bool> _markCompacted = new("--mark-compacted")
     {
-        Description = "Compacts the history up to the new revision. With --bump-revision, old watches end and their clients read again.",
+        Description = "Compact the history up to the new revision. With --bump-revision, old watches end and their "
+            + "clients read again.",
     };
 
     public void AddTo(Command command)

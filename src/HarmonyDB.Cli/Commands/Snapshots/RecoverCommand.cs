@@ -21,7 +21,8 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
 
     private readonly Option<bool> _dryRun = new("--dry-run")
     {
-        Description = "Only prints how far the member's log reaches. Of several survivors take the highest term, then index.",
+        Description = "Only print where the member's log ends. Of several survivors, take the highest term, then the "
+            + "highest index.",
     };
 
     /// <inheritdoc/>
@@ -41,7 +42,7 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("recover", "Makes a new cluster from the data directory of one member.") { _dataDir, _dryRun };
+        var command = new Command("recover", "Create a new cluster from the data directory of one member.") { _dataDir, _dryRun };
         _cluster.AddTo(command);
         globals.RefuseClusterIn(command);
         return command;
@@ -89,12 +90,13 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
         }
         catch (FileLockedException exception)
         {
-            throw new CommandException(ExitCode.Failed, exception.Message, "the same once the node is stopped", exception);
+            throw new CommandException(ExitCode.Failed, exception.Message,
+                "stop the node, then run it again", exception);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new CommandException(
-                ExitCode.Failed, exception.Message, "the same again, as the node's user and with free space", exception);
+                ExitCode.Failed, exception.Message, "run it again, as the node's user and with free space", exception);
         }
     }
 }

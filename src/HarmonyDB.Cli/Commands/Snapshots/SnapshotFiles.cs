@@ -52,7 +52,8 @@ internal static class SnapshotFiles
         }
         catch (InvalidDataException exception)
         {
-            throw new CommandException(ExitCode.Failed, exception.Message, "another snapshot; nothing was made of this one", exception);
+            throw new CommandException(ExitCode.Failed, exception.Message,
+                "another snapshot; nothing was created from this one", exception);
         }
         catch (Exception exception) when (exception is DataFolderException or ArgumentException)
         {

@@ -11,7 +11,7 @@ internal sealed class StoreBackupCommand(CommandHost host, GlobalOptions globals
 {
     private readonly Argument<string> _target = new("BACKUP_FILE")
     {
-        Description = "The file to write, - for the standard output. One that exists is not overwritten.",
+        Description = "The file to create, or - for standard output. An existing file is not overwritten.",
     };
 
     /// <inheritdoc/>
@@ -20,8 +20,8 @@ internal sealed class StoreBackupCommand(CommandHost host, GlobalOptions globals
 
     /// <inheritdoc/>
     public override string Notes =>
-        "Free pages are left out. BACKUP_FILE appears when it is whole and flushed; what was cut short is no backup, and 'restore' refuses it.\n"
-        + "The node that runs on the file must be stopped.";
+        "Free pages are left out. BACKUP_FILE appears when it is complete and flushed; 'restore' rejects a truncated "
+            + "backup.\nThe node that uses the file must be stopped.";
 
     /// <summary>What a backup holds.</summary>
     internal static string Json(BackupSummary summary) => JsonReport.Write(json =>
@@ -35,7 +35,7 @@ internal sealed class StoreBackupCommand(CommandHost host, GlobalOptions globals
 
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile() => new(
-        "backup", "Writes all of a store file as one checksummed stream, which 'harmony store restore' reads.") { _target };
+        "backup", "Write a store file as one checksummed stream, which 'harmony store restore' reads.") { _target };
 
     /// <inheritdoc/>
     protected override async Task<int> RunAsync(string path, ParseResult arguments, CancellationToken cancellationToken)

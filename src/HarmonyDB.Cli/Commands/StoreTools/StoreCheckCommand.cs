@@ -15,11 +15,12 @@ internal sealed class StoreCheckCommand(CommandHost host, GlobalOptions globals)
 
     /// <inheritdoc/>
     public override string Notes =>
-        "Exit code 0 when the file is healthy, otherwise 1. Nothing is written. The node that runs on the file must be stopped.";
+        "The exit code is 0 if the file is healthy, otherwise 1. Nothing is written. The node that uses the file must "
+            + "be stopped.";
 
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile() => new(
-        "check", "Verifies a store file: checksums, order, separators, counts, and that each page is in use, free or pending.");
+        "check", "Verify a store file: checksums, key order, separators, counts and page accounting.");
 
     /// <inheritdoc/>
     protected override async Task<int> RunAsync(string path, ParseResult arguments, CancellationToken cancellationToken)
@@ -58,7 +59,7 @@ internal sealed class StoreCheckCommand(CommandHost host, GlobalOptions globals)
             return;
         }
 
-        Terminal.WriteError($"{path} is damaged:");
+        Terminal.WriteError($"{path} is corrupt:");
         foreach (var problem in report.Problems)
         {
             Terminal.Error.WriteLine("  " + problem);

@@ -12,7 +12,8 @@ internal sealed class StoreCompactCommand(CommandHost host, GlobalOptions global
 {
     private readonly Option<bool> _inPlace = new("--in-place")
     {
-        Description = "Move pages from the end of the file to free places, and cut the end off. Needs no room for a second file.",
+        Description = "Move pages from the end of the file into free pages, and truncate it. Needs no space for a "
+            + "second file.",
     };
 
     private readonly Option<string> _output = new("--output", "-o")
@@ -31,12 +32,13 @@ internal sealed class StoreCompactCommand(CommandHost host, GlobalOptions global
 
     /// <inheritdoc/>
     public override string Notes =>
-        "Without an option the new file is written beside the old one and takes its place when it is whole, so there must be room for both;\n"
-        + "its pages are then full. With --in-place they stay as full as they are, and the file is whole at any moment: the work may be interrupted.\n"
-        + "The node that runs on the file must be stopped.";
+        "By default a new file with full pages is written beside the old one and then replaces it, so there must be "
+            + "space for both. With --in-place, pages are not repacked, and the file is valid at all times, so the "
+            + "command may be interrupted.\nThe node that uses the file must be stopped.";
 
     /// <inheritdoc/>
-    protected override Command DescribeBeyondFile() => new("compact", "Makes a store file shorter: without its free pages.") { _inPlace, _output };
+    protected override Command DescribeBeyondFile() => new("compact",
+        "Shrink a store file by removing its free pages.") { _inPlace, _output };
 
     /// <inheritdoc/>
     protected override bool OpensForWriting(ParseResult arguments) => arguments.GetValue(_inPlace);

@@ -12,7 +12,7 @@ internal sealed class StoreDumpCommand(CommandHost host, GlobalOptions globals) 
 {
     private readonly Option<string> _output = new("--output", "-o")
     {
-        Description = "The file to write, - for the standard output. One that exists is not overwritten.",
+        Description = "The file to create, or - for standard output. An existing file is not overwritten.",
         HelpName = "TEXT_FILE",
         DefaultValueFactory = _ => "-",
     };
@@ -22,10 +22,12 @@ internal sealed class StoreDumpCommand(CommandHost host, GlobalOptions globals) 
 
     /// <inheritdoc/>
     public override string Notes =>
-        "The text is described in docs/format.md; its last line says that it is whole, and TEXT_FILE appears when it is. The node that runs on the file must be stopped.";
+        "The format is described in docs/format.md. TEXT_FILE appears when it is complete. The node that uses the "
+            + "file must be stopped.";
 
     /// <inheritdoc/>
-    protected override Command DescribeBeyondFile() => new("dump", "Writes all trees of a store file as text, which 'harmony store load' reads.") { _output };
+    protected override Command DescribeBeyondFile() => new("dump",
+        "Write all trees of a store file as text, which 'harmony store load' reads.") { _output };
 
     /// <inheritdoc/>
     protected override async Task<int> RunAsync(string path, ParseResult arguments, CancellationToken cancellationToken)

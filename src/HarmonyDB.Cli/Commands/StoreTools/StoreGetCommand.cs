@@ -21,7 +21,7 @@ internal sealed class StoreGetCommand(CommandHost host, GlobalOptions globals) :
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile()
     {
-        var command = new Command("get", "Prints the value of a key as the store file has it.") { _tree, _key, _keys.Hex };
+        var command = new Command("get", "Print the raw value of a key in a store file.") { _tree, _key, _keys.Hex };
         _keys.Check(command, _tree, allowEmpty: false);
         _keys.Check(command, _key, allowEmpty: false);
         return command;

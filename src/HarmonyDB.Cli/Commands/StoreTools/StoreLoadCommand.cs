@@ -14,10 +14,14 @@ internal sealed class StoreLoadCommand(CommandHost host, GlobalOptions globals) 
     // The page size is in the first lines.
     private const int HeaderBytes = 128;
 
-    private readonly Argument<string> _input = new("TEXT_FILE") { Description = "What 'harmony store dump' wrote, - for the standard input." };
+    private readonly Argument<string> _input = new("TEXT_FILE")
+    {
+        Description = "The output of 'harmony store dump', or - for standard input.",
+    };
     private readonly Option<int> _pageSize = new("--page-size")
     {
-        Description = "Page size of the new file in bytes, a power of two from 4096 to 65536; without it, that of the file which was dumped.",
+        Description = "The page size of the new file in bytes, a power of two from 4096 to 65536. Default: that of "
+            + "the dumped file.",
         HelpName = "BYTES",
     };
 
@@ -25,7 +29,7 @@ internal sealed class StoreLoadCommand(CommandHost host, GlobalOptions globals) 
     public override string[] Examples => ["harmony store load new.hdb store.txt", "zcat store.txt.gz | harmony store load new.hdb - --page-size 16384"];
 
     /// <inheritdoc/>
-    public override string Notes => "FILE must not exist; it appears when all of the text was read and proved whole.";
+    public override string Notes => "FILE must not exist; it appears when the whole dump has been read and verified.";
 
     /// <inheritdoc/>
     protected override bool CreatesFile => true;
@@ -40,7 +44,7 @@ internal sealed class StoreLoadCommand(CommandHost host, GlobalOptions globals) 
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile()
     {
-        var command = new Command("load", "Makes a new store file from the text of a dump.") { _input, _pageSize };
+        var command = new Command("load", "Create a store file from a dump.") { _input, _pageSize };
         _pageSize.Expect(
             size => size is >= StoreLimits.PageBytesMinimum and <= StoreLimits.PageBytesMaximum && int.IsPow2(size),
             "--page-size must be a power of two from 4096 to 65536.");

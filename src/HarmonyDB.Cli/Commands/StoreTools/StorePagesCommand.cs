@@ -14,7 +14,12 @@ internal sealed class StorePagesCommand(CommandHost host, GlobalOptions globals)
     private const int BytesPerLine = 16;
 
     private readonly Option<long> _from = new("--from") { Description = "The first page to list.", HelpName = "PAGE" };
-    private readonly Option<long> _limit = new("--limit") { Description = "Most pages to list.", HelpName = "N", DefaultValueFactory = _ => 1000 };
+    private readonly Option<long> _limit = new("--limit")
+    {
+        Description = "The maximum number of pages to list.",
+        HelpName = "N",
+        DefaultValueFactory = _ => 1000,
+    };
     private readonly Option<long> _page = new("--page") { Description = "Print the bytes of this page instead.", HelpName = "PAGE" };
 
     /// <inheritdoc/>
@@ -23,8 +28,9 @@ internal sealed class StorePagesCommand(CommandHost host, GlobalOptions globals)
 
     /// <inheritdoc/>
     public override string Notes =>
-        "A page is listed as what its bytes say if its checksum is right, whether anything points to it or not. 'unknown' is a page that was\n"
-        + "never written, lies inside of a large value, or is damaged. The node that runs on the file must be stopped.";
+        "A page with a valid checksum is listed by its header, whether or not anything points to it. An 'unknown' "
+            + "page was never written, is inside a large value, or is corrupt. The node that uses the file must be "
+            + "stopped.";
 
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile()
@@ -32,7 +38,7 @@ internal sealed class StorePagesCommand(CommandHost host, GlobalOptions globals)
         _from.Expect(from => from >= 0, "--from must be 0 or more.");
         _limit.Expect(limit => limit >= 1, "--limit must be 1 or more.");
         _page.Expect(page => page >= 0, "--page must be 0 or more.");
-        return new Command("pages", "Lists the pages of a store file, also of one that does not open.") { _from, _limit, _page };
+        return new Command("pages", "List the pages of a store file, even of one that does not open.") { _from, _limit, _page };
     }
 
     /// <inheritdoc/>

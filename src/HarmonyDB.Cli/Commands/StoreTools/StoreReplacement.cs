@@ -23,7 +23,8 @@ internal static class StoreReplacement
             var result = await write(temporary);
             if (!replaces && disk.FileExists(path))
             {
-                throw new CommandException(ExitCode.Usage, $"{path} exists already: it was made meanwhile", "the name of a file that does not exist");
+                throw new CommandException(ExitCode.Usage,
+                    $"{path} exists already: it was created meanwhile", "the name of a file that does not exist");
             }
 
             disk.Rename(temporary, path);
@@ -58,7 +59,8 @@ internal static class StoreReplacement
         }
         catch (FileLockedException exception)
         {
-            throw new CommandException(ExitCode.Failed, $"another process writes {path} now", "another name, or the same again once that is done", exception);
+            throw new CommandException(ExitCode.Failed, $"another process is writing {path}",
+                "another name, or run it again when that process is done", exception);
         }
     }
 

@@ -9,21 +9,25 @@ namespace HarmonyDB.Cli.Commands.StoreTools;
 /// <summary><c>harmony store restore</c>: a store file from a backup.</summary>
 internal sealed class StoreRestoreCommand(CommandHost host, GlobalOptions globals) : StoreToolCommand(host, globals)
 {
-    private readonly Argument<string> _source = new("BACKUP_FILE") { Description = "What 'harmony store backup' wrote, - for the standard input." };
+    private readonly Argument<string> _source = new("BACKUP_FILE")
+    {
+        Description = "The output of 'harmony store backup', or - for standard input.",
+    };
 
     /// <inheritdoc/>
     public override string[] Examples => ["harmony store restore new.hdb monday.backup", "zcat monday.backup.gz | harmony store restore new.hdb -"];
 
     /// <inheritdoc/>
     public override string Notes =>
-        "FILE must not exist; it appears when every page, and the backup as a whole, were verified and flushed. It has the identity of the store that was\n"
-        + "backed up: do not put it into the data folder of a node whose cluster went on since; let that node fetch its data from the others.";
+        "FILE must not exist; it appears when the whole backup has been verified and flushed. It has the identity of "
+            + "the original store. Do not put it into the data directory of a node whose cluster has moved on; let "
+            + "that node fetch its data from the others.";
 
     /// <inheritdoc/>
     protected override bool CreatesFile => true;
 
     /// <inheritdoc/>
-    protected override Command DescribeBeyondFile() => new("restore", "Makes a store file from a backup.") { _source };
+    protected override Command DescribeBeyondFile() => new("restore", "Create a store file from a backup.") { _source };
 
     /// <inheritdoc/>
     protected override bool OpensForWriting(ParseResult arguments) => true;
@@ -42,7 +46,7 @@ internal sealed class StoreRestoreCommand(CommandHost host, GlobalOptions global
         // Last: whoever writes the standard input may keep it open.
         if (input.ReadByte() >= 0)
         {
-            Terminal.WriteError("something follows the backup in its file; it was not read");
+            Terminal.WriteError("the file has data after the backup, which was not read");
         }
 
         return ExitCode.Success;

@@ -11,20 +11,25 @@ internal sealed class StoreSalvageCommand(CommandHost host, GlobalOptions global
 {
     private const int RangesShown = 20;
 
-    private readonly Argument<string> _target = new("NEW_FILE") { Description = "The store file to make; it must not exist." };
+    private readonly Argument<string> _target = new("NEW_FILE")
+    {
+        Description = "The store file to create; it must not exist.",
+    };
 
     /// <inheritdoc/>
-    public override string[] Examples => ["harmony store salvage damaged.hdb salvaged.hdb", "harmony store salvage damaged.hdb salvaged.hdb -w json"];
+    public override string[] Examples => ["harmony store salvage corrupt.hdb salvaged.hdb",
+        "harmony store salvage corrupt.hdb salvaged.hdb -w json"];
 
     /// <inheritdoc/>
     public override string Notes =>
-        "Exit code 0 when nothing was lost, otherwise 1 and a list of what was. Lost ranges are filled from older versions where the file\n"
-        + "still has them: such records may have been changed or deleted since. FILE is only read.\n"
-        + "Do not put a salvaged file into a node's data folder: let the node fetch its data from the others.";
+        "The exit code is 0 if nothing was lost; otherwise it is 1 and the losses are listed. Lost ranges are filled "
+            + "from older page versions where possible, so those records may be stale. FILE is only read.\nDo not put "
+            + "a salvaged file into a node's data directory: let the node fetch its data from the others.";
 
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile() => new(
-        "salvage", "Copies all records that can be read of a damaged store file to a new one, and says what was lost.") { _target };
+        "salvage", "Copy the readable records of a corrupt store file to a new one, and report what was "
+            + "lost.") { _target };
 
     /// <inheritdoc/>
     protected override async Task<int> RunAsync(string path, ParseResult arguments, CancellationToken cancellationToken)
@@ -68,12 +73,13 @@ internal sealed class StoreSalvageCommand(CommandHost host, GlobalOptions global
         Terminal.WriteError("not everything could be salvaged:");
         if (!report.HasMeta)
         {
-            Terminal.Error.WriteLine($"  both meta pages are damaged; transaction {report.TxId} is the newest whole state that was found, its mark is unknown");
+            Terminal.Error.WriteLine($"  both meta pages are corrupt; transaction {report.TxId} is the newest complete "
+                + "state that was found, and its mark is unknown");
         }
 
         if (report.TreesMayBeMissing)
         {
-            Terminal.Error.WriteLine("  the list of trees is damaged: names may be missing");
+            Terminal.Error.WriteLine("  the list of trees is corrupt: names may be missing");
         }
 
         foreach (var tree in report.Trees)

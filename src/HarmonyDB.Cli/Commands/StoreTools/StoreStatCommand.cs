@@ -13,7 +13,7 @@ internal sealed class StoreStatCommand(CommandHost host, GlobalOptions globals) 
     public override string[] Examples => ["harmony store stat data/store.hdb", "harmony store stat data/store.hdb -w json"];
 
     /// <inheritdoc/>
-    protected override Command DescribeBeyondFile() => new("stat", "Prints the size of a store file, its state, and its trees.");
+    protected override Command DescribeBeyondFile() => new("stat", "Print the size, state and trees of a store file.");
 
     /// <inheritdoc/>
     protected override Task<int> RunAsync(string path, ParseResult arguments, CancellationToken cancellationToken)

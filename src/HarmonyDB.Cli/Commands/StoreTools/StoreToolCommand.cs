@@ -24,7 +24,7 @@ internal abstract class StoreToolCommand : ICommand
     public abstract string[] Examples { get; }
 
     /// <inheritdoc/>
-    public virtual string Notes => "The node that runs on the file must be stopped.";
+    public virtual string Notes => "The node that uses the file must be stopped.";
 
     protected CommandHost Host { get; }
 
@@ -54,7 +54,8 @@ internal abstract class StoreToolCommand : ICommand
         {
             if (!CreatesFile && !File.Exists(path))
             {
-                throw new CommandException(ExitCode.Usage, $"there is no file {path}", "the store.hdb in a node's data folder");
+                throw new CommandException(ExitCode.Usage, $"there is no file {path}",
+                    "the store.hdb in a node's data directory");
             }
 
             // A file that has no lock beside it was never opened for writing by anybody; a look at it leaves nothing behind.
@@ -63,12 +64,13 @@ internal abstract class StoreToolCommand : ICommand
         }
         catch (FileLockedException exception)
         {
-            throw new CommandException(ExitCode.Failed, $"{path} is in use by another process", "stop the node that runs on it first", exception);
+            throw new CommandException(ExitCode.Failed, $"{path} is in use by another process",
+                "stop the node that uses it first", exception);
         }
         catch (StoreDamagedException exception)
         {
             throw new CommandException(
-                ExitCode.Failed, $"page {exception.Page} of {exception.Path} is damaged: {exception.Reason}", $"harmony store salvage {path} NEW_FILE", exception);
+                ExitCode.Failed, $"page {exception.Page} of {exception.Path} is corrupt: {exception.Reason}", $"harmony store salvage {path} NEW_FILE", exception);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException
             or NotSupportedException or DecoderFallbackException)

@@ -13,7 +13,10 @@ internal sealed class TxnCommand : ICommand
 {
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
-    private readonly Option<bool> _interactive = new("--interactive", "-i") { Description = "Say on the error stream which part is expected." };
+    private readonly Option<bool> _interactive = new("--interactive", "-i")
+    {
+        Description = "Prompt for each part on standard error.",
+    };
 
     public TxnCommand(CommandHost host, GlobalOptions globals)
     {
@@ -27,16 +30,18 @@ internal sealed class TxnCommand : ICommand
 
     /// <inheritdoc/>
     public string Notes =>
-        "Three parts on the standard input, with an empty line after each, the last one too: what must hold, what is done if all of it does, what is done if not.\n"
-        + "  comparisons  value(\"KEY\") = \"TEXT\", version, create and mod with a number, lease with an id as harmony lease prints it; also !=, < and >\n"
-        + "  operations   put KEY VALUE [--lease=ID]; get KEY [END] [--prefix] [--limit=N] [--rev=N] [--keys-only] [--count-only]; del KEY [END] [--prefix]\n"
-        + "Words with blanks stand in quotes. It prints SUCCESS or FAILURE, and after an empty line what each operation gave; both end with exit code 0.";
+        "Reads three parts from standard input, each followed by an empty line: the comparisons, the operations if "
+            + "all of them hold, and the operations otherwise.\n  comparisons  value(\"KEY\") = \"TEXT\", version, "
+            + "create and mod with a number, lease with an id as harmony lease prints it; also !=, < and >\n  "
+            + "operations   put KEY VALUE [--lease=ID]; get KEY [END] [--prefix] [--limit=N] [--rev=N] [--keys-only] "
+            + "[--count-only]; del KEY [END] [--prefix]\nQuote words that contain spaces. It prints SUCCESS or "
+            + "FAILURE, then the result of each operation; the exit code is 0 for both.";
 
     /// <inheritdoc/>
-    public string UnknownOutcomeRemedy => "harmony get, to see whether the keys that it writes are written";
+    public string UnknownOutcomeRemedy => "harmony get, to see whether its keys were written";
 
     /// <inheritdoc/>
-    public Command Describe() => new("txn", "Compares keys, and does one thing or another, in one step.") { _interactive };
+    public Command Describe() => new("txn", "Compare keys and run one of two branches, atomically.") { _interactive };
 
     /// <inheritdoc/>
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)

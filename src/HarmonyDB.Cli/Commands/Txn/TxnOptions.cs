@@ -57,7 +57,7 @@ internal sealed class TxnOptions
     /// <summary>The key, which is the first word.</summary>
     public byte[] Key() => Words is [{ Length: > 0 } key, ..]
         ? Encoding.UTF8.GetBytes(key)
-        : throw TxnWords.Problem(_line, "a key is expected, and it is not empty");
+        : throw TxnWords.Problem(_line, "a non-empty key is expected");
 
     /// <summary>A key without an end, those from the first word to the second one, or those with a prefix, which are all if it is empty.</summary>
     public (ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> End) Range()

@@ -155,5 +155,5 @@ internal static class TxnScript
 
     private static long Lease(string line, string text) => long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
         ? id
-        : throw TxnWords.Problem(line, $"'{text}' is not a lease's id, which is hexadecimal");
+        : throw TxnWords.Problem(line, $"'{text}' is not a hexadecimal lease ID");
 }

@@ -8,7 +8,7 @@ public sealed class PowerCutException : IOException
 {
     /// <summary>Creates the exception.</summary>
     public PowerCutException()
-        : base("The simulated power is off; crash the disk to go on.")
+        : base("The simulated power is off; crash the disk to continue.")
     {
     }
 }

@@ -32,14 +32,15 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
             // This commit was under way when the power went: its meta page arrived, not all of its pages. The one before it had returned by
             // then, so whatever is missing of that is damage.
             discarded = newest.TxId;
-            newest = older ?? throw new StoreDamagedException(file.Path, new PageId((ulong)slot), "the commit it records is not whole and the other meta page is not valid");
+            newest = older ?? throw new StoreDamagedException(file.Path, new PageId((ulong)slot),
+                "the commit it records is incomplete and the other meta page is not valid");
             older = null;
             slot = 1 - slot;
         }
 
         if (!IsLongEnough(file, newest))
         {
-            throw new StoreDamagedException(file.Path, new PageId(newest.PageCount - 1), "the file ends before it (B24)");
+            throw new StoreDamagedException(file.Path, new PageId(newest.PageCount - 1), "the file ends before it");
         }
 
         return new RecoveredMetas(newest, slot, older, discarded) { IsOtherUnreadable = isAnyUnreadable };

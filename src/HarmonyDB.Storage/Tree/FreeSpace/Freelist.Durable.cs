@@ -57,7 +57,7 @@ internal sealed partial class Freelist
         _changedChunks.UnionWith(change.Chunks);
         TrimTail(Capacity());
 
-        Debug.Assert(change.Map != durable, "A map was taken back that is durable.");
+        Debug.Assert(change.Map != durable, "A durable space map was rolled back.");
     }
 
     /// <summary>Takes over what the durable states use; what neither does is free.</summary>

@@ -112,7 +112,7 @@ internal sealed class Checker
             NodePage node = _pages.GetNode(pageId, level);
             if (node.Transaction > parentTransaction)
             {
-                Report(pageId, "it is newer than what points to it (B23)");
+                Report(pageId, "it is newer than what points to it");
             }
 
             tree.Levels = Math.Max(tree.Levels, node.Level + 1);
@@ -251,7 +251,7 @@ internal sealed class Checker
 
         if (hidden > 0)
         {
-            AddProblem($"{hidden} pages are not accounted for: damaged pages hide what they point to.");
+            AddProblem($"{hidden} pages are not accounted for: corrupt pages hide what they point to.");
         }
 
         return pending.Count;

@@ -41,7 +41,7 @@ internal sealed unsafe class MappedPages : PageSource
         // Unsigned: page ids 0 and 1 wrap around and are refused too.
         if (pageId - PageHeader.FirstPageId >= _pageCount - PageHeader.FirstPageId)
         {
-            ThrowDamaged(pageId, "a page that points to it lies, for it is outside the tree's pages");
+            ThrowDamaged(pageId, "a page points to it, but it is outside the tree's pages");
         }
 
         Mapping mapping = _mapping!;
@@ -119,7 +119,7 @@ internal sealed unsafe class MappedPages : PageSource
         ulong runPages = (ulong)OverflowRun.PageCount(valueBytes, PageSizeBytes);
         if (first < PageHeader.FirstPageId || first >= _pageCount || runPages > _pageCount - first)
         {
-            ThrowDamaged(first, "a leaf that points to it lies, for the overflow run reaches outside the tree's pages");
+            ThrowDamaged(first, "a leaf points to it, but the overflow run reaches outside the tree's pages");
         }
 
         Mapping mapping = _mapping!;

@@ -398,7 +398,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     {
         if (!places.TryPop(out ulong pageId))
         {
-            throw new InvalidOperationException("An operation took more pages than were set aside for it.");
+            throw new InvalidOperationException("An operation took more pages than were reserved for it.");
         }
 
         // A node that was given up has kept its memory.

@@ -9,8 +9,10 @@ namespace HarmonyDB.DataFolder;
 internal static class FolderChecks
 {
     /// <summary>What to do about a folder that is not whole. With an older copy the member would forget what it vouched for.</summary>
-    public const string RemedyForLoss = "Bring the whole folder back as it was when this node stopped, never an older copy: the cluster could lose acknowledged writes. If that cannot be done, "
-        + "run on another node, while there is a leader: harmony member remove ID; harmony member add ADDRESS. Then empty the folder and start this node with harmony.cluster.join = on. Only a node that is a cluster by itself can go back to an older copy.";
+    public const string RemedyForLoss = "Put the whole directory back as it was when this node stopped, never an "
+        + "older copy: the cluster could lose acknowledged writes. If that is impossible, run on another node, while "
+        + "there is a leader: harmony member remove ID; harmony member add ADDRESS. Then empty the directory and "
+        + "start this node with harmony.cluster.join = on. Only a cluster of one can go back to an older copy.";
 
     /// <summary>Refuses the folder of a member that was removed: the others have forgotten what it promised, and must not be bound by it again (R5, R9).</summary>
     public static void RefuseRemoved(FolderIdentity identity, HarmonySettings settings)
@@ -18,8 +20,10 @@ internal static class FolderChecks
         if (identity.IsRemoved)
         {
             throw new DataFolderException(
-                $"'{settings.DataDirectory}' is that of member {identity.MemberId:x}, which was removed from cluster {identity.ClusterId:x16} and cannot come back. To have this machine "
-                + $"in the cluster again, empty the folder, run: harmony member add {settings.Self.RaftAddress}, and start it with harmony.cluster.join = on.");
+                $"'{settings.DataDirectory}' belongs to member {identity.MemberId:x}, which was removed from cluster "
+                    + $"{identity.ClusterId:x16} and cannot rejoin. To add this machine again, empty the directory, "
+                    + $"run: harmony member add {settings.Self.RaftAddress}, and start it with harmony.cluster.join = "
+                    + "on.");
         }
     }
 
@@ -29,10 +33,12 @@ internal static class FolderChecks
         if (identity.Name != settings.Name)
         {
             throw new DataFolderException($"'{settings.DataDirectory}' belongs to the node \"{identity.Name}\", but " + (settings.Discovery.IsOn
-                ? $"with harmony.cluster.members-from-akka-cluster = on the name of this one is its raft-address, \"{settings.Name}\". Turn that off if the cluster was born without it, "
-                    + "or set raft-address back; do not use an empty folder instead: enough of those found a new, empty cluster. "
-                    + $"A snapshot is restored for this node with --name {settings.Name}."
-                : $"harmony.name is \"{settings.Name}\". Each node needs its own folder: set harmony.data-dir, or harmony.name back if it was changed."));
+                ? "with harmony.cluster.members-from-akka-cluster = on this node's name is its raft-address, "
+                    + $"\"{settings.Name}\". Turn that off if the cluster was bootstrapped without it, or set "
+                    + "raft-address back. Do not use an empty directory instead: enough of those bootstrap a new, "
+                    + $"empty cluster. To restore a snapshot for this node, use --name {settings.Name}."
+                : $"harmony.name is \"{settings.Name}\". Each node needs its own directory: set harmony.data-dir, or "
+                    + "harmony.name back if it was changed."));
         }
     }
 
@@ -43,7 +49,8 @@ internal static class FolderChecks
         {
             if (disk.FileExists(path))
             {
-                throw new DataFolderException($"The data folder '{directory}' cannot be used: '{path}' is a file. Set harmony.data-dir to a folder.");
+                throw new DataFolderException($"The data directory '{directory}' cannot be used: '{path}' is a file. "
+                    + "Set harmony.data-dir to a directory.");
             }
         }
     }
@@ -64,8 +71,9 @@ internal static class FolderChecks
         if (SystemDisk.FindForeignOwner(directory) is (uint owner, uint self) && !isShared)
         {
             throw new DataFolderException(
-                $"The data folder '{directory}' belongs to user {owner}, but this node runs as user {self}: one of them could lock the other out of it. "
-                + $"Run the node as user {owner}, or: chown -R {self} '{directory}'");
+                $"The data directory '{directory}' belongs to user {owner}, but this node runs as user {self}: one of "
+                    + $"them could lock the other out of it. Run the node as user {owner}, or: chown -R {self} "
+                    + $"'{directory}'");
         }
 
         if ((mode & Others) != 0)
@@ -82,16 +90,18 @@ internal static class FolderChecks
         if ((DiskSelfTest.FindLockProblem(disk, lockPath) ?? DiskSelfTest.FindFlushProblem(disk, directory)) is { } problem)
         {
             throw new DataFolderException(
-                $"The file system ({disk.FileSystemOf(directory)}) of the data folder '{directory}' failed the self-test: {problem}. "
-                + "Acknowledged writes could be lost on it. Set harmony.data-dir to a folder on a local disk with ext4, xfs or btrfs, or have the disk checked.",
+                $"The file system ({disk.FileSystemOf(directory)}) of the data directory '{directory}' failed the "
+                    + $"self-test: {problem}. Acknowledged writes could be lost on it. Set harmony.data-dir to a "
+                    + "directory on a local disk with ext4, xfs or btrfs, or have the disk checked.",
                 disk.Failure);
         }
     }
 
     /// <summary>The refusal of a log or store that is whole, but not what this version writes.</summary>
     public static DataFolderException OtherFormat(string path, Exception cause) => new(
-        $"'{path}' is whole, but cannot be used: {cause.Message} Nothing was changed. Start the version of HarmonyDB that wrote it, or a later one that reads it; "
-        + "what a snapshot of that one holds, this one can restore (harmony snapshot save, harmony snapshot restore).",
+        $"'{path}' is intact, but cannot be used: {cause.Message} Nothing was changed. Start the release of HarmonyDB "
+            + "that wrote it, or a later one. To move its data to this release, use harmony snapshot save and harmony "
+            + "snapshot restore.",
         cause);
 
     /// <summary>Refuses a store that was made for another folder.</summary>
@@ -100,8 +110,8 @@ internal static class FolderChecks
         if (store.StoreId != identity.BirthId)
         {
             throw new DataFolderException(
-                $"'{NodeFiles.StorePath(directory)}' is the store of another folder (it was made for {store.StoreId:n}, this folder is {identity.BirthId:n}). "
-                + "Bring the folder back as it was.");
+                $"'{NodeFiles.StorePath(directory)}' is the store of another directory (it was made for "
+                    + $"{store.StoreId:n}, this directory is {identity.BirthId:n}). Put the original files back.");
         }
     }
 
@@ -111,15 +121,17 @@ internal static class FolderChecks
         if (configuration.ClusterId != identity.ClusterId)
         {
             throw new DataFolderException(
-                $"'{Path.Combine(directory, "identity")}' says cluster {identity.ClusterId:x16}, but the log is one of cluster {configuration.ClusterId:x16}: "
-                + "files of two folders were mixed. Bring the folder back as it was, or empty it and have this member replaced.");
+                $"'{Path.Combine(directory, "identity")}' says cluster {identity.ClusterId:x16}, but the log belongs "
+                    + $"to cluster {configuration.ClusterId:x16}: files of two directories were mixed. Put the "
+                    + "original files back, or empty the directory and replace this member.");
         }
 
         if (configuration.Find(identity.BirthId) is { } member && member.Id.Value != identity.MemberId)
         {
             throw new DataFolderException(
-                $"'{Path.Combine(directory, "identity")}' says member {identity.MemberId:x}, but the log knows this folder as member {member.Id}: "
-                + "files of two folders were mixed. Bring the folder back as it was, or empty it and have this member replaced.");
+                $"'{Path.Combine(directory, "identity")}' says member {identity.MemberId:x}, but the log knows this "
+                    + $"directory as member {member.Id}: files of two directories were mixed. Put the original files "
+                    + "back, or empty the directory and replace this member.");
         }
     }
 }

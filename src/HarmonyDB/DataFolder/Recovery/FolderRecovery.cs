@@ -77,7 +77,7 @@ internal sealed class FolderRecovery
             else
             {
                 // Without the state that the log begins after there is nothing to apply its entries to.
-                damage += $" The log begins at entry {log.FirstIndex}: it cannot make the store again.";
+                damage += $" The log begins at entry {log.FirstIndex}, so it cannot rebuild the store.";
                 ClusterConfiguration? configuration = FindConfiguration(identity, log);
                 log.Dispose();
                 identity = Rebuild(identity, configuration, damage, null);
@@ -128,14 +128,16 @@ internal sealed class FolderRecovery
         }
         catch (LogDamagedException e) when (e.IsForeign)
         {
-            throw new DataFolderException($"'{e.Path}' is of the log of another folder. Bring the folder back as it was.", e);
+            throw new DataFolderException($"'{e.Path}' belongs to the log of another directory. Put the original files "
+                + "back.", e);
         }
 
         if (log.Recovery.CutBytes > 0)
         {
             NodeMetrics.For(_settings.DatabaseName).TailCut(log.Recovery.CutBytes);
-            _tell($"Cut {log.Recovery.CutBytes} bytes off the log, from byte {log.Recovery.CutOffset} of '{log.Recovery.CutPath}' on: written before the last crash, "
-                + "and acknowledged to nobody.");
+            _tell($"Truncated a torn tail of {log.Recovery.CutBytes} bytes from the log, at byte "
+                + $"{log.Recovery.CutOffset} of '{log.Recovery.CutPath}'. It was written before the last crash and "
+                + "never acknowledged.");
         }
 
         return log;
@@ -145,7 +147,7 @@ internal sealed class FolderRecovery
     private OpenStore? TryOpenStore(FolderIdentity identity, SegmentedLog log, out string damage, bool isSecondTry = false)
     {
         string path = NodeFiles.StorePath(Folder);
-        damage = "The store was found damaged, or its content unlike the other members', while the node ran.";
+        damage = "The store was found corrupt, or diverged from the other members, while the node ran.";
         if (Quarantine.IsStoreMarked(_disk, Folder))
         {
             return null;
@@ -177,7 +179,8 @@ internal sealed class FolderRecovery
             {
                 // The device was away for some seconds.
                 return isSecondTry
-                    ? throw new DataFolderException($"The device can read page {e.Page} of '{path}' now and then, but not always. Check the disk, then start this node again.", e)
+                    ? throw new DataFolderException($"Reading page {e.Page} of '{path}' fails intermittently. Check "
+                        + "the disk, then start this node again.", e)
                     : TryOpenStore(identity, log, out damage, isSecondTry: true);
             }
         }
@@ -189,7 +192,7 @@ internal sealed class FolderRecovery
     {
         string? taken = Quarantine.TakeStore(_disk, Folder);
         NodeMetrics.For(_settings.DatabaseName).FileQuarantined(DiskPart.Store);
-        _tell($"{damage} It is set aside as '{taken}'.");
+        _tell($"{damage} It is quarantined as '{taken}'.");
     }
 
     // Touches what a start needs: damage there shows now and not later.
@@ -241,24 +244,27 @@ internal sealed class FolderRecovery
         }
 
         // What the exception advises is for a folder that is as it was.
-        string finding = cause is LogDamagedException log ? $"The log '{log.Path}' is damaged at byte {log.Offset}: {log.Finding}." : damage;
+        string finding = cause is LogDamagedException log ?
+            $"The log '{log.Path}' is corrupt at byte {log.Offset}: {log.Finding}." : damage;
         FolderIdentity anew = Quarantine.TakeFolder(_disk, Folder, identity, _newBirthId, finding);
         NodeMetrics.For(_settings.DatabaseName).FileQuarantined(DiskPart.Log);
-        _tell($"{finding} All files of member {identity.MemberId:x} are set aside in '{Path.Combine(Folder, "quarantine")}'. This node does not vote as that member "
-            + "any more; it asks to join as a new one in its place, and waits until the others have a quorum without it.");
+        _tell($"{finding} All files of member {identity.MemberId:x} are quarantined in "
+            + $"'{Path.Combine(Folder, "quarantine")}'. This node no longer votes as that member. It asks to rejoin "
+            + "under a new id, and waits until the others have a quorum without it.");
         return anew;
     }
     // What keeps this node from joining anew, with the remedy; null if nothing does.
     private string? RebuildBlocker(FolderIdentity identity, ClusterConfiguration? configuration)
     {
-        const string Remedy = "Put an undamaged copy of the whole folder back; harmony store salvage reads what can be read of a store.";
+        const string Remedy = "Put an intact copy of the whole directory back; harmony store salvage recovers what is "
+            + "readable of a store.";
 
         // Without those whom a change half done removes: the cluster goes on without them. And without learners, who cannot give a member its place again.
         bool hasLearners = configuration?.Members.Any(m => m.IsLearner && m.Id.Value != identity.MemberId) ?? false;
         string[] others = [.. configuration?.ToMessage().Members.Where(m => m.MemberId != identity.MemberId && !m.IsLearner).Select(m => m.RaftAddress) ?? []];
         if (identity.ClusterId == 0 || (configuration is not null && others.Length == 0))
         {
-            return hasLearners ? $"No other member has a vote: none could take this node in again. {Remedy}" : $"No other member has the data. {Remedy}";
+            return hasLearners ? $"No other member is a voter, so none could readmit this node. {Remedy}" : $"No other member has the data. {Remedy}";
         }
 
         if (!_settings.RejoinsWhenDamaged)
@@ -268,7 +274,8 @@ internal sealed class FolderRecovery
         }
 
         return _settings.Members.Count > 1 || _settings.Discovery.IsOn ? null
-            : others.Length > 0 ? $"{string.Join(", ", others)} can have the data, but harmony.cluster.members names nobody whom this node could ask. Add them there and start it again."
+            : others.Length > 0 ? $"{string.Join(", ", others)} may have the data, but harmony.cluster.members lists "
+                + "no peer to ask. Add them there and start this node again."
             : $"harmony.cluster.members names no other member. If there is one, add it there and start this node again: it has the data. If not: {Remedy}";
     }
 

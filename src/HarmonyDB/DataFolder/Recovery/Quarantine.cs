@@ -135,7 +135,8 @@ internal static class Quarantine
     public static string ReadFinding(Disk disk, string directory)
     {
         string folder = Path.Combine(directory, DirectoryName);
-        string where = $"All that was in the folder is in '{folder}'; harmony store salvage reads what can be read of a store.";
+        string where = $"All files of the directory are in '{folder}'; harmony store salvage recovers what is readable "
+            + "of a store.";
         string? newest = !disk.DirectoryExists(folder) ? null
             : disk.ListFiles(folder).Where(name => name.EndsWith("-" + FindingName, StringComparison.Ordinal)).MaxBy(Number);
         if (newest is null)

@@ -18,7 +18,7 @@ internal sealed class SurvivorFiles : IDisposable
     private const long MaxUnwrittenBytes = 48 << 20;
 
     private const string Remedy =
-        "Use another member's directory or a snapshot; harmony store salvage reads what can be read of a store.";
+        "Use another member's directory or a snapshot; harmony store salvage recovers what is readable of a store.";
 
     private readonly Disk _disk;
     private readonly Stack<IDisposable> _held = new();
@@ -34,7 +34,7 @@ internal sealed class SurvivorFiles : IDisposable
         {
             if (IdentityFile.Read(disk, directory) is null)
             {
-                throw new DataFolderException($"'{directory}' is no data directory: it has no file 'identity'.");
+                throw new DataFolderException($"'{directory}' is not a data directory: it has no file 'identity'.");
             }
 
             if (disk is SystemDisk && SystemDisk.FindForeignOwner(Path.Combine(directory, "identity")) is (uint owner, uint self))
@@ -202,7 +202,7 @@ internal sealed class SurvivorFiles : IDisposable
         string path = NodeFiles.StorePath(Directory);
         if (Quarantine.IsStoreMarked(_disk, Directory))
         {
-            DiscardStore("The store was found corrupt, or unlike the other members', while the node ran.");
+            DiscardStore("The store was found corrupt, or diverged from the other members, while the node ran.");
             return;
         }
 

@@ -65,7 +65,8 @@ internal sealed class IncomingSnapshot : IDisposable
 
         if (part.Offset != _streamBytes)
         {
-            throw new InvalidOperationException($"A part at {part.Offset} does not follow the {_streamBytes} bytes there are.");
+            throw new InvalidOperationException($"A chunk at {part.Offset} does not follow the {_streamBytes} bytes "
+                + "received.");
         }
 
         _writer.Write(part.Offset, part.Data.Span);
@@ -82,7 +83,7 @@ internal sealed class IncomingSnapshot : IDisposable
     {
         if (_stream is null)
         {
-            return "nothing of it is here";
+            return "none of it was received";
         }
 
         string path = StorePath(_directory, check.Index.Value, check.Term.Value);

@@ -53,7 +53,7 @@ internal static class StoreSnapshot
         }
 
         disk.Delete(path);
-        throw new InvalidDataException($"What was sent is no sound store: {problem}");
+        throw new InvalidDataException($"The snapshot received is not a valid store: {problem}");
     }
 
     private static string? FindProblem(string path, Disk disk, CancellationToken cancellationToken)

@@ -70,7 +70,8 @@ internal readonly ref struct KeyRecord
             || subRevision > uint.MaxValue)
         {
             throw new KeyspaceCorruptException(
-                $"A stored key has create revision {createRevision}, {sinceCreation} revisions since, version {version}: that cannot be.");
+                $"A stored key is invalid: create revision {createRevision}, {sinceCreation} revisions since, version "
+                    + $"{version}.");
         }
 
         return new KeyRecord(createRevision, createRevision + sinceCreation, version, lease, rest, (uint)subRevision);

@@ -47,7 +47,7 @@ internal static class StateRecord
         return state.Revision >= KeyspaceLayout.FirstRevision && state.CompactedRevision >= 0 && state.CompactedRevision <= state.Revision
             && state.Swept.Revision > KeyspaceLayout.FirstRevision && state.Swept.Revision - 1 <= state.Revision
             ? state
-            : throw new KeyspaceCorruptException($"The keyspace says of itself what cannot be: {state}.");
+            : throw new KeyspaceCorruptException($"The keyspace's state record is invalid: {state}.");
     }
 
     /// <summary>Writes the record.</summary>

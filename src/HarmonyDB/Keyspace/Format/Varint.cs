@@ -22,7 +22,7 @@ internal static class Varint
             }
         }
 
-        throw new KeyspaceCorruptException($"The numbers of a stored record are cut short: {rest.Length} bytes are left.");
+        throw new KeyspaceCorruptException($"A stored record is truncated: {rest.Length} bytes are left.");
     }
 
     /// <summary>Writes a number.</summary>

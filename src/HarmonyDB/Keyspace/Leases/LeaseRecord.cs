@@ -38,7 +38,8 @@ internal readonly record struct LeaseRecord(long TimeToLive, long Checkpointed)
         };
         return record.TimeToLive is > 0 and <= KeyspaceLayout.LeaseSecondsMax && record.Checkpointed >= 0 && record.Checkpointed <= record.TimeToLive
             ? record
-            : throw new KeyspaceCorruptException($"A stored lease has {record.Checkpointed} of {record.TimeToLive} seconds left: that cannot be.");
+            : throw new KeyspaceCorruptException($"A stored lease is invalid: {record.Checkpointed} of "
+                + $"{record.TimeToLive} seconds are left.");
     }
 
     /// <summary>Writes the stored form.</summary>

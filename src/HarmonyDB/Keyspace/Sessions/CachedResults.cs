@@ -73,7 +73,7 @@ internal sealed class CachedResults
         }
         catch (MalformedMessageException e)
         {
-            throw new KeyspaceCorruptException("An answer that a session keeps cannot be read.", e);
+            throw new KeyspaceCorruptException("A session's cached result cannot be read.", e);
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class CachedResults
         var bytes = Varint.Read(ref rest);
         if (bytes > (ulong)rest.Length)
         {
-            throw new KeyspaceCorruptException("An answer that a session keeps is cut short.");
+            throw new KeyspaceCorruptException("A session's cached result is truncated.");
         }
 
         var answer = rest[..(int)bytes];

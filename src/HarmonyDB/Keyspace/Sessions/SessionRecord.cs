@@ -33,7 +33,8 @@ internal readonly record struct SessionRecord(ulong LastUsed, ulong HighestSeque
             BinaryPrimitives.ReadUInt64LittleEndian(stored[HighestOffset..]),
             BinaryPrimitives.ReadUInt64LittleEndian(stored[LetGoOffset..]),
             BinaryPrimitives.ReadInt64LittleEndian(stored[AnswerBytesOffset..]));
-        return record.AnswerBytes >= 0 ? record : throw new KeyspaceCorruptException($"A stored session has {record.AnswerBytes} bytes of answers.");
+        return record.AnswerBytes >= 0 ? record : throw new KeyspaceCorruptException(
+            $"A stored session has {record.AnswerBytes} bytes of cached results.");
     }
 
     /// <summary>Writes the stored form.</summary>

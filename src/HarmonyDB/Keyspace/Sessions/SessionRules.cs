@@ -13,6 +13,7 @@ internal static class SessionRules
             or Command.OperationOneofCase.HashCheck or Command.OperationOneofCase.HashReport
             ? $"{operation} that belongs to a session"
             : !SessionSequence.Of(request).IsPossible
-                ? $"that is request {request.Sequence} of session {request.Id:x}, which has all answers through {request.AnsweredThrough}"
+                ? $"that is request {request.Sequence} of session {request.Id:x}, which has acknowledged all results "
+                    + $"through {request.AnsweredThrough}"
                 : null;
 }

@@ -153,7 +153,8 @@ internal sealed class SessionWriter
 
     private static ulong SequenceOf(ReadOnlySpan<byte> answerKey) => answerKey.Length == AnswerKeyBytes
         ? BinaryPrimitives.ReadUInt64BigEndian(answerKey[KeyspaceLayout.SessionIdBytes..])
-        : throw new KeyspaceCorruptException($"Answers of a session have a key of {answerKey.Length} bytes instead of {AnswerKeyBytes}.");
+        : throw new KeyspaceCorruptException($"A session's cached results have a key of {answerKey.Length} bytes "
+            + $"instead of {AnswerKeyBytes}.");
 
     private Session? Find(ulong id)
     {

@@ -156,7 +156,8 @@ internal sealed class TxnApplier
         }
     }
 
-    private KeyspaceWriter Writer => _writer ?? throw new InvalidOperationException("The transaction writes, and was to be carried out on a snapshot.");
+    private KeyspaceWriter Writer => _writer ?? throw new InvalidOperationException(
+        "The transaction writes, but was to run on a read-only snapshot.");
 
     private RangeOperationResult Execute(RangeCommand range)
     {

@@ -97,18 +97,20 @@ internal sealed class Bootstrap
         _nextReminder = now + ReminderInterval;
         if (isAmongBlank)
         {
-            return "This node waits for a place in its cluster, but all others that are up are blank, too. If the cluster is to be born now, none of them may have harmony.cluster.join = on.";
+            return "This node is waiting to join its cluster, but all other running nodes are uninitialized too. To "
+                + "bootstrap the cluster now, none of them may have harmony.cluster.join = on.";
         }
 
         if (_isPatient)
         {
-            return $"This node waits for a place in its cluster. {_refusals.Values.First(r => r.IsMember).Text}";
+            return $"This node is waiting to join its cluster. {_refusals.Values.First(r => r.IsMember).Text}";
         }
 
         string[] leaders = [.. _leaderAddresses.Values.Where(address => !_refusals.Values.Any(r => IsSame(r.Address, address))).Distinct()];
         if (leaders.Length > 0 && self.Replaces == default)
         {
-            return $"This node waits for a place in its cluster, and the leader at {string.Join(", ", leaders)} has not given it one. It has to be reached from here.";
+            return $"This node is waiting to join its cluster, and the leader at {string.Join(", ", leaders)} has not "
+                + "admitted it. Check that the leader is reachable from here.";
         }
 
         string[] silent = [.. _members.Where(m => m.Name != self.Name && !_answered.Contains(m.Name) && !_refusals.ContainsKey(m.Name)).Select(m => $"{m.Name}@{m.RaftAddress}")];
@@ -120,17 +122,20 @@ internal sealed class Bootstrap
 
         if (self.Replaces != default)
         {
-            return $"This node waits for its old place in its cluster, and has no answer from {names}. The other members need a quorum without it to give it one.";
+            return $"This node is waiting to rejoin its cluster, and has no response from {names}. The other members "
+                + "need a quorum without it to admit it.";
         }
 
         if (_joins || _knowsCluster)
         {
             // One answer is enough for it. Where there is a cluster already, none is to be born.
             return silent.Length < _members.Count - 1 ? null
-                : $"This node waits to join a cluster, and has no answer from any member that it knows: {names}. One of them has to run, know a leader and be reached from here.";
+                : "This node is waiting to join a cluster, and has no response from any member that it knows: "
+                    + $"{names}. One of them must be running, know a leader and be reachable from here.";
         }
 
-        return $"This node waits for its cluster to be born, and has no answer from {names}. All members in harmony.cluster.members have to run and reach each other.";
+        return $"This node is waiting for its cluster to bootstrap, and has no response from {names}. All members in "
+            + "harmony.cluster.members must be running and reach each other.";
     }
 
     /// <summary>When the next greeting is due; the end of time when nobody is left to greet.</summary>
@@ -195,7 +200,8 @@ internal sealed class Bootstrap
         {
             if (sender.IsBlank && _joins)
             {
-                refusal = $"{self.Name} joins a cluster that is there already (harmony.cluster.join = on), and founds none";
+                refusal = $"{self.Name} joins an existing cluster (harmony.cluster.join = on), and does not bootstrap "
+                    + "one";
             }
             else if (sender.IsBlank && !greeting.Listed.SequenceEqual(_listed))
             {
@@ -216,14 +222,15 @@ internal sealed class Bootstrap
         }
         else if (sender.ClusterId != configuration.ClusterId)
         {
-            refusal = $"its data folder belongs to cluster {sender.ClusterId:x16}, but {self.Name} is of cluster {configuration.ClusterId:x16}; "
-                + "give it the right harmony.data-dir, or another cluster's addresses";
+            refusal = $"its data directory belongs to cluster {sender.ClusterId:x16}, but {self.Name} belongs to "
+                + $"cluster {configuration.ClusterId:x16}; correct its harmony.data-dir or its member list";
         }
         // Who has still to catch up may know a member only as it was before its folder was bound.
         else if (configuration.WasRemoved(new MemberId(sender.MemberId))
             || (configuration.Find(new MemberId(sender.MemberId)) is { IsBound: true } member && member.BirthId != sender.BirthId))
         {
-            refusal = $"cluster {configuration.ClusterId:x16} has no member {sender.MemberId:x} with its data folder; it was removed or replaced";
+            refusal = $"cluster {configuration.ClusterId:x16} has no member {sender.MemberId:x} with its data "
+                + "directory; it was removed or replaced";
         }
 
         return new SendEffect(sender.RaftAddress, new HelloResponse(self, welcome, refusal)
@@ -329,8 +336,9 @@ internal sealed class Bootstrap
     private static string WithoutPlace(NodeIdentity sender, ClusterConfiguration configuration)
     {
         string remove = configuration.Members.FirstOrDefault(m => m.IsAt(sender.RaftAddress)) is { } lost ? $"harmony member remove {lost.Id}; " : "";
-        return $"its data folder is new to cluster {configuration.ClusterId:x16}, which has no member at {sender.RaftAddress} that waits for a folder; "
-            + $"bring the lost folder back, or run: {remove}harmony member add {sender.RaftAddress}. An empty folder cannot vote in place of a lost one";
+        return $"its data directory is new to cluster {configuration.ClusterId:x16}, which has no member at "
+            + $"{sender.RaftAddress} that is waiting to join; put the lost directory back, or run: {remove}harmony "
+            + $"member add {sender.RaftAddress}. An empty directory cannot vote in place of a lost one";
     }
 
     // Told once for each peer and difference: a peer that is changed and started again is news.
@@ -345,7 +353,8 @@ internal sealed class Bootstrap
 
         bool isNews = !_differences.TryGetValue(answer.Sender.Name, out string? before) || before != differences;
         _differences[answer.Sender.Name] = differences;
-        return isNews ? $"{answer.Sender.Name} has other settings than this node: {differences}. All members should have the same; with lease reads they must." : null;
+        return isNews ? $"{answer.Sender.Name} has different settings from this node: {differences}. They should match "
+            + "on all members; with lease reads they must." : null;
     }
 
     // Of those of Others, without making a list of them: this is asked after every event.

@@ -90,7 +90,8 @@ internal sealed class RejoinWait
         string? hopeless = FindNoQuorum();
         _hopelessSince = hopeless is null ? null : _hopelessSince ?? now;
         return hopeless is not null && now >= _hopelessSince + _certainAfter ? Reason(hopeless)
-            : now >= _endsAt ? Reason($"they gave it no place within harmony.recovery.quorum-timeout ({_timeout.TotalSeconds:0.#} s): {Describe()}")
+            : now >= _endsAt ? Reason("they did not admit it within harmony.recovery.quorum-timeout "
+                + $"({_timeout.TotalSeconds:0.#} s): {Describe()}")
             : null;
     }
 
@@ -98,7 +99,8 @@ internal sealed class RejoinWait
     {
         if (_configuration is null)
         {
-            return _listIsWhole && _listed.Length > 0 && _listed.All(_lost.ContainsKey) ? $"all that are listed lost their files: {string.Join(", ", _listed)}" : null;
+            return _listIsWhole && _listed.Length > 0 && _listed.All(_lost.ContainsKey) ?
+                $"all listed members lost their files: {string.Join(", ", _listed)}" : null;
         }
 
         ClusterMember[] voters = [.. _configuration.Members.Where(m => !m.IsLearner)];
@@ -110,11 +112,12 @@ internal sealed class RejoinWait
 
     private string Describe() => _listed.Length == 0 ? "no other node was found" : string.Join(", ", _listed.Select(name => name + (
         _lost.ContainsKey(name) ? " lost its files, too"
-        : !_heard.TryGetValue(name, out NodeIdentity? peer) ? " did not answer"
-        : peer.IsBlank ? " has an empty folder"
-        : " is there, but the members have no leader that could take this one in")));
+        : !_heard.TryGetValue(name, out NodeIdentity? peer) ? " did not respond"
+        : peer.IsBlank ? " has an empty directory"
+        : " is up, but the members have no leader to admit this node")));
 
     private string Reason(string why) =>
-        $"{_damage} This node was member {_self.Replaces.MemberId:x} of cluster {_self.Replaces.ClusterId:x16} and cannot come back in its place, as the others have no quorum "
-        + $"without it: {why}. Bring enough of them back with their folders (harmony status shows who is there), then run harmony start here again.";
+        $"{_damage} This node was member {_self.Replaces.MemberId:x} of cluster {_self.Replaces.ClusterId:x16} and "
+            + $"cannot rejoin, as the others have no quorum without it: {why}. Bring enough of them back with their "
+            + "data directories (harmony status shows which are up), then run harmony start here again.";
 }

@@ -143,9 +143,10 @@ internal sealed class MemberChanges
         // Refused while another change is under way; the folder asks again.
         if (node.ProposeConfiguration(target.ToPayload()).Status == ProposeStatus.Accepted)
         {
-            string fate = folder.Replaces == default ? "lost" : "damaged";
+            string fate = folder.Replaces == default ? "lost" : "corrupt";
             _emit(new NoticeEffect(
-                NoticeKind.Membership, true, $"The files of member {lost.Id} ({lost.Name}) were {fate}: it leaves, and its machine joins as member {target.Members[^1].Id}."));
+                NoticeKind.Membership, true, $"The files of member {lost.Id} ({lost.Name}) were {fate}: it is removed, "
+                    + $"and its node rejoins as member {target.Members[^1].Id}."));
         }
     }
 

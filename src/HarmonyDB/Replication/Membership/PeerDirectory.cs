@@ -47,8 +47,10 @@ internal sealed class PeerDirectory
     public bool Admits(
         NodeIdentity self, ClusterConfiguration? configuration, ulong clusterId, MemberId sender, MemberId receiver, string? address, out string? refusal)
     {
-        string? wrong = clusterId != self.ClusterId ? $"cluster {clusterId:x16} (this node is of {self.ClusterId:x16})"
-            : receiver.Value != self.MemberId ? $"a sender that takes this node for member {receiver} (it is {self.MemberId:x})"
+        string? wrong = clusterId != self.ClusterId ? $"cluster {clusterId:x16} (this node belongs to "
+            + $"{self.ClusterId:x16})"
+            : receiver.Value != self.MemberId ? $"a sender that addresses this node as member {receiver} (it is "
+                + $"{self.MemberId:x})"
             : null;
         if (wrong is null && address is not null && _addresses.Count < AddressesMaximum && (Find(sender) ?? configuration?.Find(sender)?.RaftAddress) != address)
         {
@@ -57,7 +59,7 @@ internal sealed class PeerDirectory
 
         // A sender that makes up ids gets no memory for them.
         refusal = wrong is not null && _refused.Count < RefusalsMaximum && _refused.Add(wrong)
-            ? $"Refusing messages of {wrong}. Check the configured addresses and data folders."
+            ? $"Rejecting messages from {wrong}. Check the configured addresses and data directories."
             : null;
         return wrong is null;
     }

@@ -41,5 +41,6 @@ internal sealed class Removal
 
     /// <summary>It is recorded: the node stops.</summary>
     public void Recorded(NodeIdentity self) => _emit(new StopEffect(
-        $"Member {self.MemberId:x} was removed from cluster {self.ClusterId:x16}. To have this machine back in it, empty its data folder and add it as a new member."));
+        $"Member {self.MemberId:x} was removed from cluster {self.ClusterId:x16}. To add this machine again, empty its "
+            + "data directory and add it as a new member."));
 }

@@ -111,7 +111,7 @@ internal sealed class SnapshotSending
                     continue;
                 }
 
-                Fail(quietest, node, "another member needs one, and this one does not answer");
+                Fail(quietest, node, "another member needs one, and this one does not respond");
             }
 
             _transfers.Add(++_lastId, new Transfer(_lastId, request, now));
@@ -237,7 +237,7 @@ internal sealed class SnapshotSending
         {
             if (now - transfer.ProgressAt >= _pinTimeout)
             {
-                Fail(transfer, node, "nothing more of it arrived for too long (harmony.snapshot.pin-timeout)");
+                Fail(transfer, node, "it made no progress for too long (harmony.snapshot.pin-timeout)");
             }
             else if (now - transfer.BeganAt >= TotalToPinTimeout * _pinTimeout)
             {
@@ -245,15 +245,15 @@ internal sealed class SnapshotSending
             }
             else if (node.Role == Role.Leader && node.Peers.All(p => p.Member != transfer.Request.Peer))
             {
-                Fail(transfer, node, "it is no member any more");
+                Fail(transfer, node, "it is no longer a member");
             }
             else if (transfer.Metadata is { } metadata && metadata.Index.Next < node.FirstIndex)
             {
-                Fail(transfer, node, "what came after it is gone from the log, so that another one is needed");
+                Fail(transfer, node, "the entries after it were compacted, so a newer one is needed");
             }
             else if (transfer.Metadata is null && now - transfer.BeganAt >= Patience)
             {
-                Fail(transfer, node, "the store's state was not there in time");
+                Fail(transfer, node, "the store's state was not ready in time");
             }
             else if (now >= transfer.DueAt)
             {
@@ -347,7 +347,8 @@ internal sealed class SnapshotSending
 
     private void Fail(Transfer transfer, RaftNode node, string reason)
     {
-        _emit(new NoticeEffect(NoticeKind.Snapshot, true, $"The snapshot for member {transfer.Request.Peer} did not arrive: {reason}."));
+        _emit(new NoticeEffect(NoticeKind.Snapshot, true,
+            $"The snapshot transfer to member {transfer.Request.Peer} was aborted: {reason}."));
         Close(transfer);
         node.SnapshotFailed(transfer.Request.Peer);
     }
