@@ -12,7 +12,12 @@ internal sealed class SnapshotRestoreCommand : ICommand
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
     private readonly Argument<string> _file = new("FILE") { Description = "A snapshot of HarmonyDB, or of etcd 3.4 to 3.6." };
-    private readonly Option<string> _dataDir = new("--data-dir") { Description = "The data folder to make, as harmony.data-dir will name it.", HelpName = "FOLDER", Required = true };
+    private readonly Option<string> _dataDir = new("--data-dir")
+    {
+        Description = "The data directory to create, as in harmony.data-dir.",
+        HelpName = "DIR",
+        Required = true,
+    };
     private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption();
     private readonly NewClusterArguments _cluster = new(needsMember: true);
 
@@ -31,13 +36,14 @@ internal sealed class SnapshotRestoreCommand : ICommand
 
     /// <inheritdoc/>
     public string Notes =>
-        "FOLDER must not exist, or be empty. The new cluster has an id of its own and this one member; the old cluster's nodes are none of its. Start it, then\n"
-        + "have others join with empty folders: harmony member add ADDRESS, and start each with harmony.cluster.join = on. A failed restore leaves nothing behind.";
+        "DIR must be empty or not exist. The new cluster has a new ID and this one member. Start it, then add the "
+        + "others: harmony member add ADDRESS, and start each with an empty directory and harmony.cluster.join = on. "
+        + "A failed restore leaves nothing behind.";
 
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("restore", "Makes a new cluster of a snapshot: the data folder of its first member.") { _file, _dataDir, _skipHashCheck };
+        var command = new Command("restore", "Create the first data directory of a new cluster from a snapshot.") { _file, _dataDir, _skipHashCheck };
         _cluster.AddTo(command);
         _globals.RefuseClusterIn(command);
         return command;

@@ -25,12 +25,13 @@ internal sealed class SnapshotStatusCommand : ICommand
     public string[] Examples => ["harmony snapshot status monday.snapshot"];
 
     /// <inheritdoc/>
-    public string Notes => "It reads all of FILE, and needs space for it once more in the temporary folder. A damaged one is told with exit code 1.";
+    public string Notes =>
+        "It reads all of FILE, and needs as much temporary space. The exit code is 1 if it is corrupt.";
 
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("status", "Verifies a snapshot, and prints its hash, revision, number of keys and size.") { _file, _skipHashCheck };
+        var command = new Command("status", "Verify a snapshot, and print its hash, revision, number of keys and size.") { _file, _skipHashCheck };
         _globals.RefuseClusterIn(command);
         return command;
     }

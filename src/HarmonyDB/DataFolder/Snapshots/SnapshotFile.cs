@@ -187,7 +187,7 @@ public static class SnapshotFile
             throw new InvalidDataException(isEtcd
                 ? $"'{file.Name}' is an etcd database without a SHA-256 at its end: a snapshot that ends early, or "
                     + "member/snap/db of a data directory. That one needs --skip-hash-check, and may lack the newest writes."
-                : $"'{file.Name}' is no snapshot, or ends early: its length of {file.Length} bytes is not that of one.");
+                : $"'{file.Name}' is not a snapshot, or ends early: {file.Length} bytes is not a valid length.");
         }
 
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -204,7 +204,7 @@ public static class SnapshotFile
         file.ReadExactly(buffer.AsSpan(0, SnapshotTrailer.HashBytes));
         if (!hash.GetHashAndReset().AsSpan().SequenceEqual(buffer.AsSpan(0, SnapshotTrailer.HashBytes)))
         {
-            throw new InvalidDataException($"'{file.Name}' is damaged: the SHA-256 at its end is not that of what is before it.");
+            throw new InvalidDataException($"'{file.Name}' is corrupt: its SHA-256 does not match its content.");
         }
 
         file.Position = 0;
