@@ -112,10 +112,12 @@ others=$(sed -n '/^## Store, log and disk/,$p' "$table" 2>/dev/null)
     cat <<EOF
 # Mutants of the core
 
-Faults of other implementations of Raft, by their row in the list of known faults, put back into ours one at a time by \`bash tests/mutants-raft.sh\`
-(last run $(date -u +%Y-%m-%d)). A number says how many transcripts or other tests failed, or which seed of the random clusters (with faults, with drifting clocks, with
-terms and logs that are far apart) or of the simulator was the first to fail; seeds count from 1. For the model ($states distinct states in each scenario) it is the scenario and the length of the path that it printed. "-" means
-that the mutant went unnoticed there.
+\`bash tests/mutants-raft.sh\` puts [known faults](../docs/faults.md) into the Raft core, one at a time. Last run: $(date -u +%Y-%m-%d).
+
+- For transcripts and other tests, the table shows how many failed.
+- For the random clusters and the simulator, it shows the first seed that failed, counting from 1.
+- For the model ($states distinct states per scenario), it shows the scenario and the length of the path.
+- A dash means that the mutant went unnoticed there.
 
 $killed of ${#ordered[@]} killed${survivors:+; not killed: $survivors}. Where random faults found it, the median of the seeds needed is $median.
 

@@ -9,37 +9,41 @@ using HarmonyDB.Testing;
 const string Usage = """
     usage: HarmonyDB.Benchmarks VERB [OPTION VALUE] ...
 
-      cluster   every figure of a cluster: requests, embedded, watch-fanout, memory, overload and bulk-elections, each with the options given, and one table at the end
-                (a quarter of an hour, and tens of GiB of disk)   --only FIGURE,...   --check exits with 1 if a figure misses its limit
-      requests  three processes on this machine beside three of etcd (if it is installed), in turn, under the same load
-                --seconds N (5) for each measurement   --rounds N (3)   --value-bytes N (256)   --only LOAD,...   --peer etcd|none (etcd)
-                --check exits with 1 if a figure misses its limit
-      builds    what a change is worth: clusters of two or more builds under the loads of requests, in many short turns, each over the first
-                --of BUILD,BUILD,... each a folder with a harmony.dll, or this, or etcd, or bare: Kestrel, Akka.Remote and flushes without any database
-                --seconds N (2)   --rounds N (15)   --value-bytes N (256)   --only LOAD,...
-      watch-fanout   three processes, watchers of every key on all of them, and puts at the leader
-                --seconds N (5)   --rounds N (3)   --watchers N (100)   --in-flight N (256)   --value-bytes N (256)
-                --check exits with 1 if the figure misses its limit
-      embedded  one node of three in this process, as the leader: puts beside etcd's over gRPC, and linearizable reads by its lease
-                --seconds N (5)   --rounds N (3)   --value-bytes N (256)   --in-flight N (1000)   --readers N (2)   --peer etcd|none (etcd)
-                --check exits with 1 if a figure misses its limit
+    With --check, the exit code is 1 if a figure misses its target.
+
+      cluster   runs requests, embedded, watch-fanout, memory, overload and bulk-elections with the options given,
+                and prints one table (15 minutes, tens of GiB of disk)
+                --only FIGURE,...  --check
+      requests  three nodes against three of etcd (if installed), interleaved, under the same load
+                --seconds N (5) per measurement  --rounds N (3)  --value-bytes N (256)
+                --only LOAD,...  --peer etcd|none (etcd)  --check
+      builds    compares builds with the first one, under the loads of requests. A build is a directory with a
+                harmony.dll, or this, etcd, or bare (Kestrel, Akka.Remote and flushes only)
+                --of BUILD,BUILD,...  --seconds N (2)  --rounds N (15)  --value-bytes N (256)  --only LOAD,...
+      watch-fanout
+                puts at the leader, with watchers of every key on all three nodes
+                --seconds N (5)  --rounds N (3)  --watchers N (100)  --in-flight N (256)
+                --value-bytes N (256)  --check
+      embedded  the leader in this process: puts against etcd's over gRPC, and lease reads
+                --seconds N (5)  --rounds N (3)  --value-bytes N (256)  --in-flight N (1000)
+                --readers N (2)  --peer etcd|none (etcd)  --check
       memory    private memory of each of three nodes after a load
-                --keys N (1000000)   --value-bytes N (256)   --seconds N (20)   --check exits with 1 if the figure misses its limit
-      overload  three processes that are offered several times the puts they manage: how many still get through, of what they reach otherwise
-                --seconds N (5)   --rounds N (3)   --times N (5)   --value-bytes N (256)   --check exits with 1 if the figure misses its limit
-      bulk-elections   three processes that values are loaded into at full speed while a fourth joins and gets a snapshot: elections meanwhile
-                --mib N (5120)   --check exits with 1 if there was one
-      store     the embedded store beside LMDB and SQLite called from C, in turn (needs gcc and liblmdb-dev, and libsqlite3-dev for SQLite)
-                --keys N (1000000)   --rounds N (5)   --only FIGURE,...   --dir FOLDER (the system's for temporary files)
-                --open-mib N (1024) size of the file of open-ms   --check exits with 1 if a figure misses its limit
-      log       the replicated log alone: flushed appends beside a bare pwrite+fdatasync loop, a thousand entries a flush, and opening
-                --rounds N (9)   --dir FOLDER (the system's for temporary files)   --mib N (1024) size of the log that is opened
-                --check exits with 1 if a figure misses its limit
-      apply     the keyspace alone: log entries of puts applied to a store, of new keys and of keys that are there
-                --keys N (1000000)   --rounds N (5)   --dir FOLDER (the system's for temporary files)
-      raft      the core alone: three members in memory, batches of 64 entries of 256 bytes
-                --rounds N (5)   --entries N (2000000) per round   --check exits with 1 if a figure misses its limit
-                --check-alloc the same for the allocated bytes alone, which do not depend on the machine
+                --keys N (1000000)  --value-bytes N (256)  --seconds N (20)  --check
+      overload  goodput at several times the peak load, as a share of the peak
+                --seconds N (5)  --rounds N (3)  --times N (5)  --value-bytes N (256)  --check
+      bulk-elections
+                elections during a bulk load, while a fourth node joins and gets a snapshot
+                --mib N (5120)  --check
+      store     the embedded store against LMDB and SQLite called from C (needs gcc, liblmdb-dev and libsqlite3-dev)
+                --keys N (1000000)  --rounds N (5)  --only FIGURE,...  --dir DIR (temporary)
+                --open-mib N (1024) file size for open-ms  --check
+      log       the log alone: flushed appends against a bare pwrite+fdatasync loop, batches, and replay
+                --rounds N (9)  --dir DIR (temporary)  --mib N (1024) log size for replay  --check
+      apply     the keyspace alone: applying puts of new and of existing keys
+                --keys N (1000000)  --rounds N (5)  --dir DIR (temporary)
+      raft      the Raft core alone: three members in memory, batches of 64 entries of 256 bytes
+                --rounds N (5)  --entries N (2000000) per round  --check
+                --check-alloc checks only the allocated bytes, which do not depend on the machine
     """;
 const string Check = "--check";
 const string CheckAllocation = "--check-alloc";

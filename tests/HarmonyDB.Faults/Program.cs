@@ -24,28 +24,35 @@ using HarmonyDB.Testing;
 const string Usage = """
     usage: HarmonyDB.Faults VERB [OPTION VALUE] ...
 
-      kill-leader   kills the leader of a cluster again and again while clients write; no acknowledged write may be lost
+      kill-leader   kills the leader repeatedly while clients write; no acknowledged write may be lost
                     --rounds N (10)  --nodes N (3)  --writers N (8)  --seed N (random)
-      kills         kills members at random, sometimes two or all, while clients read and write; nothing acknowledged may be lost, nothing stale be read
+      kills         kills one, two or all members under load; no write may be lost and no read be stale
                     --kills N (100)  --seed N (random)
-      pauses        members stand still (SIGSTOP) for up to --longest seconds and go on as if nothing had been; nothing stale may be read. At last all at once: none may lose its leader
+      pauses        pauses members (SIGSTOP) for up to --longest seconds; no read may be stale. Finally pauses all
+                    at once; the leader must stay
                     --pauses N (50)  --longest N (30)  --seed N (random)
-      partitions    the network between members is cut; the smaller side refuses what needs a majority, nothing acknowledged is lost (needs root and iproute2)
+      partitions    partitions the network; the minority must reject what needs a quorum, and no acknowledged write
+                    may be lost (needs root and iproute2)
                     --rounds N (10)  --nodes N (3)  --members listed|akka-cluster (listed)  --seed N (random)
-      histories     all of that at once, mixed: kills, pauses, partitions, members that come and go, leaders that move, under puts, transactions, reads of now and
-                    of then, watches and leases; everything that clients were told is held against what happened
+      histories     mixes kills, pauses, partitions, membership changes and leadership transfers, and checks the
+                    history of all puts, transactions, reads, watches and leases
                     --minutes N (10)  --nodes N (3)  --seed N (random)
-      power-cuts    all members lose power at once, while clients write; what was acknowledged before must be there (needs root and xfsprogs)
+      power-cuts    cuts the power of all members under load; no acknowledged write may be lost (needs root and
+                    xfsprogs)
                     --cuts N (100)  --file-system xfs|ext4 (xfs)  --seed N (random)
-      injected-errors  system calls of a node fail, each error at another call; nothing unflushed may be acknowledged (needs strace)
+      injected-errors
+                    fails system calls of a node; nothing unflushed may be acknowledged (needs strace)
                     --rounds N (5)  --seed N (random)
-      script-errors every system call that a scripted run of log and store makes on its files fails in turn; what was durable must be there (needs strace)
-                    --indexes N (all) calls of each kind at most   --jobs N (processors)
-      leader-stall  the disk of the leader stands still for 1 s, 5 s and --longest; another must lead soon, nothing be lost, no read be stale (needs root)
+      script-errors fails each file system call of a scripted run in turn; durable data must survive (needs strace)
+                    --indexes N (all) calls of each kind at most  --jobs N (processors)
+      leader-stall  stalls the leader's disk for 1 s, 5 s and --longest; another member must lead soon, with no lost
+                    write or stale read (needs root)
                     --rounds N (3)  --longest N (30)  --seed N (random)
-      disk-stall    the disk of a follower stands still for 3 s, three times a minute, under full load; nobody may stand for election (needs root)
+      disk-stall    stalls a follower's disk for 3 s, three times a minute, under full load; no election may start
+                    (needs root)
                     --minutes N (10)  --writers N (64)
-      unreadable-sectors  a device cannot read a part of a store any more: that is refused, the rest read and salvaged (needs root)
+      unreadable-sectors
+                    makes part of a store unreadable; the rest must be read and salvaged (needs root)
       membership    members join, vote, lead, leave and are replaced while clients write; no acknowledged write may be lost
                     --rounds N (10)  --writers N (8)
       dataless      a node without data works on while the leader is killed or stopped; no caller may see an error
@@ -54,19 +61,19 @@ const string Usage = """
                     --rounds N (4)
       upgrade       replaces three nodes of release 0.1.0 one by one under clients, with leader kills and a rollback
                     --seed N (random)
-      system-calls  holds the system calls of log and store against what the simulated disk records (needs strace)
+      system-calls  compares the system calls of log and store with the simulated disk's record (needs strace)
       flush-order   proves from a trace of system calls that every acknowledged write was flushed first
                     --writers N (64)  --writes N (2000)
 
     On a simulated disk; a case that fails is printed with the options that repeat it alone:
 
-      crash-images   power cuts after every operation of recorded histories of log, store and both, sectors old, new, zero, garbage or half
+      crash-images   a power cut after every operation of recorded histories of log and store, with torn sectors
                      --count N (1000000)  --seed N (1)  --jobs N (processors)  --history N  --prefix N  --image N
       crash-recovery power cuts in the recovery from a power cut, two and three deep
                      --count N (200000)  --seed N (1)  --jobs N (processors)  --history N  --prefix N  --image N
-      bit-flips      every bit of log, store and snapshot, then more at once: refused when touched, never served
+      bit-flips      flips bits in log, store and snapshot; corruption must be detected, never served
                      --count N (2000000)  --seed N (1)  --jobs N (processors)  --image N
-      disk-full      every write and allocation of scripted work finds the disk full; reads go on, and work does when space is back
+      disk-full      a full disk at every write and allocation; reads must continue, and writes resume with space
                      --count N (2) scripts of each kind  --seed N (1)  --jobs N (processors)  --history N  --prefix N
       io-errors      every call of scripted work fails in turn with EIO, ENOSPC, EDQUOT, EROFS, EINTR or a short count
                      --count N (4) scripts of each kind  --seed N (1)  --jobs N (processors)  --history N  --prefix N  --image N
