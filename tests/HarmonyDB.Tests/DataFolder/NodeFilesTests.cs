@@ -232,7 +232,7 @@ public sealed class NodeFilesTests
             AppendBirth(files, memberBirthId: BirthId(99));
         }
 
-        AssertRefused(disk, "another directory");
+        AssertRefused(disk, "another data directory");
     }
 
     [Fact]
