@@ -10,7 +10,8 @@ internal static class CommandSpace
     public static bool AddsData(Command command) =>
         command.OperationCase is Command.OperationOneofCase.Put or Command.OperationOneofCase.LeaseGrant
         || (command.Txn is { } txn && Operations(txn).Any(operation => operation.Put is not null))
-        || command.Stream is { Append: not null } or { SaveSnapshot: not null } or { HasStage: true };
+        || command.Stream is { Append: not null } or { SaveSnapshot: not null } or { HasStage: true }
+            or { Import: not null };
 
     /// <summary>Whether an encoded <see cref="CommandBatch"/> has commands, and none of them adds data.</summary>
     public static bool FitsOnFullDisk(ReadOnlySpan<byte> batch)

@@ -1,0 +1,133 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands.Keys;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Client;
+using HarmonyDB.Persistence;
+
+namespace HarmonyDB.Cli.Commands.Journal;
+
+/// <summary><c>harmony journal events</c>: prints the events of an id, of a tag, or of the journal.</summary>
+internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globals) : JournalCommand(host, globals)
+{
+    private readonly Argument<string?> _id = new("ID")
+    {
+        Description = "The persistence id. Default: all.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Option<string?> _tag = NameOption("--tag", "TAG", "Print the events with this tag.");
+    private readonly Option<long> _after = NumberOption("--after", "Start after this offset; with an ID, this sequence number.");
+    private readonly Option<long> _through = NumberOption("--through", "End with this offset or sequence number.");
+    private readonly Option<long> _last = NumberOption("--last", "Start with the last so many events.");
+    private readonly Option<long> _limit = NumberOption("--limit", "Print at most so many; 0 for all.");
+    private readonly Option<bool> _follow = new("--follow") { Description = "Wait for new events until interrupted." };
+
+    /// <inheritdoc/>
+    public override string[] Examples =>
+    [
+        "harmony journal events account-7",
+        "harmony journal events --tag accounts --last 10 --follow",
+        "harmony journal events --after 5000 --limit 100 -w json",
+    ];
+
+    /// <inheritdoc/>
+    public override string Notes =>
+        "Each line has the offset, id, sequence number, time, tags, serializer's manifest and payload, separated by tabs.";
+
+    /// <inheritdoc/>
+    public override bool Lasts => true;
+
+    protected override Command DescribeOwn()
+    {
+        var command = new Command("events", "Print events in the order of their commits.")
+        {
+            _id, _tag, _after, _through, _last, _limit, _follow,
+        };
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(_id) is { Tokens: [var id] }
+                && (result.GetResult(_tag) is not null || KeyArguments.IsDamaged(id.Value)))
+            {
+                result.AddError(KeyArguments.IsDamaged(id.Value)
+                    ? "ID has bytes that are not UTF-8, or U+FFFD."
+                    : "ID and --tag exclude each other.");
+            }
+        });
+        return command;
+    }
+
+    protected override async Task<int> RunAsync(IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
+    {
+        var query = new EventQuery
+        {
+            Stream = arguments.GetValue(_id),
+            Tag = arguments.GetValue(_tag),
+            After = arguments.GetValue(_after),
+            Through = arguments.GetResult(_through) is null ? long.MaxValue : arguments.GetValue(_through),
+            Last = arguments.GetResult(_last) is null ? null : arguments.GetValue(_last),
+            Limit = arguments.GetValue(_limit) is > 0 and var limit ? limit : long.MaxValue,
+            Follow = arguments.GetValue(_follow),
+        };
+        if (query is { Stream: { } id, Follow: false } && (await streams.GetAsync(id, cancellationToken)).HighestSequenceNumber == 0)
+        {
+            throw new CommandException(ExitCode.NotFound, $"{ByteText.Excerpt(id)} has no events", "harmony journal ids");
+        }
+
+        bool isJson = IsJson(arguments);
+        await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken))
+        {
+            Host.Terminal.WriteLine(string.Join('\n', page.Select(e => isJson ? JsonReport.Write(json => Write(json, e)) : Line(e))));
+        }
+
+        return ExitCode.Success;
+    }
+
+    // Null for an event that an application wrote without Akka.Persistence.
+    private static StoredPayload? Decode(StoredEvent e)
+    {
+        try
+        {
+            return StoredPayload.Decode(e.Data);
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    private static string Line(StoredEvent e)
+    {
+        StoredPayload? payload = Decode(e);
+        string time = e.Timestamp > 0 && e.Timestamp <= DateTime.MaxValue.Ticks
+            ? new DateTime(e.Timestamp, DateTimeKind.Utc).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
+            : $"{e.Timestamp}";
+        return $"{e.Position}\t{ByteText.ForLine(e.Stream)}\t{e.SequenceNumber}\t{time}\t{ByteText.ForLine(string.Join(',', e.Tags))}"
+            + $"\t{ByteText.ForLine(payload?.SerializerManifest ?? "")}\t{ByteText.ForLine((payload?.Bytes ?? e.Data).Span)}";
+    }
+
+    private static void Write(Utf8JsonWriter json, StoredEvent e)
+    {
+        json.WriteString("stream", e.Stream);
+        JsonReport.Number(json, "position", e.Position);
+        JsonReport.Number(json, "sequence_number", e.SequenceNumber);
+        JsonReport.Number(json, "timestamp", e.Timestamp);
+        json.WriteStartArray("tags");
+        foreach (string tag in e.Tags)
+        {
+            json.WriteStringValue(tag);
+        }
+
+        json.WriteEndArray();
+        StoredPayload payload = Decode(e) ?? new StoredPayload(0, "", e.Data);
+        json.WriteNumber("serializer_id", payload.SerializerId);
+        json.WriteString("serializer_manifest", payload.SerializerManifest);
+        json.WriteString("manifest", payload.Manifest);
+        json.WriteString("writer", payload.WriterGuid);
+        json.WritePropertyName("payload");
+        json.WriteBase64StringSegment(payload.Bytes.Span, isFinalSegment: true);
+    }
+}

@@ -1,0 +1,64 @@
+using System.Text.Json.Serialization;
+
+namespace HarmonyDB.Cli.Commands.Journal;
+
+/// <summary>One line of a journal's export. docs/format.md says which type has which fields.</summary>
+internal sealed record JournalRecord
+{
+    /// <summary>The version of the format.</summary>
+    public const int CurrentFormat = 1;
+
+    /// <summary>The most content in one line. The rest follows in lines of the type <c>data</c>.</summary>
+    public const int MaxDataBytes = 768 << 10;
+
+    public required string Type { get; init; }
+
+    [JsonNumberHandling(JsonNumberHandling.Strict)]
+    public int? Format { get; init; }
+
+    public string? Stream { get; init; }
+
+    public long? Position { get; init; }
+
+    public long? SequenceNumber { get; init; }
+
+    public long? Timestamp { get; init; }
+
+    public IReadOnlyList<string>? Tags { get; init; }
+
+    public long? HighestSequenceNumber { get; init; }
+
+    public long? DeletedThrough { get; init; }
+
+    /// <summary>The size of content that takes several lines.</summary>
+    public long? Size { get; init; }
+
+    public ReadOnlyMemory<byte>? Data { get; init; }
+
+    public long? Events { get; init; }
+
+    public long? Streams { get; init; }
+
+    public long? Snapshots { get; init; }
+}
+
+/// <summary>The values of <see cref="JournalRecord.Type"/>.</summary>
+internal static class RecordType
+{
+    public const string Journal = "journal";
+    public const string Event = "event";
+    public const string Stream = "stream";
+    public const string Snapshot = "snapshot";
+    public const string Data = "data";
+    public const string End = "end";
+}
+
+/// <summary>Reads and writes <see cref="JournalRecord"/>.</summary>
+[JsonSerializable(typeof(JournalRecord))]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.WriteAsString,
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    AllowDuplicateProperties = false)]
+internal sealed partial class JournalJson : JsonSerializerContext;

@@ -1,0 +1,109 @@
+using System.Text;
+using HarmonyDB.Cli.Commands.Journal;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Client;
+using HarmonyDB.Persistence;
+using Xunit;
+
+namespace HarmonyDB.Cli.Tests;
+
+/// <summary>The commands under <c>harmony journal</c>.</summary>
+public sealed partial class JournalTests
+{
+    private const string Header = "{'type':'journal','format':1,'position':2}\n";
+    private const string First = "{'type':'event','stream':'a','position':1,'sequence_number':1,'data':''}\n";
+
+    [Fact]
+    public async Task Export_ThenAnInterruptedImportAndAnother_KeepEverything()
+    {
+        IEventStreams source = cluster.Database.Streams("source");
+        await FillAsync(source);
+        await source.AppendAsync(new("many", [.. Enumerable.Range(1, 3000).Select(i => new StreamEvent(i, Bytes(i % 9)))]));
+        await source.AppendAsync(new("purged", [new(1, default)]));
+        await source.PurgeAsync("purged");
+        string file = Path.Combine(cluster.Root.FullName, "source.jsonl.gz");
+        CommandRun export = await cluster.RunAsync("journal", "export", "--journal", "source", "-o", file);
+        Assert.Equal($"3,056 events, 7 ids and 3 snapshots exported to {file}\n", export.Output);
+
+        byte[] plain = (await cluster.RunAsync("journal", "export", "--journal", "source")).Bytes.ToArray();
+        CommandRun broken = cluster.Command();
+        broken.ByteInput = new MemoryStream(plain[..plain.AsSpan().IndexOf("\"position\":\"2900\""u8)]);
+        await broken.RunAsync("journal", "import", "-", "--journal", "target");
+        Assert.Contains("truncated", broken.Error, StringComparison.Ordinal);
+        Assert.InRange((await cluster.Database.Streams("target").StatisticsAsync()).Position, 1, 2899);
+
+        for (int run = 0; run < 2; run++)
+        {
+            CommandRun import = await cluster.RunAsync("journal", "import", file, "--journal", "target");
+            Assert.StartsWith("3,056 events, 7 ids and 3 snapshots imported; the journal had", import.Output, StringComparison.Ordinal);
+            Assert.Equal(await DescribeAsync(source), await DescribeAsync(cluster.Database.Streams("target")));
+        }
+
+        await cluster.Database.Streams("used").AppendAsync(new("s0", [new(1, default)]));
+        CommandRun other = await cluster.RunAsync("journal", "import", file, "--journal", "used");
+        Assert.Contains("other events", other.Error, StringComparison.Ordinal);
+        Assert.Equal((ExitCode.Failed, 1), (other.ExitCode, (await cluster.Database.Streams("used").StatisticsAsync()).Events));
+    }
+
+    [Fact]
+    public async Task Export_WhileEventsAreAppended_DoesNotClaimTheirNumbers()
+    {
+        IEventStreams streams = cluster.Database.Streams("moving");
+        await streams.AppendAsync(new("a", [new(1, default)]));
+        using var output = new MemoryStream();
+        var exporter = new JournalExporter(streams, await streams.StatisticsAsync(), output);
+        await streams.AppendAsync(new("a", [new(2, default)]));
+
+        Assert.Equal(1, (await exporter.RunAsync(_ => { }, CancellationToken.None)).Events);
+        Assert.True(exporter.HasChanged);
+        Assert.Contains("\"highest_sequence_number\":\"0\"", Encoding.UTF8.GetString(output.ToArray()), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", "not the export of a journal")]
+    [InlineData("{'key':'a','value':'b'}", "not the export of a journal")]
+    [InlineData("{'type':'journal','format':2}", "does not read format 2")]
+    [InlineData(Header + First, "truncated after line 2")]
+    [InlineData(Header + First + "{'type':'ev", "line 3: the file is truncated")]
+    [InlineData(Header + First + First, "line 3: the event's position must be above 1")]
+    [InlineData(Header + First + "{'type':'end','events':2}", "line 3: the file has 1 events")]
+    [InlineData(Header + First + "{'type':'end'}\n" + Header, "line 4: the file continues")]
+    [InlineData(Header + "{'type':'event','data':'?'}\n", "line 2: the field")]
+    [InlineData(Header + "{'type':'event','position':1}\n", "line 2: stream must be")]
+    [InlineData(Header + "{'type':'snapshot','size':9,'data':'AA=='}\n{'type':'end'}\n", "the 9 bytes")]
+    [InlineData(Header + "{'type':'stream','stream':'a'}\n", "line 2: a stream needs")]
+    [InlineData(Header + "{'type':null}\n", "is not expected here")]
+    public async Task Import_BadFile_SaysWhereAndWritesNothing(string text, string error)
+    {
+        string file = Path.Combine(cluster.Root.FullName, "bad.jsonl");
+        await File.WriteAllTextAsync(file, text.Replace('\'', '"'));
+        CommandRun run = await cluster.RunAsync("journal", "import", file, "--journal", "bad");
+
+        Assert.Contains(error, run.Error, StringComparison.Ordinal);
+        Assert.Equal((ExitCode.Usage, 0), (run.ExitCode, (await cluster.Database.Streams("bad").StatisticsAsync()).Position));
+    }
+
+    [Fact]
+    public async Task IdsEventsAndStats_PrintTheJournal()
+    {
+        IEventStreams streams = cluster.Database.Streams();
+        long time = new DateTime(2024, 5, 6, 7, 8, 9, DateTimeKind.Utc).Ticks;
+        byte[] payload = new StoredPayload(1, "Opened", "{}"u8.ToArray()).Encode();
+        await streams.AppendAsync(new("account-1", [new(1, payload) { Timestamp = time, Tags = ["t", "u"] }]));
+        await streams.AppendAsync(new("raw", [new(1, "x"u8.ToArray()), new(2, "y\n"u8.ToArray())]));
+
+        Assert.Equal("account-1\t1\t0\nraw\t2\t0\n", (await cluster.RunAsync("journal", "ids")).Output);
+        Assert.Equal("raw\t2\t0\n", (await cluster.RunAsync("journal", "ids", "--prefix", "r", "--limit", "1", "--follow")).Output);
+        Assert.Equal(
+            "1\taccount-1\t1\t2024-05-06T07:08:09.000Z\tt,u\tOpened\t{}\n",
+            (await cluster.RunAsync("journal", "events", "--tag", "u")).Output);
+        Assert.Equal("3\traw\t2\t0\t\t\t\"y\\n\"\n", (await cluster.RunAsync("journal", "events", "raw", "--last", "1")).Output);
+        Assert.EndsWith(
+            "\"payload\":\"e30=\"}\n",
+            (await cluster.RunAsync("journal", "events", "--through", "1", "-w", "json")).Output,
+            StringComparison.Ordinal);
+        Assert.Contains("\"events\":\"3\"", (await cluster.RunAsync("journal", "stats", "-w", "json")).Output, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.NotFound, (await cluster.RunAsync("journal", "events", "nobody")).ExitCode);
+        Assert.Equal(ExitCode.Usage, (await cluster.RunAsync("journal", "events", "raw", "--tag", "t")).ExitCode);
+    }
+}
