@@ -1,3 +1,4 @@
+using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Cluster.Bare;
 using HarmonyDB.Benchmarks.Keyspace;
@@ -11,9 +12,11 @@ const string Usage = """
 
     With --check, the exit code is 1 if a figure misses its target.
 
-      cluster   runs requests, embedded, watch-fanout, memory, overload and bulk-elections with the options given,
-                and prints one table (15 minutes, tens of GiB of disk)
+      cluster   runs clients, requests, embedded, watch-fanout, memory, overload and bulk-elections with these options,
+                and prints one table (20 minutes, tens of GiB of disk)
                 --only FIGURE,...  --check
+      clients   three nodes against three of etcd under etcd's Go client (needs golang-go and golang-etcd-server-dev)
+                --seconds N (3)  --rounds N (3)  --only FIGURE,...  --of BUILD,BUILD,... (etcd,this)  --check
       requests  three nodes against three of etcd (if installed), interleaved, under the same load
                 --seconds N (5) per measurement  --rounds N (3)  --value-bytes N (256)
                 --only LOAD,...  --peer etcd|none (etcd)  --check
@@ -78,6 +81,13 @@ try
                     HasPeer(arguments),
                     args.Contains(Check)),
                 stopping.Token);
+        case ClientsBenchmark.Verb:
+            StopInGoodOrder();
+            return await new ClientsBenchmark(
+                only,
+                TimeSpan.FromSeconds(arguments.Number("--seconds", 3, 1, 3600)),
+                arguments.Number("--rounds", 3, 1, 1_000))
+                .RunAsync(arguments.Text("--of", "etcd,this").Split(','), args.Contains(Check), stopping.Token);
         case "builds":
             StopInGoodOrder();
             return await new BuildsBenchmark(

@@ -35,6 +35,11 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
             throw new FormatException("--of takes two builds or more.");
         }
 
+        if (builds.Contains("bare") && !loads.ArePuts)
+        {
+            throw new FormatException("bare takes nothing but puts: --only put-1000,put-1.");
+        }
+
         var clusters = new List<IServerCluster>();
         try
         {
@@ -67,11 +72,13 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
         return failures > 0 ? 1 : 0;
     }
 
-    private IServerCluster ClusterOf(string build) => build switch
+    /// <summary>The cluster of a build: a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>etcd</c> or <c>bare</c>.</summary>
+    /// <exception cref="FormatException">There is no such build.</exception>
+    public static IServerCluster ClusterOf(string build) => build switch
     {
         "this" => new HarmonyServers(),
         "etcd" => EtcdServers.TryVersion() is null ? throw new FormatException("etcd is not installed (Debian: etcd-server).") : new EtcdServers(),
-        "bare" => loads.ArePuts ? new BareServers() : throw new FormatException("bare takes nothing but puts: --only put-1000,put-1."),
+        "bare" => new BareServers(),
         _ => File.Exists(Path.Combine(build, NodeProcess.ProgramName))
             ? new HarmonyServers(new ClusterProcessesOptions { ProgramFolder = Path.GetFullPath(build) })
             : throw new FormatException($"'{build}' has no {NodeProcess.ProgramName}; a copy of src/HarmonyDB.Cli/bin/Release/net10.0 has."),

@@ -14,14 +14,19 @@ internal sealed record ClusterFigure(string Name, string Verb, string Meaning, d
     /// <summary>All figures, in the order of the table.</summary>
     public static IReadOnlyList<ClusterFigure> All { get; } =
     [
+        new("get-1-p50", "clients", "median latency of one Go caller's linearizable gets, over etcd's", 1.0, IsCeiling: true),
+        new("put-1-p50", "clients", "the same for puts", 1.0, IsCeiling: true),
+        new("put-16-rate", "clients", "puts per second of 16 Go callers, over etcd's", 1.5),
+        new("put-500-cpu", "clients", "server CPU for a put with 500 Go callers, over etcd's", 0.37, IsCeiling: true),
+        new("cas-500-cpu", "clients", "the same for a compare-and-put transaction", 0.15, IsCeiling: true),
+        new("get-500-cpu", "clients", "the same for a linearizable get", 0.17, IsCeiling: true),
+        new("idle-cpu", "clients", "CPU of an idle cluster, over etcd's", 1.5, IsCeiling: true),
         new("put-1000", "requests", "puts per second, 1,000 in flight, over etcd's", 2.5),
         new("put-cpu", "requests", "the same per processor second of all servers", 3.0),
-        new("put-1-p50", "requests", "median latency of puts, one client, over etcd's", 0.6, IsCeiling: true),
         new("range-lin", "requests", "linearizable gets per second, 1,000 in flight, over etcd's", 2.5),
         new("range-lin-cpu", "requests", "the same per processor second of all servers", 4.0),
         new("range-ser-cpu", "requests", "serializable gets per processor second, over etcd's", 4.0),
         new("mixed-p99", "requests", "99th percentile of puts and gets at 70 % of etcd's peak, over etcd's", 0.5, IsCeiling: true),
-        new("embedded-put", "embedded", "puts per second in the leader's process, over etcd's put-1000", 8),
         new("embedded-lease-read", "embedded", "reads per second by the leader's lease", 1_000_000),
         new("watch-fanout", "watch-fanout", "events per second that reach their watchers", 200_000),
         new("rss", "memory", "MiB of private memory of a node after a load", 150, IsCeiling: true),

@@ -153,7 +153,7 @@ internal sealed class RequestsBenchmark
     private static (string Load, Func<LoadResult, double> Value) MeasuredBy(string figure) => figure switch
     {
         "put-1000" or "range-lin" => (figure, r => r.PerSecond),
-        "put-1-p50" => ("put-1", r => r.MedianMilliseconds),
+        "put-1-lean-p50" => ("put-1", r => r.MedianMilliseconds),
         "mixed-p99" => ("mixed", r => r.Milliseconds99),
         "put-cpu" => ("put-1000", r => r.PerProcessorSecond),
         "range-lin-cpu" => ("range-lin", r => r.PerProcessorSecond),

@@ -5,7 +5,7 @@ using TreeStore = HarmonyDB.Storage.Tree.Store;
 namespace HarmonyDB.Benchmarks.Store;
 
 /// <summary>HarmonyDB's store, with its default options.</summary>
-internal sealed class HarmonyStore(string path, Durability durability) : StoreSubject
+internal sealed class HarmonyStore(string path, Durability durability, int keyBytes = Workload.KeyBytes) : StoreSubject
 {
     // Loops that matter are cut into calls, so that they run as the compiler's last tier and not as code replaced in mid-loop.
     private const int ChunkSize = 1000;
@@ -34,17 +34,17 @@ internal sealed class HarmonyStore(string path, Durability durability) : StoreSu
 
     public override void Sync() => Store.Checkpoint();
 
-    public override Timing Load(int count, int batch) => Put(Workload.Keys(null, count), null, count, batch, 0);
+    public override Timing Load(int count, int batch) => Put(Workload.Keys(null, count, keyBytes), null, count, batch, 0);
 
     public override Timing Overwrite(int keys, int count, int batch, int seed)
     {
         var order = Workload.Order(keys, (ulong)seed);
-        return Put(Workload.Keys(order, count), order, count, batch, (ulong)seed);
+        return Put(Workload.Keys(order, count, keyBytes), order, count, batch, (ulong)seed);
     }
 
     public override Timing Get(int keys, int count, int threads, int seed)
     {
-        var sequence = Workload.Keys(Workload.Order(keys, (ulong)seed), count);
+        var sequence = Workload.Keys(Workload.Order(keys, (ulong)seed), count, keyBytes);
         var sums = new ulong[threads];
         if (threads == 1)
         {
@@ -58,8 +58,8 @@ internal sealed class HarmonyStore(string path, Durability durability) : StoreSu
         for (var i = 0; i < threads; i++)
         {
             var number = i;
-            var first = (int)((long)count * i / threads) * Workload.KeyBytes;
-            var end = (int)((long)count * (i + 1) / threads) * Workload.KeyBytes;
+            var first = (int)((long)count * i / threads) * keyBytes;
+            var end = (int)((long)count * (i + 1) / threads) * keyBytes;
             readers[i] = new Thread(() =>
             {
                 start.SignalAndWait();
@@ -82,10 +82,29 @@ internal sealed class HarmonyStore(string path, Durability durability) : StoreSu
         return new Timing(Stopwatch.GetElapsedTime(started).TotalNanoseconds, count, sum);
     }
 
+    public override Timing ScanByCursor()
+    {
+        var started = Stopwatch.GetTimestamp();
+        using var transaction = Store.BeginRead();
+        if (!transaction.TryOpenTree(TreeName, out var tree))
+        {
+            throw new InvalidOperationException("The tree is missing.");
+        }
+
+        var (count, sum) = (0L, 0UL);
+        using var cursor = tree.OpenCursor();
+        for (; cursor.Next(); count++)
+        {
+            sum += BitConverter.ToUInt64(cursor.Value);
+        }
+
+        return new Timing(Stopwatch.GetElapsedTime(started).TotalNanoseconds, count, sum);
+    }
+
     /// <summary>The same as <see cref="Get(int, int, int, int)"/> with one thread, 64 keys a call.</summary>
     public Timing GetMany(int keys, int count, int seed)
     {
-        var sequence = Workload.Keys(Workload.Order(keys, (ulong)seed), count);
+        var sequence = Workload.Keys(Workload.Order(keys, (ulong)seed), count, keyBytes);
         var started = Stopwatch.GetTimestamp();
         var sum = GetMany(sequence);
         return new Timing(Stopwatch.GetElapsedTime(started).TotalNanoseconds, count, sum);
@@ -94,14 +113,14 @@ internal sealed class HarmonyStore(string path, Durability durability) : StoreSu
     /// <summary>Bytes that a thread allocates per get: first in one transaction for all gets, then with a transaction for each.</summary>
     public (double PerGet, double PerTransaction) AllocatedPerGet(int keys, int count)
     {
-        var sequence = Workload.Keys(Workload.Order(keys, 1), count);
-        _ = Get(sequence.AsSpan(0, Workload.KeyBytes));
+        var sequence = Workload.Keys(Workload.Order(keys, 1), count, keyBytes);
+        _ = Get(sequence.AsSpan(0, keyBytes));
         var before = GC.GetAllocatedBytesForCurrentThread();
         _ = Get(sequence);
         var middle = GC.GetAllocatedBytesForCurrentThread();
         for (var i = 0; i < count; i++)
         {
-            _ = Get(sequence.AsSpan(i * Workload.KeyBytes, Workload.KeyBytes));
+            _ = Get(sequence.AsSpan(i * keyBytes, keyBytes));
         }
 
         var after = GC.GetAllocatedBytesForCurrentThread();
@@ -119,7 +138,7 @@ internal sealed class HarmonyStore(string path, Durability durability) : StoreSu
         var sum = 0UL;
         while (!sequence.IsEmpty)
         {
-            var chunk = sequence[..Math.Min(sequence.Length, ChunkSize * Workload.KeyBytes)];
+            var chunk = sequence[..Math.Min(sequence.Length, ChunkSize * keyBytes)];
             sum += GetChunk(tree, chunk);
             sequence = sequence[chunk.Length..];
         }
@@ -127,12 +146,12 @@ internal sealed class HarmonyStore(string path, Durability durability) : StoreSu
         return sum;
     }
 
-    private static ulong GetChunk(TreeReader tree, ReadOnlySpan<byte> chunk)
+    private ulong GetChunk(TreeReader tree, ReadOnlySpan<byte> chunk)
     {
         var sum = 0UL;
-        for (; !chunk.IsEmpty; chunk = chunk[Workload.KeyBytes..])
+        for (; !chunk.IsEmpty; chunk = chunk[keyBytes..])
         {
-            if (!tree.TryGet(chunk[..Workload.KeyBytes], out var value))
+            if (!tree.TryGet(chunk[..keyBytes], out var value))
             {
                 throw new InvalidOperationException("A key is missing.");
             }
@@ -155,17 +174,17 @@ internal sealed class HarmonyStore(string path, Durability durability) : StoreSu
         var sum = 0UL;
         while (!sequence.IsEmpty)
         {
-            var count = Math.Min(KeysPerCall, sequence.Length / Workload.KeyBytes);
-            sum += GetCall(tree, sequence[..(count * Workload.KeyBytes)], values[..count]);
-            sequence = sequence[(count * Workload.KeyBytes)..];
+            var count = Math.Min(KeysPerCall, sequence.Length / keyBytes);
+            sum += GetCall(tree, sequence[..(count * keyBytes)], values[..count]);
+            sequence = sequence[(count * keyBytes)..];
         }
 
         return sum;
     }
 
-    private static ulong GetCall(TreeReader tree, ReadOnlySpan<byte> keys, Span<ValueReference> values)
+    private ulong GetCall(TreeReader tree, ReadOnlySpan<byte> keys, Span<ValueReference> values)
     {
-        if (tree.GetMany(keys, Workload.KeyBytes, values) != values.Length)
+        if (tree.GetMany(keys, keyBytes, values) != values.Length)
         {
             throw new InvalidOperationException("A key is missing.");
         }
@@ -236,7 +255,7 @@ internal sealed class HarmonyStore(string path, Durability durability) : StoreSu
         for (var i = first; i < end; i++)
         {
             Workload.WriteValue(order is null ? (ulong)i : order[i], version, value);
-            tree.Put(sequence.AsSpan(i * Workload.KeyBytes, Workload.KeyBytes), value);
+            tree.Put(sequence.AsSpan(i * keyBytes, keyBytes), value);
         }
 
         transaction.Commit(durability);

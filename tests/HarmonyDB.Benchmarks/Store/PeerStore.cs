@@ -24,4 +24,6 @@ internal sealed class PeerStore(string name, PeerProgram program, string mode, s
     public override Timing Get(int keys, int count, int threads, int seed) => program.Run($"get {keys} {count} {threads} {seed}");
 
     public override Timing Scan() => program.Run($"scan");
+
+    public override Timing ScanByCursor() => program.Run($"cursor");
 }

@@ -17,7 +17,7 @@ internal sealed class StoreBenchmark
     private const int WarmupKeys = 100_000;
     private const int GetsForAllocation = 100_000;
 
-    private static readonly string[] OnFilesOfTheirOwn = ["get-5m", "open-ms"];
+    private static readonly string[] OnFilesOfTheirOwn = ["get-5m", "get-paths", "open-ms"];
 
     private readonly StoreBenchmarkOptions _options;
     private readonly StoreReport _report = new();
@@ -70,7 +70,8 @@ internal sealed class StoreBenchmark
         }
 
         OpenAfterKill();
-        ReadLarge();
+        ReadOwnFile("get-5m", _options.Keys * LargeFactor, Workload.KeyBytes, "lmdb-nosync");
+        ReadOwnFile("get-paths", _options.Keys, Workload.PathKeyBytes, "lmdb-paths");
         if (!_report.IsEmpty)
         {
             _report.PrintFigures();
@@ -185,6 +186,12 @@ internal sealed class StoreBenchmark
         Measure("get-2t", ours, lmdb, (store, seed) => store.Get(keys, Gets(keys), 2, seed));
         Measure("getmany", ours, lmdb, (store, seed) => store is HarmonyStore own ? own.GetMany(keys, Gets(keys), seed) : store.Get(keys, Gets(keys), 1, seed));
         Measure("scan", ours, lmdb, (store, _) => store.Scan());
+        Measure("scan-cursor", ours, lmdb, (store, _) =>
+        {
+            store.Close();
+            store.Open();
+            return store.ScanByCursor();
+        });
     }
 
     private void Allocation(HarmonyStore ours)
@@ -229,14 +236,13 @@ internal sealed class StoreBenchmark
         }
     }
 
-    private void ReadLarge()
+    private void ReadOwnFile(string figure, int keys, int keyBytes, string peerMode)
     {
-        if (_options.Wants("get-5m"))
+        if (_options.Wants(figure))
         {
             // Loaded in larger batches, for the sake of time: it is the reading that is measured.
-            var keys = _options.Keys * LargeFactor;
-            var ours = new HarmonyStore(FileOf("large.hdb"), Durability.Deferred);
-            var lmdb = Peer("LMDB", "lmdb-nosync", "large.mdb");
+            var ours = new HarmonyStore(FileOf("large.hdb"), Durability.Deferred, keyBytes);
+            var lmdb = Peer("LMDB", peerMode, "large.mdb");
             foreach (var store in (StoreSubject?[])[ours, lmdb])
             {
                 store?.Open();
@@ -244,7 +250,7 @@ internal sealed class StoreBenchmark
                 store?.Sync();
             }
 
-            Measure("get-5m", ours, lmdb, (store, seed) => store.Get(keys, Gets(keys), 1, seed));
+            Measure(figure, ours, lmdb, (store, seed) => store.Get(keys, Gets(keys), 1, seed));
             ours.Close();
             lmdb?.Close();
             ours.Delete();

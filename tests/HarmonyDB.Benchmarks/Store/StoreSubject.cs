@@ -30,6 +30,9 @@ internal abstract class StoreSubject
     /// <summary>Reads all keys and values forward.</summary>
     public abstract Timing Scan();
 
+    /// <summary>Moves a cursor over all entries, and reads 8 bytes of each value.</summary>
+    public abstract Timing ScanByCursor();
+
     /// <summary>Removes the file and what lies beside it.</summary>
     public void Delete()
     {

@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Text.Unicode;
 
 namespace HarmonyDB.Benchmarks.Store;
 
@@ -9,6 +11,7 @@ namespace HarmonyDB.Benchmarks.Store;
 internal static class Workload
 {
     public const int KeyBytes = 16;
+    public const int PathKeyBytes = 52;
     public const int ValueBytes = 100;
 
     /// <summary>Entries put in one transaction.</summary>
@@ -17,12 +20,25 @@ internal static class Workload
     private const ulong Gamma = 0x9E3779B97F4A7C15;
     private const int ValueWords = (ValueBytes + sizeof(ulong) - 1) / sizeof(ulong);
 
-    /// <summary>Writes key number <paramref name="index"/>: 16 random bytes.</summary>
+    /// <summary>
+    /// Writes key number <paramref name="index"/>: 16 random bytes, or for <see cref="PathKeyBytes"/> one of about ten
+    /// pods of a deployment, as in <c>/registry/pods/namespace-123/deployment-450-abcdefgh</c>.
+    /// </summary>
     public static void WriteKey(ulong index, Span<byte> key)
     {
-        var words = MemoryMarshal.Cast<byte, ulong>(key);
-        words[0] = Mix(((2 * index) + 1) * Gamma);
-        words[1] = Mix(((2 * index) + 2) * Gamma);
+        ReadOnlySpan<ulong> words = [Mix(((2 * index) + 1) * Gamma), Mix(((2 * index) + 2) * Gamma)];
+        if (key.Length == KeyBytes)
+        {
+            MemoryMarshal.AsBytes(words).CopyTo(key);
+            return;
+        }
+
+        var (space, deployment, name) = (100 + (words[0] % 200), 100 + (words[0] / 200 % 500), words[1]);
+        Utf8.TryWrite(key, CultureInfo.InvariantCulture, $"/registry/pods/namespace-{space}/deployment-{deployment}-", out var length);
+        for (; length < key.Length; length++, name /= 26)
+        {
+            key[length] = (byte)('a' + (name % 26));
+        }
     }
 
     /// <summary>Writes the value that a key has in a version.</summary>
@@ -76,12 +92,12 @@ internal static class Workload
     }
 
     /// <summary>The first <paramref name="count"/> keys of an order, one behind the other; in the order of their numbers if there is none.</summary>
-    public static byte[] Keys(uint[]? order, int count)
+    public static byte[] Keys(uint[]? order, int count, int keyBytes = KeyBytes)
     {
-        var keys = new byte[count * KeyBytes];
+        var keys = new byte[count * keyBytes];
         for (var i = 0; i < count; i++)
         {
-            WriteKey(order is null ? (ulong)i : order[i], keys.AsSpan(i * KeyBytes, KeyBytes));
+            WriteKey(order is null ? (ulong)i : order[i], keys.AsSpan(i * keyBytes, keyBytes));
         }
 
         return keys;

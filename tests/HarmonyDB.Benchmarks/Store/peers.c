@@ -5,11 +5,12 @@
  * One command a line on standard input, one answer a line on standard output: "ok NANOSECONDS OPERATIONS CHECKSUM" or "error TEXT".
  * Only the work itself is timed: keys in the order in which they are used are made before the clock starts.
  *
- *   open MODE PATH          MODE: lmdb-sync, lmdb-nosync, lmdb-writemap, sqlite
+ *   open MODE PATH          MODE: lmdb-sync, lmdb-nosync, lmdb-writemap, lmdb-paths (nosync, keys like paths), sqlite
  *   load COUNT BATCH        puts keys 0 .. COUNT-1, BATCH to a transaction
  *   overwrite KEYS COUNT BATCH SEED     puts COUNT of the keys 0 .. KEYS-1 in an order drawn from SEED
  *   get KEYS COUNT THREADS SEED         gets COUNT of the keys 0 .. KEYS-1 in an order drawn from SEED; one read transaction per thread
  *   scan                    reads every key and value forward
+ *   cursor                  reads 8 bytes of every value forward; LMDB only
  *   sync                    makes everything durable
  *   close, quit
  *
@@ -26,9 +27,10 @@
 #include <sqlite3.h>
 #endif
 
-enum { KEY_BYTES = 16, VALUE_BYTES = 100, MAX_THREADS = 64 };
+enum { BINARY_KEY_BYTES = 16, PATH_KEY_BYTES = 52, VALUE_BYTES = 100, MAX_THREADS = 64 };
 static const size_t MAP_BYTES = (size_t)64 << 30;
 static const uint64_t GAMMA = 0x9E3779B97F4A7C15;
+static size_t key_bytes = BINARY_KEY_BYTES;
 
 static uint64_t mix(uint64_t z) /* splitmix64, Steele, Lea & Flood 2014 */
 {
@@ -40,7 +42,15 @@ static uint64_t mix(uint64_t z) /* splitmix64, Steele, Lea & Flood 2014 */
 static void write_key(uint64_t index, uint8_t *key)
 {
     uint64_t words[2] = { mix((2 * index + 1) * GAMMA), mix((2 * index + 2) * GAMMA) };
-    memcpy(key, words, KEY_BYTES);
+    if (key_bytes == BINARY_KEY_BYTES) {
+        memcpy(key, words, BINARY_KEY_BYTES);
+        return;
+    }
+    int space = 100 + (int)(words[0] % 200), deployment = 100 + (int)(words[0] / 200 % 500);
+    size_t length = (size_t)sprintf((char *)key, "/registry/pods/namespace-%d/deployment-%d-", space, deployment);
+    for (; length < key_bytes; length++, words[1] /= 26) {
+        key[length] = (uint8_t)('a' + words[1] % 26);
+    }
 }
 
 static void write_value(uint64_t index, uint64_t version, uint8_t *value)
@@ -101,9 +111,9 @@ static uint32_t *make_order(uint64_t keys, uint64_t seed)
 
 static uint8_t *make_keys(const uint32_t *order, uint64_t count)
 {
-    uint8_t *keys = allocate(count * KEY_BYTES);
+    uint8_t *keys = allocate(count * key_bytes);
     for (uint64_t i = 0; i < count; i++) {
-        write_key(order == NULL ? i : order[i], keys + i * KEY_BYTES);
+        write_key(order == NULL ? i : order[i], keys + i * key_bytes);
     }
     return keys;
 }
@@ -154,7 +164,7 @@ static const char *lmdb_load(const uint8_t *keys, const uint32_t *order, uint64_
         TRY(mdb_txn_begin(env, NULL, 0, &txn));
         for (uint64_t i = first; i < end; i++) {
             write_value(order == NULL ? i : order[i], version, value);
-            MDB_val k = { KEY_BYTES, (void *)(keys + i * KEY_BYTES) }, v = { VALUE_BYTES, value };
+            MDB_val k = { key_bytes, (void *)(keys + i * key_bytes) }, v = { VALUE_BYTES, value };
             TRY(mdb_put(txn, dbi, &k, &v, 0));
         }
         TRY(mdb_txn_commit(txn));
@@ -168,7 +178,7 @@ static const char *lmdb_get(const uint8_t *keys, uint64_t count, uint64_t *check
     uint64_t total = 0;
     TRY(mdb_txn_begin(env, NULL, MDB_RDONLY, &txn));
     for (uint64_t i = 0; i < count; i++) {
-        MDB_val k = { KEY_BYTES, (void *)(keys + i * KEY_BYTES) }, v;
+        MDB_val k = { key_bytes, (void *)(keys + i * key_bytes) }, v;
         TRY(mdb_get(txn, dbi, &k, &v));
         total += sum(v.mv_data, v.mv_size);
     }
@@ -177,7 +187,7 @@ static const char *lmdb_get(const uint8_t *keys, uint64_t count, uint64_t *check
     return NULL;
 }
 
-static const char *lmdb_scan(uint64_t *count, uint64_t *checksum)
+static inline const char *lmdb_walk(int reads_all, uint64_t *count, uint64_t *checksum)
 {
     MDB_txn *txn;
     MDB_cursor *cursor;
@@ -187,7 +197,7 @@ static const char *lmdb_scan(uint64_t *count, uint64_t *checksum)
     TRY(mdb_txn_begin(env, NULL, MDB_RDONLY, &txn));
     TRY(mdb_cursor_open(txn, dbi, &cursor));
     while ((code = mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == 0) {
-        total += sum(k.mv_data, k.mv_size) + sum(v.mv_data, v.mv_size);
+        total += reads_all ? sum(k.mv_data, k.mv_size) + sum(v.mv_data, v.mv_size) : sum(v.mv_data, 8);
         entries++;
     }
     mdb_cursor_close(cursor);
@@ -195,6 +205,11 @@ static const char *lmdb_scan(uint64_t *count, uint64_t *checksum)
     *count = entries;
     *checksum = total;
     return code == MDB_NOTFOUND ? NULL : mdb_strerror(code);
+}
+
+static const char *lmdb_scan(uint64_t *count, uint64_t *checksum)
+{
+    return lmdb_walk(1, count, checksum);
 }
 
 static const char *lmdb_sync(void)
@@ -238,7 +253,7 @@ static const char *sqlite_load(const uint8_t *keys, const uint32_t *order, uint6
         TRY_SQL(sqlite3_exec(db, "begin immediate", NULL, NULL, NULL), SQLITE_OK);
         for (uint64_t i = first; i < end; i++) {
             write_value(order == NULL ? i : order[i], version, value);
-            sqlite3_bind_blob(put_statement, 1, keys + i * KEY_BYTES, KEY_BYTES, SQLITE_STATIC);
+            sqlite3_bind_blob(put_statement, 1, keys + i * key_bytes, key_bytes, SQLITE_STATIC);
             sqlite3_bind_blob(put_statement, 2, value, VALUE_BYTES, SQLITE_STATIC);
             TRY_SQL(sqlite3_step(put_statement), SQLITE_DONE);
             sqlite3_reset(put_statement);
@@ -253,7 +268,7 @@ static const char *sqlite_get(const uint8_t *keys, uint64_t count, uint64_t *che
     uint64_t total = 0;
     TRY_SQL(sqlite3_exec(db, "begin", NULL, NULL, NULL), SQLITE_OK);
     for (uint64_t i = 0; i < count; i++) {
-        sqlite3_bind_blob(get_statement, 1, keys + i * KEY_BYTES, KEY_BYTES, SQLITE_STATIC);
+        sqlite3_bind_blob(get_statement, 1, keys + i * key_bytes, key_bytes, SQLITE_STATIC);
         TRY_SQL(sqlite3_step(get_statement), SQLITE_ROW);
         total += sum(sqlite3_column_blob(get_statement, 0), (size_t)sqlite3_column_bytes(get_statement, 0));
         sqlite3_reset(get_statement);
@@ -322,7 +337,7 @@ static const char *get_threads(const peer *peer, const uint8_t *keys, uint64_t c
     pthread_barrier_init(&start, NULL, (unsigned)threads + 1);
     for (int t = 0; t < threads; t++) {
         uint64_t first = count * (uint64_t)t / (uint64_t)threads, end = count * ((uint64_t)t + 1) / (uint64_t)threads;
-        readers[t] = (reader){ peer, keys + first * KEY_BYTES, end - first, 0, NULL, &start };
+        readers[t] = (reader){ peer, keys + first * key_bytes, end - first, 0, NULL, &start };
         pthread_create(&handles[t], NULL, run_reader, &readers[t]);
     }
     pthread_barrier_wait(&start);
@@ -343,6 +358,7 @@ static const peer *open_peer;
 
 static const char *run_open(const char *mode, const char *path)
 {
+    key_bytes = strcmp(mode, "lmdb-paths") == 0 ? PATH_KEY_BYTES : BINARY_KEY_BYTES;
 #ifdef WITH_SQLITE
     if (strcmp(mode, "sqlite") == 0) {
         open_peer = &sqlite;
@@ -400,6 +416,10 @@ static const char *run(const char *line, uint64_t *nanoseconds, uint64_t *operat
     } else if (strncmp(line, "scan", 4) == 0) {
         started = now();
         error = open_peer->scan(operations, checksum);
+        *nanoseconds = now() - started;
+    } else if (strncmp(line, "cursor", 6) == 0 && open_peer == &lmdb) {
+        started = now();
+        error = lmdb_walk(0, operations, checksum);
         *nanoseconds = now() - started;
     } else if (strncmp(line, "sync", 4) == 0) {
         started = now();
