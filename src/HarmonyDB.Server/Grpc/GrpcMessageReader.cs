@@ -37,6 +37,7 @@ internal sealed class GrpcMessageReader
             var arrived = await message.ReadAsync(_body);
             if (GrpcFrame.TryRead(arrived.Buffer, _messageBytesMax, out var bytes))
             {
+                _metrics?.Received(bytes.Length);
                 var parsed = Parse(parser, bytes);
                 _body.AdvanceTo(bytes.End);
                 return parsed;
@@ -67,6 +68,7 @@ internal sealed class GrpcMessageReader
         if (arrived.IsCompleted && GrpcFrame.TryRead(arrived.Buffer, _messageBytesMax, out var bytes)
             && arrived.Buffer.Length == GrpcFrame.PrefixBytes + bytes.Length)
         {
+            _metrics?.Received(bytes.Length);
             var message = Parse(parser, bytes);
             _body.AdvanceTo(bytes.End);
             return message;
@@ -83,7 +85,6 @@ internal sealed class GrpcMessageReader
     {
         try
         {
-            _metrics?.Received(bytes.Length);
             return parser.ParseFrom(bytes);
         }
         catch (Exception exception) when (exception is InvalidProtocolBufferException or IndexOutOfRangeException or ArgumentException)
