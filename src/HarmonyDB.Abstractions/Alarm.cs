@@ -8,10 +8,15 @@ public sealed record Alarm(ulong MemberId, AlarmKind Kind);
 /// <summary>What can be wrong with a member: etcd's alarms, with its numbers.</summary>
 public enum AlarmKind
 {
-    /// <summary>Its disk is full. Raised by request, it makes all members refuse puts, transactions with puts, and new leases.</summary>
+    /// <summary>
+    /// The member's disk is full. If raised by a request, all members reject puts, transactions with puts, and lease
+    /// grants.
+    /// </summary>
     NoSpace = 1,
 
-    /// <summary>Its state is not that of the others. Raised by request, it makes all members refuse whatever would change something. Reads go on.</summary>
+    /// <summary>
+    /// The member's state has diverged. If raised by a request, all members reject all changes. Reads continue.
+    /// </summary>
     Corrupt = 2,
 }
 

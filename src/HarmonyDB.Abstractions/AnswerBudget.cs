@@ -2,7 +2,9 @@ using System.ComponentModel;
 
 namespace HarmonyDB.Client;
 
-/// <summary>Bounds the memory that answers to reads take, all of them together, from when they are read until whoever asked has done with them.</summary>
+/// <summary>
+/// Bounds the total memory of responses to reads, from when they are read until the caller releases them.
+/// </summary>
 /// <remarks>Safe for use from any thread.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AnswerBudget
@@ -28,9 +30,9 @@ public sealed class AnswerBudget
     /// <summary>What is taken now, in bytes.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>Begins an answer, which has taken nothing yet.</summary>
+    /// <summary>Begins a response, which takes no memory yet.</summary>
     /// <param name="copies">How many times its keys and values will be in memory until they are sent; at least 1.</param>
-    /// <returns>What the answer takes. Dispose it when the answer is not held any more.</returns>
+    /// <returns>The response's share. Dispose it when the response is no longer held.</returns>
     public AnswerShare Begin(int copies = 1)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(copies, 1);

@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace HarmonyDB.Client;
 
-/// <summary>What one answer takes of an <see cref="AnswerBudget"/>. For one thread at a time.</summary>
+/// <summary>One response's share of an <see cref="AnswerBudget"/>. Not thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AnswerShare : IDisposable
 {
@@ -41,7 +41,7 @@ public sealed class AnswerShare : IDisposable
     /// <summary>What <see cref="DeferredRanges"/> read from. The share owns it.</summary>
     internal IDisposable? Snapshot { get; set; }
 
-    /// <summary>For implementations of <see cref="IHarmonyDb"/>, before they copy keys into the answer.</summary>
+    /// <summary>For implementations of <see cref="IHarmonyDb"/>, before they copy keys into the response.</summary>
     /// <param name="keys">How many.</param>
     /// <param name="dataBytes">What is copied of keys and values, once.</param>
     /// <exception cref="TooManyRequestsException">There is not as much left. What was taken before stays taken until this is disposed.</exception>

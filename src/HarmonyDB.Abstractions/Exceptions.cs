@@ -45,7 +45,7 @@ public enum InvalidRequestReason
     /// <summary>The request is over <c>harmony.limits.max-request-bytes</c>.</summary>
     RequestTooLarge,
 
-    /// <summary>Something else, told in the message.</summary>
+    /// <summary>Any other problem; the message names it.</summary>
     Malformed,
 
     /// <summary>A transaction has more operations or comparisons than <c>harmony.limits.max-txn-operations</c>.</summary>
@@ -60,10 +60,10 @@ public enum InvalidRequestReason
     /// <summary>A put is to keep a lease and gives one.</summary>
     LeaseProvided,
 
-    /// <summary>A put is to keep the value or the lease of a key that is not there.</summary>
+    /// <summary>A put asks to keep the value or the lease of a key that does not exist.</summary>
     KeyNotFound,
 
-    /// <summary>The sort order or the sort target is none.</summary>
+    /// <summary>The sort order or the sort target is invalid.</summary>
     InvalidSortOption,
 }
 
@@ -78,7 +78,8 @@ public sealed class RequestTimeoutException : HarmonyException
 }
 
 /// <summary>
-/// Work on a node's own store was given up, as the node's disk or the one who reads took too long. Leaders have no part in it, and no key was changed; try again.
+/// An operation on the node's own store timed out, because the disk or the reader was too slow. No key was changed; try
+/// again.
 /// </summary>
 public sealed class NodeTimeoutException : HarmonyException
 {
@@ -105,8 +106,8 @@ public sealed class TooManyRequestsException : HarmonyException
 }
 
 /// <summary>
-/// The leader's disk is full, so it takes no writes, or somebody raised <see cref="AlarmKind.NoSpace"/>. Nothing was written; reads go on. Try again once there is space, another member
-/// leads, or the alarm is taken back.
+/// Writes are rejected for lack of space: a disk is full, or <see cref="AlarmKind.NoSpace"/> is raised. Nothing was
+/// written; reads continue. Retry when there is space, another member leads, or the alarm is disarmed.
 /// </summary>
 public sealed class DiskSpaceException : HarmonyException
 {
@@ -122,7 +123,10 @@ public sealed class DiskSpaceException : HarmonyException
     }
 }
 
-/// <summary>Somebody raised <see cref="AlarmKind.Corrupt"/>: nothing is changed until it is taken back. Nothing was written; reads go on.</summary>
+/// <summary>
+/// <see cref="AlarmKind.Corrupt"/> is raised, so all changes are rejected until it is disarmed. Nothing was written;
+/// reads continue.
+/// </summary>
 public sealed class CorruptClusterException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
@@ -137,7 +141,10 @@ public sealed class CorruptClusterException : HarmonyException
     }
 }
 
-/// <summary>A write was handed to a leader that then fell or did not answer in time. It may or may not have happened, now or a little later.</summary>
+/// <summary>
+/// A write reached a leader that then failed or did not respond in time. It may or may not have been applied, or may be
+/// applied shortly.
+/// </summary>
 public sealed class OutcomeUnknownException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
@@ -227,7 +234,7 @@ public sealed class ServerFailedException : HarmonyException
     public override bool MayHaveHappened { get; }
 }
 
-/// <summary>A request that has to do with a lease was refused. Nothing happened.</summary>
+/// <summary>A lease request was rejected. Nothing was changed.</summary>
 public sealed class LeaseException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
@@ -247,7 +254,7 @@ public sealed class LeaseException : HarmonyException
     public LeaseRefusal Reason { get; }
 }
 
-/// <summary>Why a request that has to do with a lease was refused.</summary>
+/// <summary>Why a lease request was rejected.</summary>
 public enum LeaseRefusal
 {
     /// <summary>There is no such lease: it ended, or never was.</summary>
@@ -260,7 +267,7 @@ public enum LeaseRefusal
     TimeToLiveTooLong,
 }
 
-/// <summary>A change of members or of leadership was refused. Nothing happened.</summary>
+/// <summary>A membership change or leadership transfer was rejected. Nothing was changed.</summary>
 public sealed class MembershipException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
@@ -280,7 +287,7 @@ public sealed class MembershipException : HarmonyException
     public MembershipRefusal Reason { get; }
 }
 
-/// <summary>Why a change of members or of leadership was refused.</summary>
+/// <summary>Why a membership change or leadership transfer was rejected.</summary>
 public enum MembershipRefusal
 {
     /// <summary>There is no such member.</summary>
@@ -298,13 +305,13 @@ public enum MembershipRefusal
     /// <summary>The learner has not caught up yet.</summary>
     NotCaughtUp,
 
-    /// <summary>Too few of the voters that would remain are there.</summary>
+    /// <summary>Too few of the remaining voters are up to form a quorum.</summary>
     TooFewVoters,
 
-    /// <summary>The cluster has as many members as it can have.</summary>
+    /// <summary>The cluster has the maximum number of members.</summary>
     TooManyMembers,
 
-    /// <summary>Another change is under way.</summary>
+    /// <summary>Another change is in progress.</summary>
     Busy,
 
     /// <summary>This node does not lead.</summary>

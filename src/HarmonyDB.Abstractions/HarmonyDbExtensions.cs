@@ -5,12 +5,12 @@ namespace HarmonyDB.Client;
 /// <summary>The short forms of what is asked for most often. They fail as the methods do that they call.</summary>
 public static class HarmonyDbExtensions
 {
-    /// <summary>Reads a key; the answer is a copy.</summary>
+    /// <summary>Reads a key; the result is a copy.</summary>
     /// <param name="database">The database.</param>
     /// <param name="key">The key; at least 1 byte.</param>
     /// <param name="consistency">What the read may be.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
-    /// <returns>The key; null when there is none.</returns>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The key, or null if it does not exist.</returns>
     /// <inheritdoc cref="IHarmonyDb.RangeAsync" path="/exception"/>
     public static async Task<KeyValue?> GetAsync(
         this IHarmonyDb database, ReadOnlyMemory<byte> key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default)
@@ -21,7 +21,7 @@ public static class HarmonyDbExtensions
         return result.KeyValues.Count == 0 ? null : result.KeyValues[0];
     }
 
-    /// <summary>Reads a value into memory of the shared pool, which the caller gives back by disposing the answer.</summary>
+    /// <summary>Reads a value into pooled memory. Dispose the result to return the memory.</summary>
     /// <inheritdoc cref="GetAsync" path="/param"/>
     /// <returns>The value; null when there is no such key.</returns>
     /// <inheritdoc cref="IHarmonyDb.RangeAsync" path="/exception"/>

@@ -20,8 +20,10 @@ public interface IHarmonyDb
     /// <returns>After the write is committed by a quorum, flushed there, and applied on the leader: it survives the loss of a minority.</returns>
     /// <exception cref="InvalidRequestException">The key is empty, or key or value is over its limit.</exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
-    /// <exception cref="LeaseException">The lease it names is not there; nothing happened.</exception>
-    /// <exception cref="OutcomeUnknownException">A leader had it, and there was no answer before the deadline: it may or may not have happened.</exception>
+    /// <exception cref="LeaseException">The lease does not exist; nothing was written.</exception>
+    /// <exception cref="OutcomeUnknownException">
+    /// A leader received it and did not respond before the deadline: it may or may not have been applied.
+    /// </exception>
     Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a key, or all keys of a range.</summary>
@@ -38,20 +40,24 @@ public interface IHarmonyDb
     /// <exception cref="FutureRevisionException">It reads at a revision that is still to come. Nothing happened.</exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
     /// <exception cref="OutcomeUnknownException">
-    /// The leader that had it fell, or did not answer in time: it may or may not have happened. Or it happened and its answer is too large to be held, or to travel from the leader.
+    /// The leader failed or did not respond in time: it may or may not have been applied. Also thrown if it was
+    /// applied, but its result is too large to hold or to forward from the leader.
     /// </exception>
     Task<TxnResult> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Lets the history before a revision go: reads at older revisions and watches from them are refused from then on. The newest version of a key is never lost.
+    /// Discards the history before a revision. Reads and watches at older revisions are rejected from then on. The
+    /// newest version of each key is kept.
     /// </summary>
     /// <returns>After it is committed, and with <see cref="CompactRequest.Physical"/> after all of it is taken out of the store.</returns>
     /// <exception cref="CompactedRevisionException">That revision, or a later one, was compacted before.</exception>
     /// <exception cref="FutureRevisionException">That revision is still to come.</exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
     /// <exception cref="OutcomeUnknownException">
-    /// The leader that had it fell, or did not answer in time: it may or may not have happened. Or it happened, and the wait for <see cref="CompactRequest.Physical"/> failed: the rest is
-    /// done by later writes. The message of a node in this process says so; over the network, ask again: <see cref="CompactedRevisionException"/> says that it happened.
+    /// The leader failed or did not respond in time: it may or may not have been applied. Also thrown if it was
+    /// applied, but the wait for <see cref="CompactRequest.Physical"/> failed; later writes then free the space. An
+    /// in-process node says so in the message. Over the network, retry: <see cref="CompactedRevisionException"/> means
+    /// that it was applied.
     /// </exception>
     Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default);
 
@@ -60,12 +66,13 @@ public interface IHarmonyDb
     /// <exception cref="FutureRevisionException">It asks for a revision that is still to come, or that this node has not applied yet.</exception>
     /// <exception cref="InvalidRequestException">The request contradicts itself.</exception>
     /// <exception cref="RequestTimeoutException">Leadership could not be confirmed before the deadline.</exception>
-    /// <exception cref="TooManyRequestsException">Too many requests or reads are under way on this node.</exception>
+    /// <exception cref="TooManyRequestsException">Too many requests or reads are in progress on this node.</exception>
     Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Reads a key where it lies: on the caller's thread, without a copy and, when nothing has to be waited for, without an allocation. Nothing has to be for a
-    /// serializable read, nor on a leader with a lease (<c>harmony.raft.lease-reads</c>). A database that is not in this process reads with a copy.
+    /// Reads a key in place, on the caller's thread, without copying. It allocates nothing unless it has to wait, which
+    /// a serializable read and a lease read on the leader (<c>harmony.raft.lease-reads</c>) do not. A database in
+    /// another process reads with a copy.
     /// </summary>
     /// <typeparam name="TState">What is handed through to the reader.</typeparam>
     /// <typeparam name="TResult">What it makes of the key.</typeparam>
@@ -73,7 +80,7 @@ public interface IHarmonyDb
     /// <param name="state">Handed through to the reader.</param>
     /// <param name="read">Makes something of the key. Runs on the caller's thread, or on one of the pool if there was something to wait for.</param>
     /// <param name="consistency">What the read may be.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     ValueTask<TResult> ReadAsync<TState, TResult>(
         ReadOnlyMemory<byte> key,
@@ -83,12 +90,13 @@ public interface IHarmonyDb
         CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Reads the keys of a range where they lie, in key order and all as they were at one revision, until the reader has enough: as <see cref="ReadAsync"/> does it with one key, on the
-    /// caller's thread, without a copy, and without an allocation for a key.
+    /// Reads a range in place, in key order and at one revision, until the reader stops. Like <see cref="ReadAsync"/>,
+    /// it runs on the caller's thread, without copying or allocating per key.
     /// </summary>
     /// <remarks>
-    /// The store keeps the pages of that revision until the last key is read, so that it grows if this takes long: <see cref="ScanPagesAsync"/> is for long work. After an exception,
-    /// what the reader was given is no answer. A database that is not in this process reads with copies, a page in memory at a time.
+    /// The store pins the pages of that revision until the last key is read, and grows meanwhile; use
+    /// <see cref="ScanPagesAsync"/> for long work. After an exception, discard what the reader has received. A database
+    /// in another process reads with copies, one page at a time.
     /// </remarks>
     /// <typeparam name="TState">What is handed through to the reader.</typeparam>
     /// <param name="key">The first key of the range; at least 1 byte. Unchanged until the read is done.</param>
@@ -96,12 +104,14 @@ public interface IHarmonyDb
     /// <param name="state">Handed through to the reader, the same each time.</param>
     /// <param name="read">Gets each key, and says whether it wants the next one. Runs where that of <see cref="ReadAsync"/> does.</param>
     /// <param name="consistency">What the read may be.</param>
-    /// <param name="cancellationToken">Gives up waiting, and ends the read between two keys.</param>
+    /// <param name="cancellationToken">Cancels the wait, or ends the read between two keys.</param>
     /// <returns>The revision that was read: a watch from the next one on misses nothing.</returns>
     /// <exception cref="InvalidRequestException">The key is empty.</exception>
     /// <exception cref="CompactedRevisionException">Only where pages are read: the revision was compacted meanwhile. Begin again.</exception>
-    /// <exception cref="RequestTimeoutException">Leadership could not be confirmed before the deadline, or the node found its state wrong and makes it anew.</exception>
-    /// <exception cref="TooManyRequestsException">Too many requests or reads are under way on this node.</exception>
+    /// <exception cref="RequestTimeoutException">
+    /// Leadership could not be confirmed before the deadline, or the node is rebuilding its store.
+    /// </exception>
+    /// <exception cref="TooManyRequestsException">Too many requests or reads are in progress on this node.</exception>
     /// <exception cref="NodeStoppedException">The node stops or has stopped.</exception>
     ValueTask<long> ReadRangeAsync<TState>(
         ReadOnlyMemory<byte> key,
@@ -122,7 +132,9 @@ public interface IHarmonyDb
     /// <summary>
     /// The same database with another deadline for each request, instead of <c>harmony.limits.request-timeout</c>; watches have none. Cheap, and nothing to dispose.
     /// </summary>
-    /// <param name="timeout">How long a request may take: over 0, at most a day. What is not answered by then fails, as each method says.</param>
+    /// <param name="timeout">
+    /// The timeout of each request: over 0, at most a day. Each method says how it fails on a timeout.
+    /// </param>
     /// <exception cref="ArgumentOutOfRangeException">The timeout is out of its range.</exception>
     IHarmonyDb WithTimeout(TimeSpan timeout);
 
@@ -134,14 +146,18 @@ public interface IHarmonyDb
     /// <inheritdoc cref="PutAsync" path="/returns"/>
     /// <exception cref="LeaseException">A lease with this id exists, or the time to live is too long.</exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
-    /// <exception cref="OutcomeUnknownException">It may or may not have been created; it ends by itself if nobody renews it.</exception>
+    /// <exception cref="OutcomeUnknownException">
+    /// It may or may not have been created; it expires unless it is renewed.
+    /// </exception>
     Task<LeaseResult> GrantLeaseAsync(GrantLeaseRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>Ends a lease, and deletes every key attached to it, in one revision.</summary>
     /// <inheritdoc cref="PutAsync" path="/returns"/>
     /// <exception cref="LeaseException">There is no such lease.</exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
-    /// <exception cref="OutcomeUnknownException">The leader that had it fell, or did not answer in time: it may or may not have happened.</exception>
+    /// <exception cref="OutcomeUnknownException">
+    /// The leader failed or did not respond in time: it may or may not have been applied.
+    /// </exception>
     Task<RevokeLeaseResult> RevokeLeaseAsync(long id, CancellationToken cancellationToken = default);
 
     /// <summary>Gives a lease its whole time to live again.</summary>
@@ -174,13 +190,19 @@ public interface IHarmonyDb
     /// <param name="request">What to watch.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <exception cref="InvalidRequestException">The key is empty, or the start revision negative.</exception>
-    /// <exception cref="CompactedRevisionException">The next events are compacted. Read the keys anew and watch from that read's revision plus 1.</exception>
-    /// <exception cref="RequestTimeoutException">The node found its state wrong and makes it anew. Resume, there or elsewhere.</exception>
+    /// <exception cref="CompactedRevisionException">
+    /// The next events are compacted. Read the keys again and watch from that read's revision plus 1.
+    /// </exception>
+    /// <exception cref="RequestTimeoutException">
+    /// The node is rebuilding its store. Resume on this or another node.
+    /// </exception>
     /// <exception cref="NodeStoppedException">The node stops or has stopped.</exception>
     IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>What this node knows of itself and of its cluster. Never waits for other nodes.</summary>
-    /// <exception cref="RequestTimeoutException">The node found its state wrong, and its data folder is closed for the moment, to be opened again.</exception>
+    /// <exception cref="RequestTimeoutException">
+    /// The node is reopening its data directory to rebuild its store.
+    /// </exception>
     /// <exception cref="NodeStoppedException">The node has stopped.</exception>
     Task<NodeStatus> StatusAsync(CancellationToken cancellationToken = default);
 
@@ -191,30 +213,39 @@ public interface IHarmonyDb
     /// <exception cref="RequestTimeoutException">Leadership could not be confirmed before the deadline.</exception>
     Task<AlarmsResult> AlarmsAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Raises an alarm by request: until it is taken back all members refuse what its kind forbids.</summary>
+    /// <summary>Raises an alarm. Until it is disarmed, all members reject what its kind forbids.</summary>
     /// <param name="alarm">What, and of which member. It is not looked at whether it is so, nor whether there is such a member.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The alarm.</returns>
     /// <exception cref="InvalidRequestException">There is no such kind of alarm.</exception>
     /// <exception cref="TooManyRequestsException">There are 256 alarms already.</exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
-    /// <exception cref="OutcomeUnknownException">The leader that had it fell, or did not answer in time: it may or may not have happened. Asking again does no harm.</exception>
+    /// <exception cref="OutcomeUnknownException">
+    /// The leader failed or did not respond in time: it may or may not have been applied. It is safe to retry.
+    /// </exception>
     Task<AlarmsResult> RaiseAlarmAsync(Alarm alarm, CancellationToken cancellationToken = default);
 
-    /// <summary>Takes an alarm back, whoever raised it. What a member says of itself it says again after a moment, if it is still so.</summary>
+    /// <summary>
+    /// Clears an alarm, however it was raised. A member raises its own alarm again shortly if the cause persists.
+    /// </summary>
     /// <param name="alarm">Which.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
-    /// <returns>The alarm; none if it was not there.</returns>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The alarm, or none if it was not raised.</returns>
     /// <inheritdoc cref="RaiseAlarmAsync" path="/exception"/>
     Task<AlarmsResult> DisarmAsync(Alarm alarm, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Adds a member, first as a learner. A node with a blank data folder, <c>harmony.cluster.join = on</c> and this raft address then becomes it.
+    /// Adds a member, at first as a learner. Then start a node with an empty data directory, <c>harmony.cluster.join =
+    /// on</c> and this raft address.
     /// </summary>
     /// <returns>After the change is committed.</returns>
-    /// <exception cref="MembershipException">The change is refused; the reason says why, and nothing happened.</exception>
+    /// <exception cref="MembershipException">
+    /// The change is rejected; the reason says why, and nothing happened.
+    /// </exception>
     /// <exception cref="RequestTimeoutException">No leader took it before the deadline; nothing happened.</exception>
-    /// <exception cref="OutcomeUnknownException">The leader that had it fell, or did not answer in time: it may or may not have happened.</exception>
+    /// <exception cref="OutcomeUnknownException">
+    /// The leader failed or did not respond in time: it may or may not have been applied.
+    /// </exception>
     Task<MemberChangeResult> AddMemberAsync(AddMemberRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>Makes a learner that has caught up a voter.</summary>
@@ -223,17 +254,19 @@ public interface IHarmonyDb
     Task<MemberChangeResult> PromoteMemberAsync(ulong memberId, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// A learner that has caught up takes a member's place: it gets its vote as the other is removed for good, in one change (joint consensus, Raft paper, section 6). To add a voter
-    /// and remove one after it needs a larger quorum in between.
+    /// Promotes a caught-up learner and removes a member in one change (joint consensus, Raft paper, section 6). Doing
+    /// it in two changes needs a larger quorum in between.
     /// </summary>
     /// <param name="memberId">The member that leaves.</param>
     /// <param name="successorId">The learner.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <inheritdoc cref="AddMemberAsync" path="/returns"/>
     /// <inheritdoc cref="AddMemberAsync" path="/exception"/>
     Task<MemberChangeResult> ReplaceMemberAsync(ulong memberId, ulong successorId, CancellationToken cancellationToken = default);
 
-    /// <summary>Removes a member for good: its id is never given again, and its node stops when it learns of it.</summary>
+    /// <summary>
+    /// Removes a member permanently. Its id is never reused, and its node stops when it learns of the removal.
+    /// </summary>
     /// <inheritdoc cref="AddMemberAsync" path="/returns"/>
     /// <inheritdoc cref="AddMemberAsync" path="/exception"/>
     Task<MemberChangeResult> RemoveMemberAsync(ulong memberId, CancellationToken cancellationToken = default);
@@ -243,30 +276,35 @@ public interface IHarmonyDb
     /// <inheritdoc cref="AddMemberAsync" path="/exception"/>
     Task<MemberChangeResult> UpdateMemberAsync(ulong memberId, string raftAddress, CancellationToken cancellationToken = default);
 
-    /// <summary>Hands leadership over. Only the leader itself can be asked.</summary>
+    /// <summary>Transfers leadership to another voter. Call it on the leader.</summary>
     /// <param name="memberId">The voter that is to lead; 0 for whichever takes over soonest.</param>
-    /// <param name="cancellationToken">Gives up waiting.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>After the other leads.</returns>
     /// <exception cref="MembershipException">This node does not lead, the target cannot, or it did not take over in time.</exception>
     Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Everything that this node has applied, part by part, as one consistent state: what <c>harmony snapshot restore</c> makes a new cluster of. It ends with the SHA-256 of all
-    /// before it, so that what broke off or was damaged later is refused.
+    /// Streams a consistent snapshot of this node's applied state, from which <c>harmony snapshot restore</c> creates a
+    /// new cluster. It ends with a SHA-256, so a truncated or corrupt copy is rejected.
     /// </summary>
     /// <remarks>
-    /// The parts are made as they are read, at most a few hundred KiB ahead. While it lasts the store keeps the pages of that state; a reader that takes nothing for
-    /// <c>harmony.snapshot.pin-timeout</c> is given up. The state is this node's, which may lag behind its leader's.
+    /// Chunks are produced on demand, at most a few hundred KiB ahead, while the store pins that state's pages. The
+    /// stream fails if it is not read for <c>harmony.snapshot.pin-timeout</c>. A follower's state may lag behind the
+    /// leader's.
     /// </remarks>
     /// <param name="cancellationToken">Ends it; what came by then is no snapshot.</param>
-    /// <exception cref="TooManyRequestsException">Too many snapshots or hashes are under way on this node.</exception>
+    /// <exception cref="TooManyRequestsException">
+    /// Too many snapshots or hashes are in progress on this node.
+    /// </exception>
     /// <exception cref="NodeTimeoutException">Nothing was taken for too long: what came by then is no snapshot.</exception>
-    /// <exception cref="RequestTimeoutException">The node found its state wrong and makes it anew: what came by then is no snapshot.</exception>
+    /// <exception cref="RequestTimeoutException">
+    /// The node is rebuilding its store; discard the chunks received so far.
+    /// </exception>
     /// <exception cref="NodeStoppedException">The node stops or has stopped: what came by then is no snapshot.</exception>
     IAsyncEnumerable<SnapshotPart> SnapshotAsync(CancellationToken cancellationToken = default);
 
     /// <summary>The hash of all that is replicated, keys and leases, as this node has it. It is kept up with each write, so asking costs nothing.</summary>
-    /// <exception cref="RequestTimeoutException">The node found its state wrong and makes it anew.</exception>
+    /// <exception cref="RequestTimeoutException">The node is rebuilding its store.</exception>
     /// <exception cref="NodeStoppedException">The node stops or has stopped.</exception>
     Task<StateHashResult> HashAsync(CancellationToken cancellationToken = default);
 
@@ -275,19 +313,21 @@ public interface IHarmonyDb
     /// <param name="cancellationToken">Ends it.</param>
     /// <exception cref="CompactedRevisionException">That revision is compacted.</exception>
     /// <exception cref="FutureRevisionException">That revision is still to come, or this node has not applied it yet.</exception>
-    /// <exception cref="TooManyRequestsException">Too many snapshots or hashes are under way on this node.</exception>
-    /// <exception cref="RequestTimeoutException">The node found its state wrong and makes it anew.</exception>
+    /// <exception cref="TooManyRequestsException">
+    /// Too many snapshots or hashes are in progress on this node.
+    /// </exception>
+    /// <exception cref="RequestTimeoutException">The node is rebuilding its store.</exception>
     /// <exception cref="NodeStoppedException">The node stops or has stopped.</exception>
     Task<KeyspaceHashResult> HashKeyspaceAsync(long revision, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Makes this node's store file shorter: moves pages from its end to free places, and gives the end back to the file system. The node goes on serving; what it applies waits
-    /// for one small step at a time. The space inside the file is used again without it.
+    /// Shrinks this node's store file by moving pages from its end into free pages and truncating it. The node keeps
+    /// serving, and writes wait for one small step at a time. Free pages are reused even without this.
     /// </summary>
-    /// <returns>When the file is as short as it gets, or as readers that are under way allow.</returns>
+    /// <returns>Completes when the file is as small as possible, or as open readers allow.</returns>
     /// <exception cref="DiskSpaceException">The disk is full: even moving pages takes some space.</exception>
-    /// <exception cref="NodeTimeoutException">The disk did not answer within a minute.</exception>
-    /// <exception cref="RequestTimeoutException">The node found its state wrong and makes it anew.</exception>
+    /// <exception cref="NodeTimeoutException">The disk did not respond within a minute.</exception>
+    /// <exception cref="RequestTimeoutException">The node is rebuilding its store.</exception>
     /// <exception cref="NodeStoppedException">The node has stopped.</exception>
     Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default);
 
@@ -295,7 +335,7 @@ public interface IHarmonyDb
     /// Raises the cluster version to the newest that all members support, even if <c>harmony.cluster.auto-upgrade</c>
     /// is off. Afterwards no member can go back to an older release. Calling it again does no harm.
     /// </summary>
-    /// <param name="cancellationToken">Gives up waiting; the version may rise all the same.</param>
+    /// <param name="cancellationToken">Cancels the wait; the version may still rise.</param>
     /// <returns>The cluster version, once the change is committed.</returns>
     /// <exception cref="ClusterVersionException">A member is too old, or is down. Nothing happened.</exception>
     /// <exception cref="RequestTimeoutException">No leader took it before the deadline; nothing happened.</exception>

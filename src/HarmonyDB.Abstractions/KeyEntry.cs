@@ -1,13 +1,15 @@
 namespace HarmonyDB.Client;
 
-/// <summary>What a read without a copy finds: the newest version of a key, where the store has it, or that there is none.</summary>
+/// <summary>
+/// The result of a zero-copy read: the newest version of a key, in the store's memory, or its absence.
+/// </summary>
 /// <remarks>Valid only while the <see cref="KeyReader{TState, TResult}"/> runs that it was given to; what is to outlive it is copied by the reader.</remarks>
 public readonly ref struct KeyEntry
 {
     private readonly long _revision;
 
     /// <summary>Makes an entry of what a read with a copy gave, for databases that are not in this process.</summary>
-    /// <param name="found">The key; null when there is none.</param>
+    /// <param name="found">The key, or null if it does not exist.</param>
     /// <param name="revision">The revision at which it was read.</param>
     public KeyEntry(KeyValue? found, long revision)
     {
@@ -24,7 +26,7 @@ public readonly ref struct KeyEntry
         }
     }
 
-    /// <summary>Whether the key is there; everything but <see cref="Revision"/> is empty or 0 when it is not.</summary>
+    /// <summary>Whether the key exists; everything but <see cref="Revision"/> is empty or 0 when it is not.</summary>
     public bool Exists { get; internal init; }
 
     /// <summary>The key.</summary>
@@ -52,7 +54,7 @@ public readonly ref struct KeyEntry
     internal (object Snapshot, Func<object, long>? Read) LazyRevision { get; init; }
 }
 
-/// <summary>Makes something of a key where it lies, on the thread that reads.</summary>
+/// <summary>Processes a key in place, on the thread that reads.</summary>
 /// <typeparam name="TState">What the caller hands through, so that the delegate can be static and nothing is allocated.</typeparam>
 /// <typeparam name="TResult">What is made of it.</typeparam>
 /// <param name="entry">The key; not to be kept.</param>

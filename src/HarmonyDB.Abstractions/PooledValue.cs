@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace HarmonyDB.Client;
 
-/// <summary>A value in memory of the shared pool: one copy, and no garbage for the collector. Whoever has it disposes it.</summary>
+/// <summary>A copy of a value in pooled memory, which creates no garbage. The owner must dispose it.</summary>
 /// <remarks>For one owner; <see cref="Memory"/> must not be used after it was disposed.</remarks>
 public sealed class PooledValue : IMemoryOwner<byte>
 {
@@ -28,7 +28,7 @@ public sealed class PooledValue : IMemoryOwner<byte>
         }
     }
 
-    /// <summary>Revision of the key's last change, for a transaction that is to go on only from there.</summary>
+    /// <summary>The revision of the key's last change, for use in a compare-and-swap.</summary>
     public long ModRevision { get; }
 
     /// <summary>Gives the memory back. Further calls do nothing.</summary>

@@ -13,9 +13,10 @@ public enum ReadConsistency
     Serializable,
 
     /// <summary>
-    /// The same as <see cref="Linearizable"/> while all members' clocks keep within <c>harmony.raft.max-clock-drift-percent</c>: a leader that has a lease answers at once,
-    /// without asking anyone. Where there is no lease it is a <see cref="Linearizable"/> read: on other nodes, with <c>harmony.raft.lease-reads = off</c> or without
-    /// <c>check-quorum</c>, and through a client over the network.
+    /// As strong as <see cref="Linearizable"/> while all members' clocks stay within
+    /// <c>harmony.raft.max-clock-drift-percent</c>: a leader that holds a lease responds without a round trip. Falls
+    /// back to <see cref="Linearizable"/> on followers, with <c>harmony.raft.lease-reads = off</c> or without
+    /// <c>check-quorum</c>, and over the network.
     /// </summary>
     Lease,
 }

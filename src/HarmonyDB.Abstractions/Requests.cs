@@ -5,21 +5,23 @@ namespace HarmonyDB.Client;
 /// <param name="Value">0 bytes to <c>harmony.limits.max-request-bytes</c>, key included.</param>
 public sealed record PutRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value) : TxnOperation
 {
-    /// <summary>Whether the answer carries what was there before.</summary>
+    /// <summary>Whether the result includes the previous value.</summary>
     public bool PreviousKeyValue { get; init; }
 
     /// <summary>The lease to attach the key to, which deletes it when it ends; 0 for none. Whatever the key was attached to before, it is not any more.</summary>
     public long Lease { get; init; }
 
-    /// <summary>Keeps the value that the key has; <c>Value</c> must be empty. Refused if there is no such key.</summary>
+    /// <summary>
+    /// Keeps the value that the key has; <c>Value</c> must be empty. Rejected if there is no such key.
+    /// </summary>
     public bool IgnoreValue { get; init; }
 
-    /// <summary>Keeps the lease that the key has; <c>Lease</c> must be 0. Refused if there is no such key.</summary>
+    /// <summary>Keeps the lease that the key has; <c>Lease</c> must be 0. Rejected if there is no such key.</summary>
     public bool IgnoreLease { get; init; }
 
     /// <summary>
-    /// Promises that the memory of <c>Key</c> and <c>Value</c> is never written to again, not even after the answer, so that a node in this process need not copy it. What is written else may be
-    /// what the memory held at another time.
+    /// Promises that the memory of <c>Key</c> and <c>Value</c> is never modified again, even after the call completes,
+    /// so an in-process node need not copy it. Breaking the promise may store the modified bytes.
     /// </summary>
     public bool IsImmutable { get; init; }
 }
@@ -31,7 +33,7 @@ public sealed record PutRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> V
 /// </param>
 public sealed record DeleteRangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> RangeEnd = default) : TxnOperation
 {
-    /// <summary>Whether the answer carries what was deleted.</summary>
+    /// <summary>Whether the result includes the deleted keys and values.</summary>
     public bool PreviousKeyValues { get; init; }
 }
 
@@ -75,8 +77,8 @@ public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     public long MaxCreateRevision { get; init; }
 
     /// <summary>
-    /// The order of the answer. <see cref="RangeSortOrder.None"/> is ascending, but with a limit it is only the first keys of the range, in key order, that are sorted
-    /// by another target, as in etcd.
+    /// The order of the result. <see cref="RangeSortOrder.None"/> is ascending, but with a limit it is only the first
+    /// keys of the range, in key order, that are sorted by another target, as in etcd.
     /// </summary>
     public RangeSortOrder SortOrder { get; init; }
 
@@ -90,16 +92,19 @@ public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     public bool CountOnly { get; init; }
 
     /// <summary>
-    /// Reads no further than the limit: <see cref="RangeResult.Count"/> is then that of the keys in the answer. Only for
-    /// reads in ascending or descending key order without filters; others, and transactions, count all the same.
+    /// Stops reading at the limit; <see cref="RangeResult.Count"/> is then the number of keys returned. Applies only to
+    /// reads in key order without filters. Other reads, and transactions, still count all keys.
     /// </summary>
     public bool WithoutCount { get; init; }
 
-    /// <summary>What the answer's memory counts in; null for nothing. Only a node in this process counts, and not the reads of a transaction that writes.</summary>
+    /// <summary>
+    /// The budget that the result's memory is charged to, or null. Only an in-process node charges it, and not for the
+    /// reads of a transaction that writes.
+    /// </summary>
     public AnswerShare? Share { get; init; }
 }
 
-/// <summary>The order of a read's answer.</summary>
+/// <summary>The order of a read's result.</summary>
 public enum RangeSortOrder
 {
     /// <summary>As it comes: ascending.</summary>
@@ -112,7 +117,7 @@ public enum RangeSortOrder
     Descend,
 }
 
-/// <summary>What a read's answer is sorted by.</summary>
+/// <summary>What a read's result is sorted by.</summary>
 public enum RangeSortTarget
 {
     /// <summary>The key.</summary>
@@ -135,7 +140,9 @@ public enum RangeSortTarget
 /// <param name="Revision">The oldest revision that can still be read afterwards: above that of any compaction before, at most the newest.</param>
 public sealed record CompactRequest(long Revision)
 {
-    /// <summary>Whether to wait until what nothing needs any more is taken out of the store. Otherwise later writes do it by and by.</summary>
+    /// <summary>
+    /// Whether to wait until the compacted data is removed from the store. Otherwise later writes remove it gradually.
+    /// </summary>
     public bool Physical { get; init; }
 }
 
@@ -153,7 +160,7 @@ public sealed record GrantLeaseRequest(TimeSpan TimeToLive)
 /// <param name="Id">The lease.</param>
 public sealed record TimeToLiveRequest(long Id)
 {
-    /// <summary>Whether the answer names the keys attached to it.</summary>
+    /// <summary>Whether the result names the keys attached to it.</summary>
     public bool Keys { get; init; }
 
     /// <summary>What the memory of these keys counts in; null for nothing. Only a node in this process counts.</summary>

@@ -1,9 +1,11 @@
 namespace HarmonyDB.Client;
 
-/// <summary>Where and when an answer was given.</summary>
+/// <summary>The member, revision and term of a response.</summary>
 /// <param name="ClusterId">The cluster.</param>
-/// <param name="MemberId">The member that answered.</param>
-/// <param name="Revision">The cluster-wide revision the answer reflects; as in etcd it starts at 1 and each writing request adds 1.</param>
+/// <param name="MemberId">The member that responded.</param>
+/// <param name="Revision">
+/// The cluster-wide revision the result reflects; as in etcd it starts at 1 and each writing request adds 1.
+/// </param>
 /// <param name="RaftTerm">The member's Raft term.</param>
 public readonly record struct ResponseHeader(ulong ClusterId, ulong MemberId, long Revision, ulong RaftTerm);
 
@@ -21,41 +23,41 @@ public sealed record KeyValue(
 /// <param name="Header">Where and when. In a transaction the reads, and the deletes that found nothing, before its first write have the revision before it.</param>
 public abstract record TxnOperationResult(ResponseHeader Header);
 
-/// <summary>Answer to a transaction.</summary>
+/// <summary>The result of a transaction.</summary>
 /// <param name="Header">Where and when; a transaction that wrote nothing spends no revision.</param>
 /// <param name="Succeeded">Whether all comparisons held.</param>
 /// <param name="Results">What each operation of the branch that was taken gave, in order.</param>
 public sealed record TxnResult(ResponseHeader Header, bool Succeeded, IReadOnlyList<TxnOperationResult> Results) : TxnOperationResult(Header);
 
-/// <summary>Answer to a put.</summary>
+/// <summary>The result of a put.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="Previous">What was there before, if asked for and there was something.</param>
 public sealed record PutResult(ResponseHeader Header, KeyValue? Previous) : TxnOperationResult(Header);
 
-/// <summary>Answer to a delete.</summary>
+/// <summary>The result of a delete.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="Deleted">Number of keys deleted; when 0, no revision was spent.</param>
 /// <param name="Previous">What was deleted, if asked for.</param>
 public sealed record DeleteRangeResult(ResponseHeader Header, long Deleted, IReadOnlyList<KeyValue> Previous) : TxnOperationResult(Header);
 
-/// <summary>Answer to a read.</summary>
+/// <summary>The result of a read.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="KeyValues">The keys found, in the order asked for, at most the limit.</param>
-/// <param name="More">Whether the limit cut the answer short.</param>
+/// <param name="More">Whether the limit cut the result short.</param>
 /// <param name="Count">Number of keys in the range, whatever the limit and the filters; see <see cref="RangeRequest.WithoutCount"/>.</param>
 public sealed record RangeResult(ResponseHeader Header, IReadOnlyList<KeyValue> KeyValues, bool More, long Count) : TxnOperationResult(Header);
 
-/// <summary>Answer to a compaction.</summary>
+/// <summary>The result of a compaction.</summary>
 /// <param name="Header">Where and when. A compaction spends no revision.</param>
 public sealed record CompactResult(ResponseHeader Header);
 
 /// <summary>A lease that was granted or renewed.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="Id">The lease.</param>
-/// <param name="TimeToLive">How long it lives from now on. Whoever wants to be sure counts from when it asked, not from when it was answered.</param>
+/// <param name="TimeToLive">The remaining lifetime. To be safe, count it from when the request was sent.</param>
 public sealed record LeaseResult(ResponseHeader Header, long Id, TimeSpan TimeToLive);
 
-/// <summary>Answer to a revocation.</summary>
+/// <summary>The result of a revocation.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="Deleted">Number of keys that went with the lease; when 0, no revision was spent.</param>
 public sealed record RevokeLeaseResult(ResponseHeader Header, long Deleted);
@@ -63,7 +65,7 @@ public sealed record RevokeLeaseResult(ResponseHeader Header, long Deleted);
 /// <summary>What is left of a lease.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="Id">The lease.</param>
-/// <param name="Remaining">What is left. It may end later than this, if a leader falls meanwhile, and not earlier.</param>
+/// <param name="Remaining">The remaining lifetime. A failover may extend it, but never shortens it.</param>
 /// <param name="Granted">What it was granted.</param>
 /// <param name="Keys">The keys attached to it, in key order, if asked for.</param>
 public sealed record TimeToLiveResult(ResponseHeader Header, long Id, TimeSpan Remaining, TimeSpan Granted, IReadOnlyList<ReadOnlyMemory<byte>> Keys);
@@ -115,7 +117,7 @@ public sealed record MemberChangeResult(ResponseHeader Header, ulong MemberId, I
 /// <summary>What a node knows of itself.</summary>
 public sealed record NodeStatus
 {
-    /// <summary>Cluster, member, revision applied here, and term. Cluster and member are 0 while the cluster is not born.</summary>
+    /// <summary>The cluster, member, applied revision and term. Cluster and member are 0 before bootstrap.</summary>
     public required ResponseHeader Header { get; init; }
 
     /// <summary>The node's configured name.</summary>
@@ -136,7 +138,9 @@ public sealed record NodeStatus
     /// <summary>Index of the last entry applied to the store.</summary>
     public required ulong AppliedIndex { get; init; }
 
-    /// <summary>Whether the node's disk is full: it takes no writes then and gives up leadership, until there is space again.</summary>
+    /// <summary>
+    /// Whether the node's disk is full. It then rejects writes and transfers leadership until there is space.
+    /// </summary>
     /// <remarks>Over the network an alarm NOSPACE of this node that someone raised by request looks the same.</remarks>
     public bool IsDiskFull { get; init; }
 
@@ -155,7 +159,7 @@ public sealed record NodeStatus
     /// <summary>The newest cluster version that this node supports; 0 if it does not say.</summary>
     public int SupportedClusterVersion { get; init; }
 
-    /// <summary>The members of the cluster; empty while it is not born.</summary>
+    /// <summary>The members of the cluster; empty before bootstrap.</summary>
     public required IReadOnlyList<Member> Members { get; init; }
 
     /// <summary>

@@ -23,7 +23,7 @@ public sealed record ScanRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> 
     /// </summary>
     public int PageBytesMaximum { get; init; } = 1 << 20;
 
-    /// <summary>For implementations of <see cref="IHarmonyDb"/>: refuses what cannot be.</summary>
+    /// <summary>For implementations of <see cref="IHarmonyDb"/>: throws if the request is invalid.</summary>
     /// <exception cref="InvalidRequestException">The key is empty, or the revision negative.</exception>
     /// <exception cref="ArgumentOutOfRangeException">A size of a page is out of its range.</exception>
     public void ThrowIfOutOfRange()

@@ -29,7 +29,9 @@ public sealed record TxnRequest : TxnOperation
 }
 
 /// <summary>A comparison of a key, or of every key of a range, with something given.</summary>
-/// <remarks>A key that is not there has version, revisions and lease 0, and a comparison of its value never holds.</remarks>
+/// <remarks>
+/// A key that does not exist has version, revisions and lease 0, and a comparison of its value never holds.
+/// </remarks>
 public sealed record TxnCompare
 {
     private TxnCompare(ReadOnlyMemory<byte> key, TxnCompareTarget target, TxnCompareResult result)
@@ -55,14 +57,14 @@ public sealed record TxnCompare
     /// <summary>What a value is compared with.</summary>
     public ReadOnlyMemory<byte> Bytes { get; private init; }
 
-    /// <summary>Compares the number of changes since the key came into being; 0 for a key that is not there.</summary>
+    /// <summary>Compares the number of changes since the key was created; 0 for a missing key.</summary>
     public static TxnCompare Version(ReadOnlyMemory<byte> key, TxnCompareResult result, long version) => new(key, TxnCompareTarget.Version, result) { Number = version };
 
-    /// <summary>Compares the revision at which the key came into being; 0 for a key that is not there.</summary>
+    /// <summary>Compares the revision at which the key was created; 0 for a missing key.</summary>
     public static TxnCompare CreateRevision(ReadOnlyMemory<byte> key, TxnCompareResult result, long revision) =>
         new(key, TxnCompareTarget.Create, result) { Number = revision };
 
-    /// <summary>Compares the revision of the last change; 0 for a key that is not there.</summary>
+    /// <summary>Compares the revision of the last change; 0 for a key that does not exist.</summary>
     public static TxnCompare ModRevision(ReadOnlyMemory<byte> key, TxnCompareResult result, long revision) =>
         new(key, TxnCompareTarget.Mod, result) { Number = revision };
 
@@ -93,7 +95,7 @@ public enum TxnCompareTarget
     Lease,
 }
 
-/// <summary>How what is there must be to what is given.</summary>
+/// <summary>How the stored value must relate to the operand.</summary>
 public enum TxnCompareResult
 {
     /// <summary>The same.</summary>

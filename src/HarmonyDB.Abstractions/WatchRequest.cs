@@ -19,10 +19,10 @@ public sealed record WatchRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     /// <summary>Leaves deletes out.</summary>
     public bool WithoutDeletes { get; init; }
 
-    /// <summary>Whether a watch that has nothing to tell says every <c>harmony.watch.progress-interval</c> how far it is.</summary>
+    /// <summary>Whether an idle watch reports its revision every <c>harmony.watch.progress-interval</c>.</summary>
     public bool ProgressNotify { get; init; }
 
-    /// <summary>By which the watch can be asked how far it is; null when nobody will ask.</summary>
+    /// <summary>A handle for requesting progress notifications, or null.</summary>
     public WatchProgress? Progress { get; init; }
 
     /// <exception cref="InvalidRequestException">The key is empty, or the start revision is negative.</exception>
@@ -51,15 +51,16 @@ public sealed class WatchProgress
     public event Action? Requested;
 
     /// <summary>
-    /// Each watch that has it answers with a response without events once it has delivered all that this node had applied when it was asked. Requests that
-    /// come before the answer to an earlier one may be answered together with it. A watch from a revision that is still to come answers once
-    /// that is the next one.
+    /// Each watch with this handle sends a response without events once it has delivered everything that the node had
+    /// applied at the time of the request. Requests made before that response may share it. A watch from a future
+    /// revision responds once that revision is the next.
     /// </summary>
     public void Request() => Requested?.Invoke();
 }
 
 /// <summary>
-/// To the sender of a <see cref="WatchResponse"/>, from the actor that watches through a <c>HarmonyDbActor</c>: one more may come. Sending several lets as many come ahead.
+/// Sent by a watching actor to the sender of a <see cref="WatchResponse"/> to allow one more response from
+/// <c>HarmonyDbActor</c>. Send several to allow as many in flight.
 /// </summary>
 public sealed class WatchNext
 {

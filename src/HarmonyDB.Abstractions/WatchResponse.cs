@@ -14,8 +14,8 @@ public sealed record WatchResponse(ResponseHeader Header, IReadOnlyList<WatchEve
     public bool IsFragment { get; init; }
 
     /// <summary>
-    /// The <see cref="WatchRequest.StartRevision"/> with which another watch goes on after this response, on any node, and misses nothing. After a fragment it is the fragment's own revision,
-    /// all of which comes again then.
+    /// The <see cref="WatchRequest.StartRevision"/> from which a new watch, on any node, resumes after this response
+    /// without a gap. After a fragment it is the fragment's own revision, which is then delivered again in full.
     /// </summary>
     public long ResumeFrom { get; init; }
 
@@ -26,7 +26,7 @@ public sealed record WatchResponse(ResponseHeader Header, IReadOnlyList<WatchEve
 /// <summary>A change of a key.</summary>
 /// <param name="Type">What happened.</param>
 /// <param name="KeyValue">The key as it is after it; of a delete only key and mod revision.</param>
-/// <param name="Previous">The key as it was before it; null when it was not asked for, or was not there.</param>
+/// <param name="Previous">The key before the change; null if it was not requested or did not exist.</param>
 public sealed record WatchEvent(WatchEventType Type, KeyValue KeyValue, KeyValue? Previous)
 {
     /// <summary>When it happened.</summary>

@@ -12,8 +12,9 @@ namespace HarmonyDB.Server.Client;
 /// A small client of the etcd v3 API over HTTP/2, in clear text or with TLS: as much as the command line and tests need. It works against any server of that API.
 /// </summary>
 /// <remarks>
-/// Safe for use from any thread; keep one for the life of the program. A call goes to the node that answered last. When a node is unavailable the next one
-/// is asked, a write only when it is certain that nothing was written; each once, and again for as long as one of them says that there is no leader. All of it within one deadline.
+/// Thread-safe; keep one for the life of the program. A call goes to the node that responded last, and fails over to
+/// the next if that one is unavailable. A write fails over only if it is certain that nothing was written. Each node is
+/// tried once, and again for as long as one reports no leader, all within one deadline.
 /// </remarks>
 public sealed class EtcdClient : IDisposable
 {
@@ -86,12 +87,16 @@ public sealed class EtcdClient : IDisposable
         => CallAsync(EtcdMethods.Range, request, RangeResponse.Parser, isWrite: false, needsLeader: request is { Serializable: false }, cancellationToken);
 
     /// <summary>Stores a value under a key. Cancelling leaves the outcome open.</summary>
-    /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether the write may have taken effect.</exception>
+    /// <exception cref="EtcdException">
+    /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether the write may have taken effect.
+    /// </exception>
     public Task<PutResponse> PutAsync(PutRequest request, CancellationToken cancellationToken = default)
         => WriteAsync(EtcdMethods.Put, request, PutResponse.Parser, cancellationToken);
 
     /// <summary>Deletes a key or a range. Cancelling leaves the outcome open.</summary>
-    /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether the delete may have taken effect.</exception>
+    /// <exception cref="EtcdException">
+    /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether the delete may have taken effect.
+    /// </exception>
     public Task<DeleteRangeResponse> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken = default)
         => WriteAsync(EtcdMethods.DeleteRange, request, DeleteRangeResponse.Parser, cancellationToken);
 
@@ -105,7 +110,9 @@ public sealed class EtcdClient : IDisposable
     public Task<LeaseRevokeResponse> LeaseRevokeAsync(LeaseRevokeRequest request, CancellationToken cancellationToken = default)
         => WriteAsync(EtcdMethods.LeaseRevoke, request, LeaseRevokeResponse.Parser, cancellationToken);
 
-    /// <summary>Renews a lease once; a time of 0 for one that is not there. Renewing again does no harm, so any node may be asked after one that failed.</summary>
+    /// <summary>
+    /// Renews a lease once; the TTL is 0 if it does not exist. Renewal is idempotent, so it always fails over.
+    /// </summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<LeaseKeepAliveResponse> LeaseKeepAliveAsync(LeaseKeepAliveRequest request, CancellationToken cancellationToken = default)
     {
@@ -128,7 +135,7 @@ public sealed class EtcdClient : IDisposable
         }, cancellationToken);
     }
 
-    /// <summary>What is left of a lease, and its keys; a time of -1 for one that is not there.</summary>
+    /// <summary>Gets the remaining TTL and the keys of a lease; the TTL is -1 if it does not exist.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<LeaseTimeToLiveResponse> LeaseTimeToLiveAsync(LeaseTimeToLiveRequest request, CancellationToken cancellationToken = default)
         => CallAsync(EtcdMethods.LeaseTimeToLive, request, LeaseTimeToLiveResponse.Parser, isWrite: false, needsLeader: true, cancellationToken);
@@ -138,8 +145,12 @@ public sealed class EtcdClient : IDisposable
     public Task<LeaseLeasesResponse> LeaseLeasesAsync(LeaseLeasesRequest request, CancellationToken cancellationToken = default)
         => CallAsync(EtcdMethods.LeaseLeases, request, LeaseLeasesResponse.Parser, isWrite: false, needsLeader: true, cancellationToken);
 
-    /// <summary>Carries out a transaction. Cancelling leaves the outcome open. One that only reads goes to the next node as any read does.</summary>
-    /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether it may have taken effect.</exception>
+    /// <summary>
+    /// Executes a transaction. Cancelling leaves the outcome unknown. A read-only transaction fails over like any read.
+    /// </summary>
+    /// <exception cref="EtcdException">
+    /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether it may have taken effect.
+    /// </exception>
     public Task<TxnResponse> TxnAsync(TxnRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -150,12 +161,15 @@ public sealed class EtcdClient : IDisposable
     }
 
     /// <summary>Lets the history before a revision go. Cancelling leaves the outcome open.</summary>
-    /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether it may have taken effect.</exception>
+    /// <exception cref="EtcdException">
+    /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether it may have taken effect.
+    /// </exception>
     public Task<CompactionResponse> CompactAsync(CompactionRequest request, CancellationToken cancellationToken = default)
         => WriteAsync(EtcdMethods.Compact, request, CompactionResponse.Parser, cancellationToken);
 
     /// <summary>
-    /// Watches a key or a range. When its node is lost it goes on with another one after the last revision it has given: each event comes once, in order, none is missing.
+    /// Watches a key or a range. If its node is lost, it resumes on another after the last delivered revision, so each
+    /// event arrives exactly once and in order.
     /// </summary>
     /// <param name="request">What to watch.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
@@ -163,7 +177,10 @@ public sealed class EtcdClient : IDisposable
     /// First that the watch is created; then events, those of one revision together; and how far the watch is, if asked for. It ends by itself only after a response that says
     /// it is canceled: <see cref="WatchResponse.CompactRevision"/> is the oldest revision to watch from then, or <see cref="WatchResponse.CancelReason"/> says why.
     /// </returns>
-    /// <exception cref="EtcdException">No node could be asked to begin with, or the nodes refuse it; or another cluster answers by now, such as one restored from a snapshot.</exception>
+    /// <exception cref="EtcdException">
+    /// No node was reachable at the start, the watch was rejected, or the endpoints now belong to another cluster, such
+    /// as one restored from a snapshot.
+    /// </exception>
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, CancellationToken cancellationToken = default) =>
         WatchAsync(request, null, cancellationToken);
 
@@ -180,7 +197,9 @@ public sealed class EtcdClient : IDisposable
         => CallAsync(EtcdMethods.MemberList, request, MemberListResponse.Parser, isWrite: false, needsLeader: request is { Linearizable: true }, cancellationToken);
 
     /// <summary>Adds a member. Cancelling leaves the outcome open.</summary>
-    /// <exception cref="EtcdException">The call failed; <see cref="EtcdException.MayHaveHappened"/> tells whether the change may have been made.</exception>
+    /// <exception cref="EtcdException">
+    /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether the change may have been made.
+    /// </exception>
     public Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request, CancellationToken cancellationToken = default)
         => WriteAsync(EtcdMethods.MemberAdd, request, MemberAddResponse.Parser, cancellationToken);
 
@@ -199,7 +218,7 @@ public sealed class EtcdClient : IDisposable
     public Task<MemberPromoteResponse> MemberPromoteAsync(MemberPromoteRequest request, CancellationToken cancellationToken = default)
         => WriteAsync(EtcdMethods.MemberPromote, request, MemberPromoteResponse.Parser, cancellationToken);
 
-    /// <summary>Asks the leader to hand leadership over. Asks no other node in its place: only the leader can.</summary>
+    /// <summary>Asks the leader to transfer leadership. It does not fail over to another node.</summary>
     /// <exception cref="EtcdException">The call failed.</exception>
     public async Task<MoveLeaderResponse> MoveLeaderAsync(Uri leader, MoveLeaderRequest request, CancellationToken cancellationToken = default)
     {
@@ -215,7 +234,7 @@ public sealed class EtcdClient : IDisposable
         return await _transport.CallAsync(endpoint, EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, deadline);
     }
 
-    /// <summary>What the node says of itself that answered last, or the next one that answers.</summary>
+    /// <summary>Gets the status of the node that responded last, or of the next one that responds.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<StatusResponse> StatusAsync(CancellationToken cancellationToken = default)
         => CallAsync(EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, needsLeader: false, cancellationToken);
@@ -229,7 +248,7 @@ public sealed class EtcdClient : IDisposable
         return await _transport.CallAsync(endpoint, EtcdMethods.Alarm, request, AlarmResponse.Parser, isWrite: request.Action != AlarmRequest.Types.AlarmAction.Get, deadline);
     }
 
-    /// <summary>The alarms of all members, or a change of one, by whichever node answers.</summary>
+    /// <summary>Lists, raises or clears alarms, through any node.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<AlarmResponse> AlarmAsync(AlarmRequest request, CancellationToken cancellationToken = default)
     {
@@ -307,7 +326,10 @@ public sealed class EtcdClient : IDisposable
         }
     }
 
-    /// <summary>Closes the connections; calls under way fail, watches too, and no other node is asked. The outcome of writes that were sent is open.</summary>
+    /// <summary>
+    /// Closes the connections. Calls and watches in progress fail without failover, and writes that were sent have an
+    /// unknown outcome.
+    /// </summary>
     public void Dispose()
     {
         if (_ownsConnections && !_disposed.IsCancellationRequested)

@@ -16,12 +16,13 @@ public sealed record EtcdClientOptions
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// After how long a silence a node that has calls under way is asked whether it is still there, and how long it may take to answer before its connection is given up: a node that
-    /// vanishes without a word is noticed after twice this. 1 s to 1 day; an etcd may cut off those who ask it more than every 5 s. Default: 10 s.
+    /// The idle time after which a node with calls in progress is pinged, and the time that it has to respond. A node
+    /// that vanishes is thus noticed after twice this. 1 s to 1 day; etcd may disconnect clients that ping more often
+    /// than every 5 s. Default: 10 s.
     /// </summary>
     public TimeSpan KeepAliveTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Largest answer taken, in bytes, at least 1. Default: 1 GiB.</summary>
+    /// <summary>The largest response accepted, in bytes, at least 1. Default: 1 GiB.</summary>
     public int MaxResponseBytes { get; init; } = 1024 * 1024 * 1024;
 
     /// <exception cref="ArgumentException">An option is out of its range, or an endpoint is none.</exception>

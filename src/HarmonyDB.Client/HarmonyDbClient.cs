@@ -9,8 +9,9 @@ namespace HarmonyDB.Server.Client;
 /// The database over the network: what <c>HarmonyDb</c> is inside a node, through the etcd API of nodes elsewhere. Works against any etcd.
 /// </summary>
 /// <remarks>
-/// Safe for use from any thread; keep one for the life of the program. Requests go to the node that answered last, and to the next one when it is unavailable and
-/// nothing was written. Reads copy; <see cref="ReadConsistency.Serializable"/> ones may come from another node each time.
+/// Safe for use from any thread; keep one for the life of the program. Requests go to the node that responded last, and
+/// to the next one when it is unavailable and nothing was written. Reads copy;
+/// <see cref="ReadConsistency.Serializable"/> ones may come from another node each time.
 /// </remarks>
 public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
 {
@@ -104,7 +105,9 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    /// <remarks>Etcd's answer does not say how many keys went: <see cref="RevokeLeaseResult.Deleted"/> is 0.</remarks>
+    /// <remarks>
+    /// etcd's response does not report the number of deleted keys, so <see cref="RevokeLeaseResult.Deleted"/> is 0.
+    /// </remarks>
     public async Task<RevokeLeaseResult> RevokeLeaseAsync(long id, CancellationToken cancellationToken = default)
     {
         var revoked = await CallAsync(_etcd.LeaseRevokeAsync(new Wire.LeaseRevokeRequest { ID = id }, cancellationToken)).ConfigureAwait(false);
@@ -144,7 +147,10 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    /// <remarks>What etcd's answers leave out is concluded: a node that leads nobody and is led by nobody is a follower, and the commit index is the applied one.</remarks>
+    /// <remarks>
+    /// Fields that etcd's responses lack are inferred: a node without a leader is reported as a follower, and the
+    /// commit index equals the applied index.
+    /// </remarks>
     public async Task<NodeStatus> StatusAsync(CancellationToken cancellationToken = default)
     {
         var status = await CallAsync(_etcd.StatusAsync(cancellationToken)).ConfigureAwait(false);
@@ -231,7 +237,10 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    /// <remarks>Etcd's answer has 32 bits of the hash, and not how much the node has applied: <see cref="StateHashResult.AppliedIndex"/> is 0.</remarks>
+    /// <remarks>
+    /// etcd's response has 32 bits of the hash and no applied index, so <see cref="StateHashResult.AppliedIndex"/> is
+    /// 0.
+    /// </remarks>
     public async Task<StateHashResult> HashAsync(CancellationToken cancellationToken = default)
     {
         var hash = await CallAsync(_etcd.HashAsync(_etcd.Current, cancellationToken)).ConfigureAwait(false);
@@ -239,7 +248,7 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    /// <remarks>Etcd's answer has 32 bits of the hash.</remarks>
+    /// <remarks>etcd's response has 32 bits of the hash.</remarks>
     public async Task<KeyspaceHashResult> HashKeyspaceAsync(long revision, CancellationToken cancellationToken = default)
     {
         var hash = await CallAsync(_etcd.HashKVAsync(_etcd.Current, new Wire.HashKVRequest { Revision = revision }, cancellationToken)).ConfigureAwait(false);
@@ -247,7 +256,9 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    /// <remarks>Etcd's answer does not say how many pages were moved: <see cref="DefragmentResult.MovedPages"/> is 0.</remarks>
+    /// <remarks>
+    /// etcd's response does not report moved pages, so <see cref="DefragmentResult.MovedPages"/> is 0.
+    /// </remarks>
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default)
     {
         var endpoint = _etcd.Current;
@@ -274,7 +285,10 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     /// </remarks>
     public IEventStreams Streams(string journal = "") => new RemoteEventStreams(new JournalCaller(_etcd), journal);
 
-    /// <summary>Closes the connections; requests under way fail, and watches end. One made by <see cref="WithTimeout"/> has none of its own, and this does nothing.</summary>
+    /// <summary>
+    /// Closes the connections; requests in progress fail, and watches end. Does nothing on an instance from
+    /// <see cref="WithTimeout"/>, which shares its parent's connections.
+    /// </summary>
     public void Dispose() => _etcd.Dispose();
 
     private static LeaseException NoLease(long id) => new(LeaseRefusal.NotFound,

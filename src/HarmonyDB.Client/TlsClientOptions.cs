@@ -1,6 +1,9 @@
 namespace HarmonyDB.Server.Client;
 
-/// <summary>How an <see cref="EtcdClient"/> connects to endpoints with TLS. The files are in PEM, and read anew for each connection.</summary>
+/// <summary>
+/// How an <see cref="EtcdClient"/> connects to endpoints with TLS. The files are PEM, and are read again for each
+/// connection.
+/// </summary>
 public sealed record TlsClientOptions
 {
     /// <summary>File with the CAs that the nodes' certificates must come from; null for those that this machine trusts. Default: null.</summary>
@@ -12,6 +15,8 @@ public sealed record TlsClientOptions
     /// <summary>File with its private key, without a passphrase; given if, and only if, <see cref="CertificateFile"/> is. Default: null.</summary>
     public string? KeyFile { get; init; }
 
-    /// <summary>Takes whatever certificate a node shows. Danger: it may be anybody's, who then reads and writes in the node's place. Default: false.</summary>
+    /// <summary>
+    /// Skips verification of the node's certificate. Danger: anyone can then impersonate the node. Default: false.
+    /// </summary>
     public bool InsecureSkipVerify { get; init; }
 }

@@ -12,8 +12,8 @@ public sealed class HarmonyDbHostOptions
     public Config? Configuration { get; set; }
 
     /// <summary>
-    /// Whether a node that stops for a failure stops the host, and makes <see cref="Environment.ExitCode"/> 1 if it is 0, so that whoever started the process sees a failure.
-    /// Default: true.
+    /// Whether a node failure stops the host and sets <see cref="Environment.ExitCode"/> to 1 if it is 0, so that a
+    /// supervisor sees the failure. Default: true.
     /// </summary>
     public bool StopsHostOnFailure { get; set; } = true;
 }

@@ -11,8 +11,10 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class HarmonyDbServices
 {
     /// <summary>
-    /// Adds a node that starts and stops with the host. <see cref="IHarmonyDb"/> and <see cref="HarmonyDB.HarmonyDb"/> are singletons then; whoever asks for one first starts the
-    /// node. When the host stops, a leader hands over, what waits is answered, and the data folder is free. The node logs to the host's loggers, under the category <c>HarmonyDB</c>.
+    /// Adds a node that starts and stops with the host. <see cref="IHarmonyDb"/> and <see cref="HarmonyDB.HarmonyDb"/>
+    /// are registered as singletons, and resolving either starts the node. When the host stops, a leader transfers
+    /// leadership, pending requests complete, and the data directory is released. The node logs to the host's loggers,
+    /// under the category <c>HarmonyDB</c>.
     /// </summary>
     /// <remarks>If the host's ActorSystem uses <c>WithHarmonyDb</c>, this only registers the services of its databases.</remarks>
     /// <exception cref="InvalidOperationException">It was called before.</exception>

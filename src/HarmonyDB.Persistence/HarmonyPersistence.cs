@@ -56,7 +56,7 @@ public sealed class HarmonyPersistence : IExtension
     /// </summary>
     /// <param name="persistenceId">The id. It need not exist.</param>
     /// <param name="pluginId">As for <see cref="Streams"/>. Snapshots under another journal name are kept.</param>
-    /// <param name="cancellationToken">Gives up waiting; the purge may happen all the same.</param>
+    /// <param name="cancellationToken">Cancels the wait; the purge may still happen.</param>
     /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>call-timeout</c>.</exception>
     public Task PurgeAsync(string persistenceId, string? pluginId = null, CancellationToken cancellationToken = default)
     {

@@ -36,8 +36,8 @@ public enum DropReason
     Overloaded,
 
     /// <summary>
-    /// A peer refuses entries that it asserted in this term to hold: its disk went back in time (R41). It stays behind, and counts for no commit of this
-    /// leader, until it is replaced by a member with a new id.
+    /// A peer rejects entries that it acknowledged in this term: its disk lost data (R41). It stays behind, and counts
+    /// for no commit of this leader, until it is replaced by a member with a new id.
     /// </summary>
     AssertedEntriesLost,
 }

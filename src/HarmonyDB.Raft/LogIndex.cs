@@ -42,8 +42,8 @@ public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
     /// <summary>The position <paramref name="count"/> entries further on.</summary>
     public static LogIndex operator +(LogIndex index, ulong count) => new(checked(index.Value + count));
 
-    /// <summary>How many entries <paramref name="left"/> lies beyond <paramref name="right"/>.</summary>
-    /// <exception cref="OverflowException"><paramref name="right"/> lies beyond <paramref name="left"/>.</exception>
+    /// <summary>How many entries <paramref name="left"/> is beyond <paramref name="right"/>.</summary>
+    /// <exception cref="OverflowException"><paramref name="right"/> is beyond <paramref name="left"/>.</exception>
     public static ulong operator -(LogIndex left, LogIndex right) => checked(left.Value - right.Value);
 
     /// <summary>The number, in decimal.</summary>

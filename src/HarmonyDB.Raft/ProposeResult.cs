@@ -1,6 +1,6 @@
 namespace HarmonyDB.Raft;
 
-/// <summary>The answer to <see cref="RaftNode.Propose"/> (Raft paper, section 8).</summary>
+/// <summary>The response to <see cref="RaftNode.Propose"/> (Raft paper, section 8).</summary>
 /// <param name="Status">Whether the proposal was appended, and if not, why.</param>
 /// <param name="Index">Where it was appended; zero unless accepted.</param>
 /// <param name="Term">

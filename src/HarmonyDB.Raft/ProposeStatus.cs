@@ -8,7 +8,7 @@ public enum ProposeStatus
     /// <summary>Appended to the leader's log. It may still be lost when leadership changes before it is committed.</summary>
     Accepted,
 
-    /// <summary>This member does not lead; <see cref="ProposeResult.Leader"/> says who does, when known.</summary>
+    /// <summary>This member is not the leader; <see cref="ProposeResult.Leader"/> names the leader, if known.</summary>
     NotLeader,
 
     /// <summary>

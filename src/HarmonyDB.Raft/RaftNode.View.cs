@@ -8,7 +8,7 @@ public sealed partial class RaftNode
     /// <summary>What it is doing.</summary>
     public Role Role => _behavior.Role;
 
-    /// <summary>The latest term it has seen. Never falls.</summary>
+    /// <summary>The latest term it has seen. Never decreases.</summary>
     public Term Term { get; private set; }
 
     /// <summary>The leader of its term, or <see cref="MemberId.None"/> when unknown.</summary>
@@ -22,7 +22,7 @@ public sealed partial class RaftNode
         }
     }
 
-    /// <summary>The last index known to be committed. Never falls.</summary>
+    /// <summary>The last index known to be committed. Never decreases.</summary>
     public LogIndex Commit => Log.Commit;
 
     /// <summary>The last index that the host has reported as applied.</summary>
@@ -47,14 +47,15 @@ public sealed partial class RaftNode
     public LogIndex ConfigurationIndex => _configurations.CurrentIndex;
 
     /// <summary>
-    /// Whether this member knows that it was removed from the cluster, for good (R5): a committed configuration left it out, or another member told
-    /// so. It then never stands for election. Not remembered across a restart.
+    /// Whether this member knows that it was removed (R5), from a committed configuration or from another member. It
+    /// then never campaigns. Not remembered across a restart.
     /// </summary>
     public bool IsRemoved => _membership.IsRemoved;
 
     /// <summary>
-    /// Until when, on the monotonic clock, this member leads by its lease, if <see cref="RaftOptions.LeaseReads"/> is on and it has one and has committed an entry of its
-    /// term; else null. Until then, whoever has applied everything up to <see cref="Commit"/> here reads linearizably.
+    /// When the leader lease ends, on the monotonic clock; null unless <see cref="RaftOptions.LeaseReads"/> is on and
+    /// this leader has a lease and a commit in its term. Until then, local reads are linearizable once everything up to
+    /// <see cref="Commit"/> is applied.
     /// </summary>
     public TimeSpan? LeaseUntil => Options.LeaseReads ? _behavior.LeaseUntil : null;
 
@@ -69,12 +70,18 @@ public sealed partial class RaftNode
     /// </summary>
     public MemberId TransferTarget => _behavior is Leader leader ? leader.TransferTarget : MemberId.None;
 
-    /// <summary>Whether a write has been under way for two of the longest election timeouts: then this member neither keeps nor seeks leadership (R38).</summary>
+    /// <summary>
+    /// Whether a write has been in progress for two of the longest election timeouts: then this member neither keeps
+    /// nor seeks leadership (R38).
+    /// </summary>
     public bool IsDiskStalled => Now >= DiskStallsAt;
 
     /// <summary>A leader's view of its peers; empty on others.</summary>
     public IReadOnlyList<PeerStatus> Peers => _behavior is Leader leader ? leader.Peers : [];
 
-    /// <summary>Whether this leader would make a member a voter now: it follows closely and is there (Raft dissertation, section 4.2.1). False on others.</summary>
+    /// <summary>
+    /// Whether this leader would promote a member now: it is live and not lagging (Raft dissertation, section 4.2.1).
+    /// False on non-leaders.
+    /// </summary>
     public bool HasCaughtUp(MemberId member) => _behavior is Leader leader && leader.HasCaughtUp(member);
 }

@@ -5,10 +5,10 @@ using HarmonyDB.Raft.Roles;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// One member of a Raft cluster, a server of the Raft paper, section 5: a state machine without clock, threads or I/O. The host tells it what happens (<see cref="Step"/>,
-/// <see cref="Tick"/>, <see cref="Propose"/>, <see cref="Persisted"/> …) and carries out what it decides (<see cref="TakeReady"/>). The same
-/// calls in the same order always have the same outcome. Not thread-safe: one caller at a time. After an
-/// <see cref="InvariantViolationException"/> the node must not be used any more.
+/// One member of a Raft cluster (Raft paper, section 5): a deterministic state machine without clock, threads or I/O.
+/// The host feeds it events (<see cref="Step"/>, <see cref="Tick"/>, <see cref="Propose"/>, <see cref="Persisted"/> …)
+/// and executes its decisions (<see cref="TakeReady"/>). Not thread-safe. After an
+/// <see cref="InvariantViolationException"/> it must not be used.
 /// </summary>
 public sealed partial class RaftNode
 {
@@ -111,9 +111,9 @@ public sealed partial class RaftNode
     private (Role Role, Term Term, MemberId Leader) CurrentRole => (Role, Term, Leader);
 
     /// <summary>
-    /// Takes a message from a peer. Whatever a peer sends, this does not throw: a message for somebody else or one that breaks the protocol is
-    /// dropped and counted in <see cref="DroppedMessages"/>, and a late or duplicate one has no effect. It counts as heard at the time of the last
-    /// <see cref="SetTime"/> or <see cref="Tick"/>.
+    /// Handles a message from a peer, dated at the last <see cref="SetTime"/> or <see cref="Tick"/>. It never throws
+    /// for what a peer sends: a misaddressed or invalid message is dropped and counted in
+    /// <see cref="DroppedMessages"/>, and a late or duplicate one has no effect.
     /// </summary>
     public void Step(RaftMessage message)
     {
@@ -159,9 +159,9 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Tells the time, and nothing comes of it yet. To be called before each event: what a member hears counts from then, as does what it promises a leader
-    /// that reads by its lease, for which an older time would be too short (R22). Deadlines that have passed are left to <see cref="Tick"/>, because messages
-    /// that would have moved them may be waiting.
+    /// Sets the current time without checking deadlines. Call it before each event: messages are dated by it, and an
+    /// older time would shorten the promise that backs a leader lease (R22). Deadlines are left to <see cref="Tick"/>,
+    /// because queued messages may still move them.
     /// </summary>
     /// <param name="now">The time on a monotonic clock, read after the event came.</param>
     /// <exception cref="ArgumentOutOfRangeException">Time went backwards.</exception>
@@ -171,7 +171,7 @@ public sealed partial class RaftNode
         Now = now;
     }
 
-    /// <summary>Tells the time, and does what is due by <see cref="NextDeadline"/>.</summary>
+    /// <summary>Sets the current time, and does what is due by <see cref="NextDeadline"/>.</summary>
     /// <param name="now">The time on a monotonic clock.</param>
     /// <param name="isLate">Whether the host could not run when it should have: silence must then last two more heartbeat intervals to count.</param>
     /// <exception cref="ArgumentOutOfRangeException">Time went backwards.</exception>
@@ -195,7 +195,10 @@ public sealed partial class RaftNode
     /// <param name="payload">
     /// The encoded form of the whole configuration to reach, not joint. Kept by reference, so it must not be changed afterwards.
     /// </param>
-    /// <returns>Whether it was appended, and where; only one change can be under way, and new voters must be learners that have caught up.</returns>
+    /// <returns>
+    /// Whether it was appended, and where; only one change can be in progress, and new voters must be learners that
+    /// have caught up.
+    /// </returns>
     /// <exception cref="FormatException">The payload is not a configuration.</exception>
     public ProposeResult ProposeConfiguration(ReadOnlyMemory<byte> payload) =>
         _behavior.ProposeConfiguration(Configuration.Decode(Options.ConfigurationCodec, payload));
@@ -205,16 +208,20 @@ public sealed partial class RaftNode
     /// leader; what is asked at about the same time shares one round.
     /// </summary>
     /// <param name="requestId">
-    /// Names the question in <see cref="Ready.ReadStates"/> or <see cref="Ready.ReadFailures"/>, where each accepted one comes up once.
+    /// Names the request in <see cref="Ready.ReadStates"/> or <see cref="Ready.ReadFailures"/>, where each accepted one
+    /// comes up once.
     /// </param>
     public ReadIndexStatus ReadIndex(ulong requestId) => _behavior.ReadIndex(requestId, mayUseLease: false);
 
     /// <summary>
-    /// The same, at a known time, so that a leader with <see cref="RaftOptions.LeaseReads"/> can answer by its lease at once (Raft dissertation,
-    /// section 6.4.1). Without a lease it asks a quorum as ever.
+    /// Requests a read index at a known time, so that a leader with <see cref="RaftOptions.LeaseReads"/> can serve it
+    /// at once (Raft dissertation, section 6.4.1). Without a lease it asks a quorum.
     /// </summary>
-    /// <param name="requestId">Names the question.</param>
-    /// <param name="now">The time on the monotonic clock, read after the question was asked: with an older one the answer could be stale (R22).</param>
+    /// <param name="requestId">Names the request.</param>
+    /// <param name="now">
+    /// The time on the monotonic clock, read after the request was asked: with an older one the response could be stale
+    /// (R22).
+    /// </param>
     /// <exception cref="ArgumentOutOfRangeException">Time went backwards.</exception>
     public ReadIndexStatus ReadIndex(ulong requestId, TimeSpan now)
     {
@@ -223,19 +230,20 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Hands leadership to another voter (Raft dissertation, section 3.10). It is brought up to date first; meanwhile proposals are refused with
-    /// <see cref="ProposeStatus.TransferInProgress"/>. Asking again for the same target changes nothing.
+    /// Transfers leadership to another voter (Raft dissertation, section 3.10). It is brought up to date first;
+    /// meanwhile proposals are rejected with <see cref="ProposeStatus.TransferInProgress"/>. Asking again for the same
+    /// target changes nothing.
     /// </summary>
     /// <param name="target">The voter that is to lead.</param>
     public TransferResult TransferLeadership(MemberId target) => _behavior.TransferLeadership(target);
 
     /// <summary>
-    /// Hands leadership to the voter with the most complete log of those heard of late, as before a graceful stop; <see cref="TransferStatus.NotReady"/>
-    /// when there is none.
+    /// Transfers leadership to the voter with the most complete log of those heard of late, as before a graceful stop;
+    /// <see cref="TransferStatus.NotReady"/> when there is none.
     /// </summary>
     public TransferResult TransferLeadership() => _behavior.TransferLeadership(null);
 
-    /// <summary>Hands over everything decided since the last call. Each is to be carried out as <see cref="Ready"/> says.</summary>
+    /// <summary>Returns everything decided since the last call. Execute it as <see cref="Ready"/> describes.</summary>
     /// <exception cref="InvalidOperationException"><see cref="HasReady"/> is false.</exception>
     public Ready TakeReady()
     {
@@ -296,7 +304,9 @@ public sealed partial class RaftNode
     }
 
     /// <summary>Reports that the state machine has applied the entries up to this index, or installed the snapshot that reaches it.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The index was not handed out yet, or lies before one reported earlier.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">
+    /// The index was not returned for applying yet, or is below one reported earlier.
+    /// </exception>
     public void AppliedTo(LogIndex index)
     {
         _applyQueue.AppliedTo(index);
@@ -330,8 +340,8 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Reports that the peer's host has all of a snapshot (etcd's ReportSnapshot): replication goes on after it. Without effect when the peer does not
-    /// wait for one.
+    /// Reports that the peer's host has all of a snapshot (etcd's ReportSnapshot): replication continues after it.
+    /// Without effect when the peer does not wait for one.
     /// </summary>
     /// <param name="peer">The peer of the <see cref="SnapshotRequest"/>.</param>
     /// <param name="index">The index that the snapshot reaches.</param>
@@ -343,9 +353,14 @@ public sealed partial class RaftNode
     /// <param name="peer">The peer of the <see cref="SnapshotRequest"/>.</param>
     public void SnapshotFailed(MemberId peer) => _behavior.SnapshotFailed(peer);
 
-    /// <summary>Answers a question of <see cref="Ready.LogReads"/>. One that is no longer of interest is ignored.</summary>
-    /// <param name="request">The question.</param>
-    /// <param name="entries">Contiguous entries from its first index on; may be empty only for a peer's question, when they cannot be read now.</param>
+    /// <summary>
+    /// Responds to a request of <see cref="Ready.LogReads"/>. One that is no longer of interest is ignored.
+    /// </summary>
+    /// <param name="request">The request.</param>
+    /// <param name="entries">
+    /// Contiguous entries from its first index on; may be empty only for a peer's request, when they cannot be read
+    /// now.
+    /// </param>
     /// <exception cref="InvariantViolationException">The entries are not those of this member's log, or committed ones are missing.</exception>
     public void EntriesRead(LogRead request, IReadOnlyList<Entry> entries)
     {

@@ -19,23 +19,24 @@ public sealed record RaftOptions
     public TimeSpan ElectionTimeoutMaximum { get; init; } = TimeSpan.FromMilliseconds(600);
 
     /// <summary>
-    /// Whether a member asks for pre-votes before it stands for election (Raft dissertation, section 9.6), so that one that was cut off does not
-    /// depose a healthy leader when it comes back. Members with and without it work together. Voters refuse it for the sake of a leader they
-    /// hear only with <see cref="CheckQuorum"/>.
+    /// Whether a member requests pre-votes before it campaigns (Raft dissertation, section 9.6), so that one returning
+    /// from a partition does not depose a healthy leader. May differ between members. Voters reject pre-votes in favour
+    /// of a live leader only with <see cref="CheckQuorum"/>.
     /// </summary>
     public bool PreVote { get; init; } = true;
 
     /// <summary>
-    /// Whether a leader that heard from no quorum for <see cref="ElectionTimeoutMaximum"/> gives up, and whether a member that heard its leader
-    /// within <see cref="ElectionTimeoutMinimum"/> ignores votes against it (Raft dissertation, sections 6.2 and 4.2.3). Should be the same on all members.
+    /// Whether a leader steps down after <see cref="ElectionTimeoutMaximum"/> without a quorum, and a member that heard
+    /// its leader within <see cref="ElectionTimeoutMinimum"/> ignores vote requests (Raft dissertation, sections 6.2
+    /// and 4.2.3). Should be the same on all members.
     /// </summary>
     public bool CheckQuorum { get; init; } = true;
 
     /// <summary>
-    /// Whether a leader answers reads by its lease, without asking a quorum first (Raft dissertation, section 6.4.1). Then linearizability rests on
-    /// all members' clocks running within <see cref="ClockDriftBound"/> of true time: a clock that stands still while its machine is suspended, say,
-    /// makes reads stale. Must be the same on all members, as must <see cref="ElectionTimeoutMinimum"/>; needs <see cref="CheckQuorum"/>, and a host that
-    /// calls <see cref="RaftNode.SetTime"/> before each message.
+    /// Whether a leader serves reads under its lease, without asking a quorum (Raft dissertation, section 6.4.1).
+    /// Linearizability then needs all clocks to stay within <see cref="ClockDriftBound"/>; a suspended machine can
+    /// cause stale reads. Must be the same on all members, as must <see cref="ElectionTimeoutMinimum"/>. Needs
+    /// <see cref="CheckQuorum"/>, and a host that calls <see cref="RaftNode.SetTime"/> before each message.
     /// </summary>
     public bool LeaseReads { get; init; }
 
@@ -64,8 +65,8 @@ public sealed record RaftOptions
     public long MaximumTailBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// The most bytes a leader holds that are not yet committed. Beyond it proposals are refused, so that a leader cut off from its quorum
-    /// does not fill memory and disk (R59).
+    /// The maximum uncommitted bytes on a leader. Proposals beyond it are rejected, so that a partitioned leader does
+    /// not fill memory and disk (R59).
     /// </summary>
     public long MaximumUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
@@ -73,8 +74,8 @@ public sealed record RaftOptions
     public int MaximumUncommittedEntries { get; init; } = 65_536;
 
     /// <summary>
-    /// By how many committed entries a leader's state machine may be behind before it takes no more commands: each waits until all before it are applied, so that
-    /// with more of them everybody would only wait longer. Too few: a short stall is told as an overload.
+    /// The maximum committed but unapplied entries on a leader. Commands beyond it are rejected, since they would only
+    /// wait longer. If too low, a short stall is reported as an overload.
     /// </summary>
     public int MaximumUnappliedEntries { get; init; } = 5_000;
 
@@ -88,9 +89,9 @@ public sealed record RaftOptions
     public int MaximumPendingReads { get; init; } = 4096;
 
     /// <summary>
-    /// How many entries a learner may lack of the leader's log and still become a voter (Raft dissertation, section 4.2.1): what it lacks is what a
-    /// commit that needs its vote would wait for. Also how many a voter may lack that leadership is handed to by name. Too many: the cluster may stand still
-    /// after the change until the member has them. Too few: it is refused under load.
+    /// The maximum lag, in entries, of a learner to be promoted (Raft dissertation, section 4.2.1) or of a named target
+    /// of a leadership transfer. If too high, commits may stall after the change until the member catches up. If too
+    /// low, the change is rejected under load.
     /// </summary>
     public long MaximumPromotionLagEntries { get; init; } = 64;
 

@@ -3,10 +3,11 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// What the host has to do, from <see cref="RaftNode.TakeReady"/>. Several may be under way at once, but they are persisted in the order of
-/// their numbers. For each: send <see cref="Messages"/>; install <see cref="Snapshot"/>; write <see cref="HardState"/> and <see cref="Entries"/>,
-/// flushing if <see cref="MustFlush"/>; when that is durable call <see cref="RaftNode.Persisted"/> and send <see cref="MessagesAfterFlush"/>. That state is
-/// durable before an answer leaves is a rule of the Raft paper, figure 2; the form is etcd's.
+/// The host's work, from <see cref="RaftNode.TakeReady"/>, as in etcd's Raft library. Several may be in flight, but
+/// they are persisted in the order of their numbers. For each: send <see cref="Messages"/>; install
+/// <see cref="Snapshot"/>; write <see cref="HardState"/> and <see cref="Entries"/>, flushing if
+/// <see cref="MustFlush"/>; when that is durable, call <see cref="RaftNode.Persisted"/> and send
+/// <see cref="MessagesAfterFlush"/> (Raft paper, figure 2).
 /// </summary>
 public sealed class Ready
 {
@@ -54,14 +55,15 @@ public sealed class Ready
     public IReadOnlyList<SnapshotRequest> SnapshotsToSend { get; init; } = [];
 
     /// <summary>
-    /// Whether this member has just learned that it was removed from the cluster for good (R5). It stays a silent follower, and its host may stop it.
+    /// Whether this member has just learned that it was removed from the cluster permanently (R5). It stays a silent
+    /// follower, and its host may stop it.
     /// </summary>
     public bool WasRemoved { get; init; }
 
     /// <summary>Reads that may proceed once their index is applied.</summary>
     public IReadOnlyList<ReadState> ReadStates { get; init; } = [];
 
-    /// <summary>Reads that got no answer because leadership was lost or changed. Nothing was read; asking again is safe.</summary>
+    /// <summary>Reads that failed because leadership was lost or changed. It is safe to retry them.</summary>
     public IReadOnlyList<ulong> ReadFailures { get; init; } = [];
 
     /// <summary>Whether the role, the term or the known leader changed since the previous Ready.</summary>

@@ -43,11 +43,11 @@ public sealed class HarmonyNode : IAsyncDisposable
     /// Starts a node. It first waits for its own host names to resolve, for up to <c>harmony.resolve-timeout</c>.
     /// </summary>
     /// <param name="config">A <c>harmony</c> section, and an <c>akka</c> section if its defaults do not do; where remoting listens follows from the member's <c>raft-address</c>.</param>
-    /// <param name="cancellationToken">Gives up starting.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>Once clients are served. It may have no leader yet.</returns>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong, or the raft address is not one of this machine.</exception>
-    /// <exception cref="DataFolder.DataFolderException">The data folder is another node's, or damaged.</exception>
-    /// <exception cref="Storage.Files.FileLockedException">Another process has the data folder.</exception>
+    /// <exception cref="DataFolder.DataFolderException">The data directory is another node's, or corrupt.</exception>
+    /// <exception cref="Storage.Files.FileLockedException">Another process has the data directory.</exception>
     /// <exception cref="ListenException">Another program has the port of the raft address, or the client address cannot be listened at.</exception>
     public static async Task<HarmonyNode> StartAsync(Config config, CancellationToken cancellationToken = default)
     {

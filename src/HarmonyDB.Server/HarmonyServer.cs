@@ -54,7 +54,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     /// <summary>Starts listening.</summary>
     /// <param name="database">What it serves. The session of a <see cref="HarmonyDb"/> is for locks and elections only.</param>
     /// <param name="options">Where and how.</param>
-    /// <param name="cancellationToken">Gives up starting.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>Once connections are accepted.</returns>
     /// <exception cref="ArgumentException">An option is out of its range.</exception>
     /// <exception cref="ConfigurationProblemException">A file of <see cref="HarmonyServerOptions.Tls"/> cannot be used.</exception>
@@ -118,7 +118,8 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops: no new connections and requests at once; streams end with UNAVAILABLE, so that their callers go on elsewhere; running requests have up to <see cref="HarmonyServerOptions.StopTimeout"/> to finish and are then cut off.
+    /// Stops gracefully. New connections and requests are rejected, and streams end with UNAVAILABLE so that clients
+    /// fail over. Running requests are cancelled after <see cref="HarmonyServerOptions.StopTimeout"/>.
     /// </summary>
     /// <param name="cancellationToken">Cuts off running requests at once.</param>
     /// <returns>Once the port is free. May be called again; the later calls find nothing to do.</returns>

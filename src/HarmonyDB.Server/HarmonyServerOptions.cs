@@ -37,13 +37,22 @@ public sealed record HarmonyServerOptions
     /// <summary>Largest request in bytes, 1 KiB to 16 MiB; the same as the database's own limit. Default: 1.5 MiB.</summary>
     public int MaxRequestBytes { get; init; } = 1536 * 1024;
 
-    /// <summary>Most gRPC calls at a time, streaming ones not counted; beyond it they are refused at once. 1 to 1,000,000. Default: 10,000.</summary>
+    /// <summary>
+    /// Most gRPC calls at a time, streaming ones not counted; beyond it they are rejected at once. 1 to 1,000,000.
+    /// Default: 10,000.
+    /// </summary>
     public int MaxPendingRequests { get; init; } = 10_000;
 
-    /// <summary>Most bytes of messages that have come only in part, on all connections together; beyond it their calls are refused. 1 MiB to 16 GiB. Default: 256 MiB.</summary>
+    /// <summary>
+    /// The maximum total bytes of partly received messages; calls beyond it are rejected. 1 MiB to 16 GiB. Default: 256
+    /// MiB.
+    /// </summary>
     public long MaxPendingBytes { get; init; } = 256L << 20;
 
-    /// <summary>Most streaming calls at a time, such as watches; beyond it they are refused at once. 1 to 1,000,000. Default: 110,000.</summary>
+    /// <summary>
+    /// Most streaming calls at a time, such as watches; beyond it they are rejected at once. 1 to 1,000,000. Default:
+    /// 110,000.
+    /// </summary>
     public int MaxStreams { get; init; } = 110_000;
 
     /// <summary>
@@ -59,8 +68,9 @@ public sealed record HarmonyServerOptions
     public long MaxAnswerBytes { get; init; } = 128 * 1024 * 1024;
 
     /// <summary>
-    /// Most connections; beyond it new ones are closed, but for 16 over HTTP/1.1 without TLS, so that probes are answered. With TLS as many more may be at their handshake; beyond that the oldest of
-    /// those are closed. Fewer on Linux where they would leave less than 512 of the files that the process may have open. 1 to 100,000. Default: 2,000.
+    /// The maximum number of connections. New ones beyond it are closed, except 16 clear-text HTTP/1.1 connections for
+    /// health probes. With TLS, as many again may be in their handshake; beyond that the oldest of those are closed. On
+    /// Linux it is lowered if it would leave fewer than 512 file descriptors. 1 to 100,000. Default: 2,000.
     /// </summary>
     public int MaxConnections { get; init; } = 2_000;
 
@@ -71,8 +81,9 @@ public sealed record HarmonyServerOptions
     public int MaxStreamsPerConnection { get; init; } = 120_000;
 
     /// <summary>
-    /// From how many calls that are worked on, streaming ones not counted, connections that have much to say take turns to be read as calls end: the rest waits in the callers. For as long as that
-    /// lasts, an eighth as many are worked on. A call counts once more for each 16 KiB of its message, and what waits in the process's thread pool counts, too. 1 to 1,000,000. Default: 2,000.
+    /// The number of concurrent unary calls at which the server applies backpressure: it lowers concurrency to 1/8 of
+    /// this and reads busy connections round-robin, so the excess waits in the clients. A call counts once more per 16
+    /// KiB of its message, and queued thread pool work counts too. 1 to 1,000,000. Default: 2,000.
     /// </summary>
     public int MaxUnpacedCalls { get; init; } = 2_000;
 
@@ -83,7 +94,8 @@ public sealed record HarmonyServerOptions
     public TimeSpan HealthTimeout { get; init; } = TimeSpan.FromSeconds(1.5);
 
     /// <summary>
-    /// How long a node may know no leader before it ends the watches of callers that sent <c>hasleader</c>, so that they go on elsewhere. 100 ms to 10 min. Default: 3 s, as in etcd.
+    /// How long a node may be without a leader before it ends the watches that sent <c>hasleader</c>, so that they fail
+    /// over. 100 ms to 10 min. Default: 3 s, as in etcd.
     /// </summary>
     public TimeSpan NoLeaderTimeout { get; init; } = TimeSpan.FromSeconds(3);
 

@@ -17,8 +17,8 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB;
 
 /// <summary>
-/// A HarmonyDB node inside an ActorSystem: an Akka extension. <c>HarmonyDb.Get(system)</c> starts it with the settings under <c>harmony</c>
-/// of the system's configuration; it stops with the system, through coordinated shutdown, or when a part of it failed for good.
+/// A HarmonyDB node inside an ActorSystem, as an Akka extension. <c>HarmonyDb.Get(system)</c> starts it with the
+/// system's <c>harmony</c> settings. It stops with the system, through coordinated shutdown, or after a fatal failure.
 /// </summary>
 /// <remarks>Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.</remarks>
 public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
@@ -63,20 +63,22 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         _maintenance = other?._maintenance ?? new NodeMaintenance(node, node.Header);
     }
 
-    /// <summary>Ends when the node has stopped and its data folder is free again.</summary>
+    /// <summary>Completes when the node has stopped and released its data directory.</summary>
     public Task<NodeStopReason> Completion => _node.Completion;
 
     /// <summary>The settings it runs with.</summary>
     public HarmonySettings Settings => _node.Settings;
 
     /// <summary>
-    /// The same node for callers who see to repetition themselves: a write whose leader fell is not tried again, and is <see cref="OutcomeUnknownException"/> at once. Its
-    /// writes take less work, as no member has to remember their answers. etcd's clients are served by it, but for the places of those who wait for a lock or an election.
+    /// The same node without automatic retries: a write whose leader failed throws
+    /// <see cref="OutcomeUnknownException"/> at once. Such writes are cheaper, because members do not cache their
+    /// results. etcd's clients are served this way, except for the queue entries of locks and elections.
     /// </summary>
     public IHarmonyDb WithoutSession => new HarmonyDb(_node, _options with { UsesSession = false }, this);
 
     /// <summary>
-    /// Where the node logs: what the call that started it gave, or loggers that write to the ActorSystem's log. For those who serve the node, to log in the same place.
+    /// The node's loggers: those given at its start, or ones that write to the ActorSystem's log. A server in front of
+    /// the node can use them to log to the same place.
     /// </summary>
     public ILoggerFactory LoggerFactory => _node.Loggers;
 
@@ -96,8 +98,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// Where a node that this call starts logs; null, the default, for the ActorSystem's own log. Not disposed by the node, and used until the ActorSystem has terminated.
     /// </param>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
-    /// <exception cref="DataFolderException">The data folder is another node's, or damaged.</exception>
-    /// <exception cref="Storage.Files.FileLockedException">Another process has the data folder.</exception>
+    /// <exception cref="DataFolderException">The data directory is another node's, or corrupt.</exception>
+    /// <exception cref="Storage.Files.FileLockedException">Another process has the data directory.</exception>
     public static HarmonyDb Get(ActorSystem system, ILoggerFactory? loggers = null) => new HarmonyDbProvider(loggers).Apply(system);
 
     /// <summary>
@@ -134,8 +136,12 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// <param name="currentCaller">Returns the client that the current request is for.</param>
     internal HarmonyDb OnBehalfOf(Func<Caller> currentCaller) => new(_node, _options with { Caller = currentCaller }, this);
 
-    /// <summary>Stops the node: what waits is answered, the store is made durable, the data folder is free afterwards.</summary>
-    /// <exception cref="TimeoutException">It has not stopped within 10 s, as when its disk stands still.</exception>
+    /// <summary>
+    /// Stops the node: completes pending requests, checkpoints the store and releases the data directory.
+    /// </summary>
+    /// <exception cref="TimeoutException">
+    /// It has not stopped within 10 s, for example because its disk stalls.
+    /// </exception>
     public Task<NodeStopReason> StopAsync() => _node.StopAsync(StopTimeout);
 
     /// <inheritdoc/>
@@ -328,7 +334,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
 
     /// <summary>Like <see cref="MoveLeaderAsync"/>, but any member can be asked: it forwards the request.</summary>
     /// <param name="memberId">The voter that is to lead; 0 for the most up-to-date one.</param>
-    /// <param name="cancellationToken">Gives up waiting; the transfer may happen all the same.</param>
+    /// <param name="cancellationToken">Cancels the wait; the transfer may still happen.</param>
     /// <returns>After the target leads.</returns>
     /// <exception cref="MembershipException">The target cannot lead, or did not take over in time.</exception>
     /// <exception cref="ClusterVersionException">The cluster is at version 1.</exception>

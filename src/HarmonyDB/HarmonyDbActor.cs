@@ -5,10 +5,11 @@ using HarmonyDB.Client;
 namespace HarmonyDB;
 
 /// <summary>
-/// The database for actors that talk messages. It answers the sender of a <see cref="PutRequest"/>, <see cref="DeleteRangeRequest"/>, <see cref="RangeRequest"/>,
-/// <see cref="TxnRequest"/>, <see cref="CompactRequest"/>, <see cref="GrantLeaseRequest"/>, <see cref="KeepAliveRequest"/>, <see cref="RevokeLeaseRequest"/> or
-/// <see cref="TimeToLiveRequest"/> with the result that <see cref="IHarmonyDb"/> has for it, or with a <see cref="Status.Failure"/> whose cause is the
-/// <see cref="HarmonyException"/>.
+/// The database for actors that talk messages. It replies to the sender of a <see cref="PutRequest"/>,
+/// <see cref="DeleteRangeRequest"/>, <see cref="RangeRequest"/>, <see cref="TxnRequest"/>,
+/// <see cref="CompactRequest"/>, <see cref="GrantLeaseRequest"/>, <see cref="KeepAliveRequest"/>,
+/// <see cref="RevokeLeaseRequest"/> or <see cref="TimeToLiveRequest"/> with the result that <see cref="IHarmonyDb"/>
+/// has for it, or with a <see cref="Status.Failure"/> whose cause is the <see cref="HarmonyException"/>.
 /// </summary>
 /// <remarks>
 /// A <see cref="WatchRequest"/> is answered again and again: with a <see cref="WatchResponse"/> at once, and with one more for each <see cref="WatchNext"/> that is sent

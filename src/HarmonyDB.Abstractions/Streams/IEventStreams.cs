@@ -18,7 +18,7 @@ public interface IEventStreams
     /// journal's next position. Wait for one append to a stream before making the next.
     /// </summary>
     /// <param name="request">The events. They are copied before the call returns.</param>
-    /// <param name="cancellationToken">Gives up waiting; the append may happen all the same.</param>
+    /// <param name="cancellationToken">Cancels the wait; the append may still happen.</param>
     /// <returns>Whether it succeeded. It does not if another writer has appended meanwhile.</returns>
     /// <exception cref="InvalidRequestException">
     /// The numbers do not ascend, a name is invalid, an event has more than 256 tags, or the events exceed 128 MiB.
@@ -30,7 +30,7 @@ public interface IEventStreams
     /// continue here from the positions they saved there.
     /// </summary>
     /// <param name="request">The events. They are copied before the call returns.</param>
-    /// <param name="cancellationToken">Gives up waiting; the import may happen all the same.</param>
+    /// <param name="cancellationToken">Cancels the wait; the import may still happen.</param>
     /// <returns>
     /// Whether it succeeded. It does not if the journal is not at the expected position, or if a stream has used one of
     /// the sequence numbers. So it is safe to repeat.
@@ -46,12 +46,12 @@ public interface IEventStreams
     /// </summary>
     /// <param name="stream">The stream. It need not exist.</param>
     /// <param name="through">Inclusive. A number above the stream's highest means that one.</param>
-    /// <param name="cancellationToken">Gives up waiting; the delete may happen all the same.</param>
+    /// <param name="cancellationToken">Cancels the wait; the delete may still happen.</param>
     Task DeleteAsync(string stream, long through, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a stream with its events, snapshots, name and highest sequence number.</summary>
     /// <param name="stream">The stream. It need not exist.</param>
-    /// <param name="cancellationToken">Gives up waiting; the purge may happen all the same.</param>
+    /// <param name="cancellationToken">Cancels the wait; the purge may still happen.</param>
     Task PurgeAsync(string stream, CancellationToken cancellationToken = default);
 
     /// <summary>Describes a stream. Both numbers are 0 for one that does not exist.</summary>
@@ -75,7 +75,7 @@ public interface IEventStreams
     /// <summary>Saves a snapshot, whole or not at all, in place of the stream's snapshot with the same number.</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="snapshot">At most 1 GiB. Its data must not change until the task has ended.</param>
-    /// <param name="cancellationToken">Gives up waiting; the snapshot may be saved all the same.</param>
+    /// <param name="cancellationToken">Cancels the wait; the snapshot may be saved anyway.</param>
     /// <exception cref="InvalidRequestException">The number is negative, or the snapshot is too large.</exception>
     Task SaveSnapshotAsync(string stream, StreamSnapshot snapshot, CancellationToken cancellationToken = default);
 

@@ -126,7 +126,7 @@ internal sealed class JournalCaller(EtcdClient etcd)
     }
 
     private static EtcdException TimedOut(Uri node, bool mayHaveHappened, Exception cause) =>
-        new(GrpcStatusCode.DeadlineExceeded, "no answer before the deadline", node, mayHaveHappened, cause);
+        new(GrpcStatusCode.DeadlineExceeded, "no response before the deadline", node, mayHaveHappened, cause);
 
     private static async Task<T> TranslateAsync<T>(Task<T> call)
     {

@@ -18,7 +18,7 @@ public enum GrpcStatusCode
     /// <summary>The deadline passed. A write may have happened.</summary>
     DeadlineExceeded = 4,
 
-    /// <summary>Not there.</summary>
+    /// <summary>The entity was not found.</summary>
     NotFound = 5,
 
     /// <summary>There already.</summary>
@@ -48,9 +48,9 @@ public enum GrpcStatusCode
     /// <summary>The node cannot serve at the moment: no leader, stopping, or out of reach.</summary>
     Unavailable = 14,
 
-    /// <summary>Data was lost or damaged.</summary>
+    /// <summary>Data was lost or corrupt.</summary>
     DataLoss = 15,
 
-    /// <summary>The caller did not say who it is.</summary>
+    /// <summary>The caller has no valid credentials.</summary>
     Unauthenticated = 16,
 }

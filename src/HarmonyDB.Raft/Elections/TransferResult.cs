@@ -1,6 +1,8 @@
 namespace HarmonyDB.Raft;
 
-/// <summary>The answer to <see cref="RaftNode.TransferLeadership(MemberId)"/> (Raft dissertation, section 3.10).</summary>
+/// <summary>
+/// The response to <see cref="RaftNode.TransferLeadership(MemberId)"/> (Raft dissertation, section 3.10).
+/// </summary>
 /// <param name="Status">Whether the transfer began, and if not, why.</param>
 /// <param name="Target">To whom leadership goes; <see cref="MemberId.None"/> unless started.</param>
 public readonly record struct TransferResult(TransferStatus Status, MemberId Target);

@@ -1,13 +1,14 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Whether <see cref="RaftNode.TransferLeadership(MemberId)"/> began (Raft dissertation, section 3.10). Whether it succeeded shows in who leads.
+/// Whether <see cref="RaftNode.TransferLeadership(MemberId)"/> began a transfer (Raft dissertation, section 3.10).
+/// Success shows as a leader change.
 /// </summary>
 public enum TransferStatus
 {
     /// <summary>
-    /// It is under way: proposals are refused until the target has taken over or <see cref="RaftOptions.ElectionTimeoutMaximum"/> has passed,
-    /// after which this member leads on (R12).
+    /// The transfer is in progress. Proposals are rejected until the target takes over, or until
+    /// <see cref="RaftOptions.ElectionTimeoutMaximum"/> has passed and this member continues as leader (R12).
     /// </summary>
     Started,
 
@@ -26,6 +27,6 @@ public enum TransferStatus
     /// </summary>
     NotReady,
 
-    /// <summary>Leadership is already on its way to somebody else.</summary>
+    /// <summary>A transfer to another target is already in progress.</summary>
     InProgress,
 }

@@ -4,7 +4,7 @@ namespace HarmonyDB.Raft;
 /// <param name="Index">Its position, from 1.</param>
 /// <param name="Term">The term of the leader that created it.</param>
 /// <param name="Kind">What the payload is for.</param>
-/// <param name="Payload">The content. Kept by reference, so nobody may change it after handing it over.</param>
+/// <param name="Payload">The content. It is kept by reference, and must not be modified afterwards.</param>
 public sealed record Entry(LogIndex Index, Term Term, EntryKind Kind, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>What an entry counts for beside its payload in every bound on bytes, so that empty entries are bounded too.</summary>

@@ -1,11 +1,11 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// A range of durable entries that Raft no longer holds in memory. The host answers each with <see cref="RaftNode.EntriesRead"/>: a contiguous
-/// run from <paramref name="From"/>, as long as fits, and at least one entry. For a peer an empty answer says that the range cannot be read now. Has no
-/// counterpart in the paper, which does not say where a log is.
+/// A request for durable entries that Raft no longer holds in memory. The host responds with
+/// <see cref="RaftNode.EntriesRead"/>: a contiguous run from <paramref name="From"/>, as long as fits, and at least one
+/// entry. For a peer, an empty response means that the range cannot be read now.
 /// </summary>
-/// <param name="Id">Names the question; an answer that is no longer wanted is ignored.</param>
+/// <param name="Id">Identifies the request; a response that is no longer needed is ignored.</param>
 /// <param name="From">The first index wanted.</param>
 /// <param name="ToExclusive">The index after the last one wanted.</param>
 /// <param name="MaximumBytes">The most bytes, counted by <see cref="Entry.SizeBytes"/>; a first entry that is larger comes alone.</param>

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Names the state that all entries up to an index lead to (Raft paper, section 7). It carries the configuration in force at that index and no newer
-/// one: a later one may not be committed, and could then never be taken back (R7, R8).
+/// Identifies the state after all entries up to an index (Raft paper, section 7). It carries the configuration at that
+/// index and no newer one, which might be uncommitted and could then never be rolled back (R7, R8).
 /// </summary>
 /// <param name="Index">The last entry that the state includes.</param>
 /// <param name="Term">The term of that entry.</param>

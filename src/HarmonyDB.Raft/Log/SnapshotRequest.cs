@@ -6,7 +6,7 @@ namespace HarmonyDB.Raft;
 /// until then the peer is sent heartbeats only. The peer's host, when it has all of it, gives its node the <see cref="Messages.InstallSnapshot"/>
 /// that names it.
 /// </summary>
-/// <param name="Peer">Who needs it.</param>
+/// <param name="Peer">The peer that needs it.</param>
 /// <param name="MinimumIndex">The least index that a snapshot must reach, or the log could not continue from it.</param>
 /// <param name="Term">The leader's term, for the <see cref="Messages.InstallSnapshot"/>.</param>
 public sealed record SnapshotRequest(MemberId Peer, LogIndex MinimumIndex, Term Term);

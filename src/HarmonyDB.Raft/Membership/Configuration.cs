@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Who belongs to the cluster, and who counts. Immutable. While <see cref="VotersOutgoing"/> is not empty the configuration is joint: every
-/// decision needs a majority of <see cref="Voters"/> and a majority of <see cref="VotersOutgoing"/> (Raft paper, section 6).
+/// The voters and learners of the cluster. Immutable. While <see cref="VotersOutgoing"/> is not empty the configuration
+/// is joint: every decision needs a majority of <see cref="Voters"/> and a majority of <see cref="VotersOutgoing"/>
+/// (Raft paper, section 6).
 /// </summary>
 public sealed class Configuration
 {
@@ -67,7 +68,7 @@ public sealed class Configuration
     /// <summary>Everyone named in any list, once, ascending.</summary>
     public ImmutableArray<MemberId> Members { get; }
 
-    /// <summary>Whether nobody may vote: the configuration of a member that has not learned of any.</summary>
+    /// <summary>Whether there are no voters, as for a member that has not learned any configuration.</summary>
     public bool IsEmpty => Voters.IsEmpty;
 
     /// <summary>Whether two majorities are needed.</summary>

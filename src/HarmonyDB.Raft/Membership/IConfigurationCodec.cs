@@ -1,8 +1,9 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Knows the encoded form of configurations, which is the payload of entries of kind <see cref="EntryKind.Configuration"/>. It belongs to the host,
-/// which keeps addresses and identities in it; Raft needs only who counts (Raft paper, section 6). All methods are pure functions of their arguments.
+/// Encodes and decodes configurations, the payload of <see cref="EntryKind.Configuration"/> entries. The host owns the
+/// format and keeps addresses and identities in it; Raft needs only the voters and learners (Raft paper, section 6).
+/// All methods are pure.
 /// </summary>
 public interface IConfigurationCodec
 {
@@ -11,10 +12,11 @@ public interface IConfigurationCodec
     Configuration Decode(ReadOnlyMemory<byte> payload);
 
     /// <summary>
-    /// The encoded form of the joint configuration that leads from one configuration to another (Raft paper, section 6). Its voters are those of
-    /// <paramref name="target"/>, its outgoing voters those of <paramref name="current"/>, its learners those of the target, and the ones among
-    /// these that are still outgoing voters are its <see cref="Configuration.LearnersNext"/>. It must be complete in itself: whoever starts
-    /// from it must be able to reach the members of both.
+    /// The encoded form of the joint configuration that leads from one configuration to another (Raft paper, section
+    /// 6). Its voters are those of <paramref name="target"/>, its outgoing voters those of <paramref name="current"/>,
+    /// its learners those of the target, and the ones among these that are still outgoing voters are its
+    /// <see cref="Configuration.LearnersNext"/>. It must be complete in itself: a member that starts from it must be
+    /// able to reach the members of both.
     /// </summary>
     /// <param name="current">The configuration in force; not joint.</param>
     /// <param name="target">The configuration to reach; not joint.</param>

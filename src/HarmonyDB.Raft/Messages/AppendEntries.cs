@@ -9,11 +9,14 @@ namespace HarmonyDB.Raft.Messages;
 /// <param name="PrevLogIndex">The index before the first entry.</param>
 /// <param name="PrevLogTerm">The term of the leader's entry there.</param>
 /// <param name="Entries">Contiguous entries from <paramref name="PrevLogIndex"/> on; may be empty.</param>
-/// <param name="LeaderCommit">The leader's commit index, which may lie beyond the entries.</param>
+/// <param name="LeaderCommit">The leader's commit index, which may be beyond the entries.</param>
 public sealed record AppendEntries(
     MemberId From, MemberId To, Term Term, LogIndex PrevLogIndex, Term PrevLogTerm, IReadOnlyList<Entry> Entries, LogIndex LeaderCommit)
     : RaftMessage(From, To, Term)
 {
-    /// <summary>Whether only a refusal is of interest: the message has no entries and tells what is committed behind those that the receiver was sent.</summary>
+    /// <summary>
+    /// Whether the message only announces the commit index. It has no entries, and gets a response only if it is
+    /// rejected.
+    /// </summary>
     public bool IsNotice { get; init; }
 }

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft.Messages;
 
 /// <summary>
-/// Tells one that asks for votes, or greets, that it was removed, in case it was cut off when that happened (R5; what the Raft dissertation, section 4.2.3, calls
-/// a disruptive server then falls silent). Ids are never given twice, so it is true for ever and in every term.
+/// Notifies a member that campaigns or probes that it was removed, in case it was partitioned at the time (R5; the
+/// disruptive server of the Raft dissertation, section 4.2.3). Ids are never reused, so this holds in every term.
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft.Messages;
 
 /// <summary>
-/// A member asks whether it would get a vote if it stood for election (Raft dissertation, section 9.6). Neither side changes its term or its
-/// vote, so one that cannot win disturbs nobody (R36). Asserts nothing about the disk and needs no flush.
+/// Asks whether the sender would get a vote if it campaigned (Raft dissertation, section 9.6). Neither side changes its
+/// term or vote, so a member that cannot win causes no disruption (R36). Needs no flush.
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>

@@ -1,9 +1,9 @@
 namespace HarmonyDB.Raft.Messages;
 
 /// <summary>
-/// The answer to <see cref="RequestPreVote"/> (Raft dissertation, section 9.6). It carries two terms, as etcd's does: the voter's own, so that one with an
-/// outdated term learns the current one from a refusal instead of asking for ever (R29, R33), and the one asked about, so that a voter whose own term is behind can be
-/// counted (R32) and a late answer cannot. A promise of nothing: needs no flush.
+/// The response to <see cref="RequestPreVote"/> (Raft dissertation, section 9.6). As in etcd, it carries two terms. The
+/// voter's own lets a sender with an old term learn the current one (R29, R33). The proposed one lets a voter with an
+/// old term be counted (R32), and a late response be ignored. Needs no flush.
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>

@@ -1,6 +1,8 @@
 namespace HarmonyDB.Raft.Messages;
 
-/// <summary>The answer to <see cref="RequestVote"/> (Raft paper, section 5.2). Leaves after the vote is durable (R26).</summary>
+/// <summary>
+/// The response to <see cref="RequestVote"/> (Raft paper, section 5.2). Sent after the vote is durable (R26).
+/// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Term">The voter's term.</param>

@@ -1,9 +1,11 @@
 namespace HarmonyDB.Raft;
 
-/// <summary>Whether <see cref="RaftNode.ReadIndex(ulong)"/> took the question (Raft dissertation, section 6.4).</summary>
+/// <summary>
+/// Whether <see cref="RaftNode.ReadIndex(ulong)"/> took the request (Raft dissertation, section 6.4).
+/// </summary>
 public enum ReadIndexStatus
 {
-    /// <summary>The answer will come in <see cref="Ready.ReadStates"/> or <see cref="Ready.ReadFailures"/>.</summary>
+    /// <summary>The response will come in <see cref="Ready.ReadStates"/> or <see cref="Ready.ReadFailures"/>.</summary>
     Accepted,
 
     /// <summary>No leader is known to ask.</summary>

@@ -6,7 +6,7 @@ public sealed class DeviceFailedException : IOException
     /// <summary>Creates the exception.</summary>
     /// <param name="operation">The system call or operation, such as <c>fdatasync</c>.</param>
     /// <param name="path">The file or directory.</param>
-    /// <param name="errorNumber">The system's error number (<c>errno</c>).</param>
+    /// <param name="errorNumber">The OS error number (<c>errno</c>).</param>
     public DeviceFailedException(string operation, string path, int errorNumber)
         : base($"{operation} failed on '{path}' with error {errorNumber} "
             + $"({System.Runtime.InteropServices.Marshal.GetPInvokeErrorMessage(errorNumber)}). Further writes are "
@@ -23,6 +23,6 @@ public sealed class DeviceFailedException : IOException
     /// <summary>The file or directory.</summary>
     public string Path { get; }
 
-    /// <summary>The system's error number.</summary>
+    /// <summary>The OS error number.</summary>
     public int ErrorNumber { get; }
 }

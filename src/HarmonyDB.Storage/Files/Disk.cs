@@ -19,19 +19,21 @@ public abstract class Disk
     /// <param name="mode">Whether the file must exist, must not, or may, and whether it can be written.</param>
     /// <returns>The open file, owned by the caller.</returns>
     /// <exception cref="FileNotFoundException">The file must exist and does not.</exception>
-    /// <exception cref="IOException">The file must not exist and does, or the system refused.</exception>
+    /// <exception cref="IOException">The file exists although it must not, or the OS returned an error.</exception>
     /// <exception cref="DiskFullException">There is no space for a new file.</exception>
     /// <exception cref="DeviceFailedException">The device failed, or became read-only; the disk is latched.</exception>
     /// <remarks>A created file survives power loss only after its contents and its directory were flushed.</remarks>
     public abstract IDiskFile Open(string path, DiskFileMode mode);
 
-    /// <summary>Whether a file is there.</summary>
+    /// <summary>Whether a file exists.</summary>
     public abstract bool FileExists(string path);
 
-    /// <summary>Whether a directory is there.</summary>
+    /// <summary>Whether a directory exists.</summary>
     public abstract bool DirectoryExists(string path);
 
-    /// <summary>Creates a directory (mode 0700 where the system has modes) and its missing parents, durably: each parent is flushed.</summary>
+    /// <summary>
+    /// Creates a directory (mode 0700 where the OS has modes) and its missing parents, durably: each parent is flushed.
+    /// </summary>
     /// <exception cref="DiskFullException">There is no space for it.</exception>
     /// <exception cref="DeviceFailedException">The device failed, or became read-only; the disk is latched.</exception>
     public abstract void CreateDirectory(string path);
@@ -59,7 +61,9 @@ public abstract class Disk
     /// <exception cref="FileLockedException">Another process, or another holder in this one, has it.</exception>
     public abstract IDisposable Lock(string path);
 
-    /// <summary>Name of the file system that holds a directory, such as <c>xfs</c>, for messages to an operator; "unknown" where it cannot be told.</summary>
+    /// <summary>
+    /// The name of a directory's file system, such as <c>xfs</c>, for messages; "unknown" if it cannot be determined.
+    /// </summary>
     public virtual string FileSystemOf(string directory) => "unknown";
 
     /// <summary>Bytes that this process can still allocate in a directory; <see cref="long.MaxValue"/> if unknown.</summary>

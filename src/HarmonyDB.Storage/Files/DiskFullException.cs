@@ -1,6 +1,6 @@
 namespace HarmonyDB.Storage.Files;
 
-/// <summary>No space, or no quota, is left for a write. What was there before is untouched; reads go on.</summary>
+/// <summary>No space, or no quota, is left for a write. What was there before is untouched; reads continue.</summary>
 public sealed class DiskFullException : IOException
 {
     /// <summary>Creates the exception.</summary>

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Storage.Files;
 
-/// <summary>Somebody else holds a lock file.</summary>
+/// <summary>A lock file is already locked.</summary>
 public sealed class FileLockedException : IOException
 {
     /// <summary>Creates the exception.</summary>

@@ -21,7 +21,9 @@ public interface IDiskFile : IDisposable
     /// <summary>
     /// Makes the file at least this long, with blocks allocated for all that is new, so that a later write there needs no space. What it has already stays as it is, holes too.
     /// </summary>
-    /// <exception cref="DiskFullException">No space is left; the file is as before or longer, never damaged.</exception>
+    /// <exception cref="DiskFullException">
+    /// No space is left; the file is as before or longer, never corrupt.
+    /// </exception>
     void Allocate(long lengthBytes);
 
     /// <summary>Cuts the file to a length, or extends it with zeros.</summary>
@@ -32,14 +34,14 @@ public interface IDiskFile : IDisposable
     void Flush();
 
     /// <summary>
-    /// Whether a mapping may be longer than the file: what lies beyond the end can be touched as soon as the file has grown there. Windows has no
-    /// such mappings.
+    /// Whether a mapping may be longer than the file: what is beyond the end can be touched as soon as the file has
+    /// grown there. Windows has no such mappings.
     /// </summary>
     bool MapsBeyondEnd { get; }
 
     /// <summary>Maps the first bytes of the file for reading.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The range is empty, or reaches beyond the end of the file where <see cref="MapsBeyondEnd"/> is false.</exception>
-    /// <exception cref="IOException">The system has no address space, or no memory to account for it.</exception>
+    /// <exception cref="IOException">The OS has no address space or memory for the mapping.</exception>
     IDiskMapping Map(long lengthBytes);
 
     /// <summary>Waits before a read that failed is tried again. Only on a real disk does time pass.</summary>

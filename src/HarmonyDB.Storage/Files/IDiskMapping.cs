@@ -4,8 +4,8 @@ namespace HarmonyDB.Storage.Files;
 
 /// <summary>A view of a file's first bytes, for reading. It shows later writes through the same file.</summary>
 /// <remarks>
-/// Disposing it while a pointer or span into it is in use ends the process: owners count their readers. So does touching what lies beyond
-/// the file's end, and writing to the view.
+/// Disposing it while a pointer or span into it is in use ends the process: owners count their readers. So does
+/// touching what is beyond the file's end, and writing to the view.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public unsafe interface IDiskMapping : IDisposable
@@ -17,10 +17,13 @@ public unsafe interface IDiskMapping : IDisposable
     long LengthBytes { get; }
 
     /// <summary>
-    /// Has the system read a part of the file into memory before it is touched for the first time: where the device cannot read it, or the file is shorter, touching it ends the process.
+    /// Has the kernel read a part of the file before its first access. Accessing it would kill the process if the
+    /// device cannot read it or the file is shorter.
     /// </summary>
     /// <param name="offset">Where the part begins in the file.</param>
     /// <param name="lengthBytes">How long it is.</param>
-    /// <returns>False if it must not be touched. True also where the system cannot say: on Linux before 5.14, and on other systems.</returns>
+    /// <returns>
+    /// False if it must not be touched. True also where the OS cannot say: on Linux before 5.14, and on other systems.
+    /// </returns>
     bool TryFetch(long offset, long lengthBytes);
 }

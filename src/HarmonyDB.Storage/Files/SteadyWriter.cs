@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// Writes a large file that nobody waits for, and flushes it every few mebibytes. Left to the system it would pile up in the cache and go to the device at once, and
-/// whatever is flushed on the same device then, as a log, would wait for all of it: seconds that a cluster takes for a failed leader.
+/// Writes a large background file and flushes it every few MiB. Otherwise the kernel would write it all at once, and a
+/// log on the same device could wait for seconds, which a cluster takes for a failed leader.
 /// </summary>
 /// <remarks>For one thread at a time.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -5,9 +5,9 @@ namespace HarmonyDB.Storage.Files;
 
 /// <summary>The disk of this machine.</summary>
 /// <remarks>
-/// A flush or write that fails for any reason but space latches the object (see <see cref="Disk"/>): the kernel may have dropped the data
-/// and marked it clean, so that a second flush would succeed without having written anything.
-/// Use one object per data folder, so that one failing device does not stop another.
+/// A flush or write that fails for any reason but space latches the object (see <see cref="Disk"/>): the kernel may
+/// have dropped the data and marked it clean, so that a second flush would succeed without having written anything. Use
+/// one object per data directory, so that one failing device does not stop another.
 /// </remarks>
 public sealed class SystemDisk : Disk
 {
@@ -194,7 +194,10 @@ public sealed class SystemDisk : Disk
     public override long FreeBytesOf(string directory) =>
         ReadDrive(directory, drive => drive.AvailableFreeSpace, base.FreeBytesOf(directory));
 
-    /// <summary>The user that owns a file or directory, if it is not the one this process runs as; null where it is, or where the system cannot tell.</summary>
+    /// <summary>
+    /// The user that owns a file or directory, if it is not the one this process runs as; null where it is, or where
+    /// the OS cannot tell.
+    /// </summary>
     /// <param name="path">Full path.</param>
     /// <returns>The owner's and this process's user id.</returns>
     public static (uint Owner, uint Self)? FindForeignOwner(string path)

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Storage.Files;
 
-/// <summary>This process, or all of them together, had as many open files and connections as the system allows, for some seconds. The disk has not failed.</summary>
+/// <summary>The process or the OS was at its limit of open files for some seconds. The disk has not failed.</summary>
 public sealed class TooManyOpenFilesException : IOException
 {
     /// <summary>Creates the exception.</summary>

@@ -5,7 +5,9 @@ namespace HarmonyDB.Storage.Log;
 /// <summary>A log that does not open, as something that had been flushed cannot be read back.</summary>
 public static class DamagedLog
 {
-    /// <summary>Reads what is whole before and behind the damage: to find out what the log was, never to go on from. Changes nothing on disk.</summary>
+    /// <summary>
+    /// Reads the intact entries before and after the corruption, for diagnosis only. Changes nothing on disk.
+    /// </summary>
     /// <param name="disk">The disk.</param>
     /// <param name="directory">The log's directory.</param>
     /// <param name="ownerId">As in <see cref="LogOptions.OwnerId"/>.</param>

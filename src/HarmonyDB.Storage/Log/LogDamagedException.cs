@@ -5,7 +5,7 @@ public sealed class LogDamagedException : IOException
 {
     /// <summary>Creates the exception.</summary>
     /// <param name="path">The file or directory.</param>
-    /// <param name="offset">Where in the file the damage begins, in bytes.</param>
+    /// <param name="offset">Where in the file the corruption begins, in bytes.</param>
     /// <param name="finding">What is wrong, as a clause without a full stop.</param>
     public LogDamagedException(string path, long offset, string finding)
         : base($"The log '{path}' is corrupt at byte {offset}: {finding}. Acknowledged entries may be missing, so it "
@@ -23,7 +23,7 @@ public sealed class LogDamagedException : IOException
     /// <summary>The file or directory.</summary>
     public string Path { get; }
 
-    /// <summary>Where in the file the damage begins, in bytes.</summary>
+    /// <summary>Where in the file the corruption begins, in bytes.</summary>
     public long Offset { get; }
 
     /// <summary>What is wrong.</summary>

@@ -118,7 +118,9 @@ public sealed class SegmentedLog : IDisposable
     /// <param name="entries">Entries without gaps. If the first one is not <see cref="LastIndex"/> + 1, it and all after it are replaced.</param>
     /// <exception cref="ArgumentException">The entries have gaps, falling terms, a payload too large, or do not connect to the log.</exception>
     /// <exception cref="InvalidOperationException">The batch would replace a committed entry, or change the vote of a term (R24).</exception>
-    /// <exception cref="DiskFullException">No space is left; nothing of the batch counts, and the log can go on.</exception>
+    /// <exception cref="DiskFullException">
+    /// No space is left; nothing of the batch counts, and the log can continue.
+    /// </exception>
     /// <exception cref="DeviceFailedException">The device failed; the log takes no more work.</exception>
     public void Append(LogHardState? hardState, IReadOnlyList<LogEntry> entries)
     {
@@ -158,8 +160,8 @@ public sealed class SegmentedLog : IDisposable
     }
 
     /// <summary>
-    /// Records that what was flushed last is flushed, unless a record says so. Each append does that for the one before; this is for when none comes: damage in the last batch
-    /// could else not be told from a torn tail. Costs a write and no flush.
+    /// Appends a mark for the last flush, unless there is one. Each append does that for the previous one; call this
+    /// when idle, or corruption in the last batch looks like a torn tail. Costs a write and no flush.
     /// </summary>
     /// <exception cref="DiskFullException">No space is left; nothing else has changed.</exception>
     /// <exception cref="DeviceFailedException">The device failed; the log takes no more work.</exception>
@@ -176,7 +178,10 @@ public sealed class SegmentedLog : IDisposable
     /// What makes the file of the next segment ahead of time, so that the append which needs it does not wait for its blocks. Without it the segment is made when
     /// it is needed, which costs that one append some milliseconds.
     /// </summary>
-    /// <returns>The work, to be run on any thread while this log goes on; null while the current segment is less than half full, or when it is under way or done.</returns>
+    /// <returns>
+    /// The work, to be run on any thread while this log continues; null while the current segment is less than half
+    /// full, or when it is in progress or done.
+    /// </returns>
     public SegmentPreparation? PrepareNextSegment()
     {
         if (_disposed || _failure is not null || _preparation is not null || Active.End < Active.Header.LengthBytes / 2)
@@ -189,7 +194,7 @@ public sealed class SegmentedLog : IDisposable
 
     /// <summary>Reads entries, flushed or not.</summary>
     /// <param name="fromIndex">The first one wanted.</param>
-    /// <param name="toIndexExclusive">The one after the last one wanted; may lie beyond the end.</param>
+    /// <param name="toIndexExclusive">The one after the last one wanted; may be beyond the end.</param>
     /// <param name="maximumBytes">Stops before the payloads exceed this, but gives at least one entry.</param>
     /// <param name="into">Where to add them. The payloads are the receiver's.</param>
     /// <returns>How many were added: 0 when <paramref name="fromIndex"/> is no longer, or not yet, in the log.</returns>
@@ -222,7 +227,9 @@ public sealed class SegmentedLog : IDisposable
     /// <param name="retainBytes">The log is not made smaller than this: older segments stay although nothing needs them.</param>
     /// <param name="maximumSegments">Most segments to delete. Each takes a flush of the directory, and time in which nothing is appended.</param>
     /// <returns>How many were deleted.</returns>
-    /// <exception cref="DiskFullException">The file system needs space to delete and has none; what is left is still part of the log, which can go on.</exception>
+    /// <exception cref="DiskFullException">
+    /// The file system needs space to delete and has none; what is left is still part of the log, which can continue.
+    /// </exception>
     /// <exception cref="DeviceFailedException">The device failed; the log takes no more work.</exception>
     public int TruncatePrefix(ulong firstIndexToKeep, long retainBytes = 0, int maximumSegments = int.MaxValue)
     {
@@ -263,10 +270,13 @@ public sealed class SegmentedLog : IDisposable
         return deleted;
     }
 
-    /// <summary>Begins the log anew behind a snapshot: without entries, the next one is <paramref name="index"/> + 1. Durable when it returns.</summary>
+    /// <summary>
+    /// Restarts the log after a snapshot: it is empty, and the next entry is <paramref name="index"/> + 1. Durable when
+    /// it returns.
+    /// </summary>
     /// <param name="index">Index of the last entry that the snapshot contains.</param>
     /// <param name="term">Term of that entry.</param>
-    /// <param name="hardState">The hard state from now on; it cannot take back a vote.</param>
+    /// <param name="hardState">The new hard state; it cannot revoke a vote.</param>
     /// <exception cref="InvalidOperationException">The hard state would change the vote of a term (R24).</exception>
     /// <exception cref="DiskFullException">No space is left; the log is as before.</exception>
     /// <exception cref="DeviceFailedException">The device failed; the log takes no more work.</exception>
@@ -303,8 +313,8 @@ public sealed class SegmentedLog : IDisposable
     }
 
     /// <summary>
-    /// Ends the log cleanly: flushes it and records that it is flushed to its end, so that the next opening can tell damage in the last
-    /// batch from a torn tail. Without it that one batch is taken for a torn tail. Does no more than <see cref="Dispose"/> after a failure.
+    /// Flushes the log and marks its end, so that the next opening can distinguish corruption in the last batch from a
+    /// torn tail. After a failure it does no more than <see cref="Dispose"/>.
     /// </summary>
     /// <exception cref="DiskFullException">There is no space for that record; everything appended is durable nevertheless.</exception>
     /// <exception cref="DeviceFailedException">The device failed.</exception>

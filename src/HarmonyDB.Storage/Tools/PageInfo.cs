@@ -20,7 +20,7 @@ public enum PageKind
     /// <summary>A page of the map of used pages.</summary>
     SpaceMap,
 
-    /// <summary>Nothing that can be told: never written, damaged, or inside of a large value.</summary>
+    /// <summary>Not recognizable: never written, corrupt, or inside a large value.</summary>
     Unknown,
 }
 

@@ -10,10 +10,10 @@ public readonly record struct LostRange(byte[]? From, byte[]? To);
 /// <summary>What was salvaged of one tree.</summary>
 public sealed record SalvagedTree
 {
-    /// <summary>Its name; <see cref="StoreSalvage.UnnamedTree"/> if no name could be told.</summary>
+    /// <summary>Its name; <see cref="StoreSalvage.UnnamedTree"/> if that is unknown.</summary>
     public required byte[] Name { get; init; }
 
-    /// <summary>Records that the damaged store counts in it, null if that is not known.</summary>
+    /// <summary>Records that the corrupt store counts in it, null if that is not known.</summary>
     public required long? ExpectedRecords { get; init; }
 
     /// <summary>Records copied from the state that was salvaged.</summary>
@@ -35,10 +35,12 @@ public sealed record SalvagedTree
 /// <summary>What <see cref="StoreSalvage"/> copied and what it lost.</summary>
 public sealed record SalvageReport
 {
-    /// <summary>Whether a meta page told which state to salvage. If not, it was found by looking at all pages, and its mark is unknown.</summary>
+    /// <summary>
+    /// Whether a meta page identified the state. If not, it was found by scanning all pages, and its mark is unknown.
+    /// </summary>
     public required bool HasMeta { get; init; }
 
-    /// <summary>The state that was salvaged, 0 if no state could be told.</summary>
+    /// <summary>The state that was salvaged, or 0 if none was found.</summary>
     public required TxId TxId { get; init; }
 
     /// <summary>The application's mark, 0 if it is not known.</summary>
@@ -50,7 +52,7 @@ public sealed record SalvageReport
     /// <summary>What was salvaged of each tree.</summary>
     public required IReadOnlyList<SalvagedTree> Trees { get; init; }
 
-    /// <summary>Whether names of trees may be missing, since a page that lists them is damaged.</summary>
+    /// <summary>Whether names of trees may be missing, since a page that lists them is corrupt.</summary>
     public required bool TreesMayBeMissing { get; init; }
 
     /// <summary>Whether everything was copied.</summary>

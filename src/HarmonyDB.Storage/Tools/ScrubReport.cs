@@ -2,7 +2,7 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Storage.Tools;
 
-/// <summary>A damaged page that a scrub came by.</summary>
+/// <summary>A corrupt page that a scrub found.</summary>
 /// <param name="Page">The page.</param>
 /// <param name="Reason">What is wrong with it.</param>
 public readonly record struct ScrubDamage(PageId Page, string Reason);
@@ -16,6 +16,6 @@ public sealed record ScrubReport
     /// <summary>Passes that were finished.</summary>
     public required long PassCount { get; init; }
 
-    /// <summary>Damaged pages, each once, the first <see cref="Scrubber.DamageMaximum"/> of them.</summary>
+    /// <summary>Corrupt pages, each once, the first <see cref="Scrubber.DamageMaximum"/> of them.</summary>
     public required IReadOnlyList<ScrubDamage> Damage { get; init; }
 }

@@ -3,17 +3,18 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>
-/// Reads a store from end to end, a little at a time, and verifies every page and value that it comes by, also those that were verified
-/// before: so that damage is found while there is still a copy to repair it from. Writes nothing.
+/// Reads a whole store incrementally and verifies every page and value again, to find corruption while there is still a
+/// copy to repair it from. Writes nothing.
 /// </summary>
 /// <remarks>
-/// Each step is a read transaction of its own and goes on at the key where the last one ended, so a slow pass pins no old pages. A pass
-/// verifies all that was in the store from its beginning to its end; what was written meanwhile may or may not be met. Pages come through
-/// the system's page cache: what is cached is verified in the cache. Use one scrubber from one thread at a time.
+/// Each step is a read transaction of its own and continues at the key where the last one ended, so a slow pass pins no
+/// old pages. A pass verifies all that was in the store from its beginning to its end; what was written meanwhile may
+/// or may not be met. Pages come through the page cache: what is cached is verified in the cache. Use one scrubber from
+/// one thread at a time.
 /// </remarks>
 public sealed class Scrubber
 {
-    /// <summary>Most damaged pages that are listed; the pass goes on beyond that.</summary>
+    /// <summary>Most corrupt pages that are listed; the pass continues beyond that.</summary>
     public const int DamageMaximum = 1000;
 
     private const int StepBytesMinimum = 64 * 1024;
@@ -76,7 +77,7 @@ public sealed class Scrubber
     /// <summary>Scrubs the whole store once at a bounded rate.</summary>
     /// <param name="bytesPerSecond">Bytes to verify per second.</param>
     /// <param name="timeProvider">Measures the time.</param>
-    /// <param name="cancellationToken">Ends it. The next run goes on where it was.</param>
+    /// <param name="cancellationToken">Ends it. The next run continues where it was.</param>
     /// <exception cref="OperationCanceledException">It was ended.</exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
     public async Task<ScrubReport> RunAsync(long bytesPerSecond, TimeProvider timeProvider, CancellationToken cancellationToken = default)

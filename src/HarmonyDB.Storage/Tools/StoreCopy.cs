@@ -11,11 +11,11 @@ public static class StoreCopy
     /// <param name="transaction">The snapshot.</param>
     /// <param name="targetPath">The store to create; it must not exist, and is not to be used if this throws.</param>
     /// <param name="disk">The disk it is to live on.</param>
-    /// <param name="progress">Told from time to time how many records were copied.</param>
+    /// <param name="progress">Called periodically with the number of records copied.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <returns>The number of records.</returns>
     /// <exception cref="IOException">The target exists already, or cannot be written.</exception>
-    /// <exception cref="StoreDamagedException">A page of the source is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page of the source is corrupt.</exception>
     public static long Run(
         Store store, ReadTransaction transaction, string targetPath, Disk disk, Action<long>? progress = null, CancellationToken cancellationToken = default)
     {

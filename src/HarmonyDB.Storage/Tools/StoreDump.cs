@@ -27,9 +27,11 @@ public static class StoreDump
     /// <param name="store">The store the snapshot is of.</param>
     /// <param name="transaction">The snapshot.</param>
     /// <param name="output">Where to. It is flushed and left open.</param>
-    /// <param name="progress">Told from time to time how many records were written.</param>
+    /// <param name="progress">Called periodically with the number of records written.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="StoreDamagedException">A page is damaged; the text has no last line then, so it cannot be taken for whole.</exception>
+    /// <exception cref="StoreDamagedException">
+    /// A page is corrupt; the text has no last line then, so it cannot be taken for whole.
+    /// </exception>
     public static DumpSummary Write(
         Store store, ReadTransaction transaction, Stream output, Action<long>? progress = null, CancellationToken cancellationToken = default)
     {
@@ -66,12 +68,16 @@ public static class StoreDump
         return new DumpSummary(trees, records);
     }
 
-    /// <summary>Reads a dump into a store: keys that are there already are overwritten, others stay. Durable when this returns.</summary>
+    /// <summary>
+    /// Reads a dump into a store: keys that exist already are overwritten, others stay. Durable when this returns.
+    /// </summary>
     /// <param name="store">The store.</param>
     /// <param name="input">The text.</param>
-    /// <param name="progress">Told from time to time how many records were read.</param>
+    /// <param name="progress">Called periodically with the number of records read.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="InvalidDataException">The text is not a dump, damaged, or cut short. Part of it is in the store then.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The text is not a dump, corrupt, or cut short. Part of it is in the store then.
+    /// </exception>
     public static DumpSummary Load(Store store, Stream input, Action<long>? progress = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(store);

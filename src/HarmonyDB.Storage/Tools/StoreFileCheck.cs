@@ -3,15 +3,17 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Storage.Tools;
 
-/// <summary>Checks a store file that nobody has open, whatever state it is in.</summary>
+/// <summary>Checks a closed store file, whatever state it is in.</summary>
 public static class StoreFileCheck
 {
     /// <summary>Verifies the newest durable state of a file. Writes nothing.</summary>
-    /// <param name="path">The file. It must not be open for writing elsewhere meanwhile; whoever calls this holds its lock.</param>
+    /// <param name="path">
+    /// The file. It must not be open for writing elsewhere meanwhile; the caller holds its lock.
+    /// </param>
     /// <param name="disk">The disk it lives on.</param>
-    /// <param name="progress">Told from time to time how far the check is, on the calling thread.</param>
+    /// <param name="progress">Called periodically with the progress, on the calling thread.</param>
     /// <param name="cancellationToken">Ends the check.</param>
-    /// <returns>What was found. Damage, also such that the store cannot be opened, is in the report, not an exception.</returns>
+    /// <returns>The findings. Corruption is reported here, not thrown, even if the store cannot be opened.</returns>
     /// <exception cref="FileNotFoundException">There is no such file.</exception>
     /// <exception cref="NotSupportedException">The file has a format version that this code does not know.</exception>
     /// <exception cref="OperationCanceledException">It was ended.</exception>
@@ -30,10 +32,11 @@ public static class StoreFileCheck
     }
 
     /// <summary>
-    /// Whether the device can read a page of a file again, which it could not while the store was open (<see cref="StoreDamagedException.IsUnreadable"/>). What it cannot read
-    /// while it reads other parts of the file is damage.
+    /// Whether the device can read a page of a file again, which it could not while the store was open
+    /// (<see cref="StoreDamagedException.IsUnreadable"/>). What it cannot read while it reads other parts of the file
+    /// is corruption.
     /// </summary>
-    /// <param name="path">The file. Nobody may have it open, or the system's cache could answer for the device.</param>
+    /// <param name="path">The file. It must be closed, or the page cache could hide the device's error.</param>
     /// <param name="disk">The disk it lives on.</param>
     /// <param name="page">The page.</param>
     /// <exception cref="DeviceFailedException">The device reads nothing of the file, for some seconds: that says nothing about what is in it.</exception>

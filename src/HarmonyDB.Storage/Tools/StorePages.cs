@@ -19,10 +19,10 @@ public sealed unsafe class StorePages : IDisposable
     /// <summary>Whole pages in the file, in use or not.</summary>
     public long Count => (long)_source.PageCount;
 
-    /// <summary>Opens a file that nobody writes to.</summary>
+    /// <summary>Opens a file that is not being written.</summary>
     /// <param name="path">The file.</param>
     /// <param name="disk">The disk it lives on.</param>
-    /// <exception cref="StoreDamagedException">Not a single page of a store can be told in the file.</exception>
+    /// <exception cref="StoreDamagedException">The file has no recognizable store page.</exception>
     /// <exception cref="FileNotFoundException">There is no such file.</exception>
     public static StorePages Open(string path, Disk disk)
     {

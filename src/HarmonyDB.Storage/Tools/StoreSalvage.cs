@@ -3,7 +3,7 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Storage.Tools;
 
-/// <summary>Copies whatever can be read of a damaged store file into a new store, and says what was lost.</summary>
+/// <summary>Copies whatever can be read of a corrupt store file into a new store, and says what was lost.</summary>
 /// <remarks>
 /// The state that the newest valid meta page names is copied as far as its pages are sound. Keys in a range that is not readable are filled
 /// in from older versions of the same tree that are still in the file, the newest first: from older states of the store that can be told by
@@ -34,17 +34,19 @@ public sealed class StoreSalvage
         _cancellation = cancellation;
     }
 
-    /// <summary>The tree that takes the records whose tree cannot be told.</summary>
+    /// <summary>The tree that receives records whose tree is unknown.</summary>
     public static ReadOnlySpan<byte> UnnamedTree => "salvaged"u8;
 
     /// <summary>Salvages a file. The source is only read.</summary>
-    /// <param name="sourcePath">The damaged file. It must not be open for writing elsewhere; whoever calls this holds its lock.</param>
+    /// <param name="sourcePath">
+    /// The corrupt file. It must not be open for writing elsewhere; the caller holds its lock.
+    /// </param>
     /// <param name="targetPath">The store to create; durable when this returns, and not to be used if it throws.</param>
     /// <param name="disk">The disk both live on.</param>
-    /// <param name="progress">Told from time to time how far the work is, on the calling thread.</param>
+    /// <param name="progress">Called periodically with the progress, on the calling thread.</param>
     /// <param name="cancellationToken">Ends the work.</param>
     /// <returns>What was copied and what was lost.</returns>
-    /// <exception cref="StoreDamagedException">Not a single page of a store can be told in the file.</exception>
+    /// <exception cref="StoreDamagedException">The file has no recognizable store page.</exception>
     /// <exception cref="IOException">The target exists already, or cannot be written.</exception>
     /// <exception cref="FileNotFoundException">There is no such source.</exception>
     /// <exception cref="NotSupportedException">The file has a format version that this code does not know.</exception>

@@ -3,7 +3,7 @@ namespace HarmonyDB.Storage.Tree;
 /// <summary>What <see cref="Store.Check"/> found.</summary>
 public sealed record CheckReport
 {
-    /// <summary>Most problems that are listed; the walk goes on beyond that.</summary>
+    /// <summary>Most problems that are listed; the walk continues beyond that.</summary>
     public const int ProblemsMaximum = 100;
 
     /// <summary>Whether nothing is wrong.</summary>

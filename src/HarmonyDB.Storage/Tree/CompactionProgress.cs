@@ -7,6 +7,9 @@ namespace HarmonyDB.Storage.Tree;
 /// <param name="IsFinished">Whether another step would not make the file shorter.</param>
 public readonly record struct CompactionProgress(long MovedPages, long PageCount, long FileBytes, bool IsFinished)
 {
-    /// <summary>Whether the next step goes on with a pass over the store. If not, and none moves anything, the store settles, or readers keep the end of the file.</summary>
+    /// <summary>
+    /// Whether the next step continues with a pass over the store. If not, and none moves anything, the store settles,
+    /// or readers keep the end of the file.
+    /// </summary>
     public bool IsInPass { get; init; }
 }

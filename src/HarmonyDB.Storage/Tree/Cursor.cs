@@ -4,8 +4,8 @@ using System.Runtime.CompilerServices;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// A place in a tree that moves in key order, both ways. Over a write transaction it may be used while the tree changes: it goes on from
-/// the key it was on, whether that is still there or not (B10, B11, B12).
+/// A position in a tree that moves in key order, in both directions. In a write transaction it stays usable while the
+/// tree changes: it continues from its key, even if that was deleted (B10, B11, B12).
 /// </summary>
 /// <remarks>Dispose it to give its key buffer back; that it is not disposed costs an allocation, nothing else.</remarks>
 public unsafe ref struct Cursor
@@ -42,7 +42,7 @@ public unsafe ref struct Cursor
         BeforeFirst,
         AfterLast,
 
-        /// <summary>A move met damage half way. Where the cursor is, is not known; only a seek places it again (B26).</summary>
+        /// <summary>A move hit corruption. The position is unknown until the next seek (B26).</summary>
         Broken,
     }
 
@@ -51,7 +51,7 @@ public unsafe ref struct Cursor
 
     /// <summary>The key the cursor is on, valid until the cursor moves.</summary>
     /// <exception cref="InvalidOperationException">The cursor is not on an entry.</exception>
-    /// <exception cref="StoreDamagedException">The pages of a long key are damaged.</exception>
+    /// <exception cref="StoreDamagedException">The pages of a long key are corrupt.</exception>
     public ReadOnlySpan<byte> Key
     {
         get
@@ -69,7 +69,7 @@ public unsafe ref struct Cursor
 
     /// <summary>The value the cursor is on, valid until the read transaction is disposed, or the next change in the write transaction.</summary>
     /// <exception cref="InvalidOperationException">The cursor is not on an entry, or the entry was deleted meanwhile.</exception>
-    /// <exception cref="StoreDamagedException">The value is damaged.</exception>
+    /// <exception cref="StoreDamagedException">The value is corrupt.</exception>
     public ReadOnlySpan<byte> Value
     {
         get
@@ -125,7 +125,7 @@ public unsafe ref struct Cursor
     }
 
     /// <summary>Moves to a key.</summary>
-    /// <returns>Whether it is there; if not, the cursor is on no entry.</returns>
+    /// <returns>Whether it exists; if not, the cursor is on no entry.</returns>
     public bool SeekExact(scoped ReadOnlySpan<byte> key)
     {
         ThrowIfEnded();
@@ -155,8 +155,10 @@ public unsafe ref struct Cursor
 
     /// <summary>Moves to the following entry; to the first if the cursor has not been placed yet.</summary>
     /// <returns>False after the last one.</returns>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged.</exception>
-    /// <exception cref="InvalidOperationException">An earlier move met damage, and the cursor was not placed again since.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// An earlier move met corruption, and the cursor was not placed again since.
+    /// </exception>
     public bool Next()
     {
         ThrowIfEnded();
@@ -182,8 +184,10 @@ public unsafe ref struct Cursor
 
     /// <summary>Moves to the preceding entry; to the last if the cursor has not been placed yet.</summary>
     /// <returns>False before the first one.</returns>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged.</exception>
-    /// <exception cref="InvalidOperationException">An earlier move met damage, and the cursor was not placed again since.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// An earlier move met corruption, and the cursor was not placed again since.
+    /// </exception>
     public bool Previous()
     {
         ThrowIfEnded();

@@ -3,7 +3,10 @@ using System.Buffers;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>The entries of a range of keys, in ascending or descending order, for <c>foreach</c>. Enumerate it once, and dispose it (foreach does).</summary>
-/// <remarks>Allocates nothing. Over a write transaction the tree may change meanwhile; the enumeration goes on from the key it was on.</remarks>
+/// <remarks>
+/// Allocates nothing. Over a write transaction the tree may change meanwhile; the enumeration continues from the key it
+/// was on.
+/// </remarks>
 public ref struct KeyRange
 {
     private readonly ReadOnlySpan<byte> _start;

@@ -38,7 +38,7 @@ public sealed class ReadTransaction : IDisposable
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
     public ulong Mark => Snapshot.Mark;
 
-    /// <summary>Name given by whoever opened it, for statistics.</summary>
+    /// <summary>The name given at opening, for statistics.</summary>
     /// <exception cref="ReaderOustedException">The transaction was ousted.</exception>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
     public string? Name
@@ -108,7 +108,7 @@ public sealed class ReadTransaction : IDisposable
     /// <param name="name">The tree's name.</param>
     /// <param name="tree">The tree, usable until this transaction is disposed.</param>
     /// <returns>Whether there is such a tree in this state.</returns>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public bool TryOpenTree(scoped ReadOnlySpan<byte> name, out TreeReader tree)
     {
         if (!_pages.TryFind(Snapshot.Root, name, out NodePage leaf, out int index))
@@ -124,7 +124,7 @@ public sealed class ReadTransaction : IDisposable
 
     /// <summary>The names of all trees in this state, in order.</summary>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public IReadOnlyList<byte[]> ListTrees()
     {
         var names = new List<byte[]>();

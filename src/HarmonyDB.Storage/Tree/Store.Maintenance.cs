@@ -6,12 +6,12 @@ namespace HarmonyDB.Storage.Tree;
 public sealed partial class Store
 {
     /// <summary>
-    /// Verifies the newest committed state and the free list: checksums, order, separators, counts, and that every page is exactly one of in
-    /// use, free, or pending. Writes nothing; the writer may go on.
+    /// Verifies the newest committed state and the free list: checksums, order, separators, counts, and that every page
+    /// is exactly one of in use, free, or pending. Writes nothing; the writer may continue.
     /// </summary>
-    /// <param name="progress">Told from time to time how far the check is, on the calling thread.</param>
+    /// <param name="progress">Called periodically with the progress, on the calling thread.</param>
     /// <param name="cancellationToken">Ends the check.</param>
-    /// <returns>What was found. Damage is in the report, not an exception.</returns>
+    /// <returns>What was found. Corruption is in the report, not an exception.</returns>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
     /// <exception cref="OperationCanceledException">It was ended.</exception>
     public CheckReport Check(Action<CheckProgress>? progress = null, CancellationToken cancellationToken = default)
@@ -39,14 +39,19 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// The same as <see cref="Checkpoint()"/>, but takes only a quarter of the disk's time, and so four times as long: what other files on it have to flush does not wait for all of it.
-    /// Hurries while somebody else waits to make the store durable, or to dispose it.
+    /// Like <see cref="Checkpoint()"/>, but uses only a quarter of the disk's time and so takes four times as long,
+    /// which lets other files flush in between. It speeds up while another thread waits to checkpoint or dispose the
+    /// store.
     /// </summary>
-    /// <param name="rest">Waits for as long as it is told, on the calling thread; <see cref="Thread.Sleep(TimeSpan)"/> will do.</param>
+    /// <param name="rest">
+    /// Blocks the calling thread for the given time, like <see cref="Thread.Sleep(TimeSpan)"/>.
+    /// </param>
     /// <param name="restMaximum">How long it may rest in all: a log that the store is behind cannot be shortened meanwhile.</param>
     /// <exception cref="DiskFullException">No space is left. Nothing has changed and the store stays usable.</exception>
     /// <exception cref="StoreFailedException">A write or flush failed, now or earlier.</exception>
-    /// <exception cref="StoreDamagedException">A page of the commit that the store was opened with is damaged.</exception>
+    /// <exception cref="StoreDamagedException">
+    /// A page of the commit that the store was opened with is corrupt.
+    /// </exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
     public void CheckpointSteadily(Action<TimeSpan> rest, TimeSpan restMaximum)
     {
@@ -75,18 +80,18 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// Moves some pages from the end of the file to free places nearer to its beginning, and gives the end back to the system if nobody needs
-    /// it any more: one flushed write transaction. Readers go on; so does the writer between two steps.
+    /// Moves some pages from the end of the file into free pages, and truncates the file if its end is unused, in one
+    /// flushed write transaction. Readers continue, and so does the writer between steps.
     /// </summary>
     /// <param name="maximumPages">About how many pages to move at most, at least 1. No more than 1,024 leaves are looked at in any case.</param>
     /// <param name="isFirst">
-    /// Whether a compaction begins with this step. What an earlier one found no longer counts then; it matters if that was given up, as when a reader kept the end of the file.
+    /// Whether this step begins a compaction, which discards the state of an earlier, abandoned one.
     /// </param>
     /// <returns>How far it has come. Call again until <see cref="CompactionProgress.IsFinished"/>.</returns>
     /// <exception cref="InvalidOperationException">A write transaction is open, or the store was opened read-only.</exception>
     /// <exception cref="DiskFullException">No space is left, not even to move pages. Nothing has changed.</exception>
     /// <exception cref="StoreFailedException">A write or flush failed, now or earlier.</exception>
-    /// <exception cref="StoreDamagedException">A page is damaged. Nothing has changed.</exception>
+    /// <exception cref="StoreDamagedException">A page is corrupt. Nothing has changed.</exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
     public CompactionProgress CompactStep(int maximumPages, bool isFirst = false)
     {
@@ -99,7 +104,7 @@ public sealed partial class Store
 
     /// <summary>Compacts the file step by step, until it is as short as readers allow.</summary>
     /// <param name="maximumPagesPerStep">Most pages that one step moves; between steps other writers get their turn.</param>
-    /// <param name="progress">Is told after each step.</param>
+    /// <param name="progress">Called after each step.</param>
     /// <param name="cancellationToken">Ends the work between two steps.</param>
     /// <returns>The last progress. <see cref="CompactionProgress.IsFinished"/> is false if readers still keep the end of the file.</returns>
     /// <inheritdoc cref="CompactStep" path="/exception"/>
@@ -114,13 +119,14 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// Writes the newest committed state to a stream: consistent, without free pages, checksummed page by page and as a whole. Readers and the
-    /// writer go on, and nothing that happens to the file meanwhile, a compaction included, shows in the copy (B8).
+    /// Writes the newest committed state to a stream: consistent, without free pages, checksummed page by page and as a
+    /// whole. Readers and the writer continue, and nothing that happens to the file meanwhile, a compaction included,
+    /// shows in the copy (B8).
     /// </summary>
     /// <param name="destination">Receives the copy; need not seek. Neither flushed to a device nor closed.</param>
-    /// <param name="progress">Is told the number of pages written so far, now and then.</param>
-    /// <param name="cancellationToken">Ends the work; what was written by then is no backup and is refused by <see cref="StoreBackup"/>.</param>
-    /// <exception cref="StoreDamagedException">A page is damaged.</exception>
+    /// <param name="progress">Called with the number of pages written so far, now and then.</param>
+    /// <param name="cancellationToken">Cancels the work; <see cref="StoreBackup"/> rejects the partial output.</param>
+    /// <exception cref="StoreDamagedException">A page is corrupt.</exception>
     /// <exception cref="ReaderOustedException">The backup's reader was ousted.</exception>
     /// <exception cref="TooManyReadersException">All readers are in use.</exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
@@ -135,12 +141,12 @@ public sealed partial class Store
     /// Writes the state that a reader sees to a stream, as <see cref="Backup(Stream, IProgress{long}, CancellationToken)"/> does with the newest. The same state gives
     /// the same bytes each time, whether it is in the file yet or waits in memory, so a copy that broke off can be gone on with.
     /// </summary>
-    /// <param name="state">Pins the state; stays the caller's, who keeps it open until the end.</param>
+    /// <param name="state">The state to back up. The caller owns it, and keeps it open until the end.</param>
     /// <param name="destination">Receives the copy; need not seek. Neither flushed to a device nor closed.</param>
-    /// <param name="progress">Is told the number of pages written so far, now and then.</param>
+    /// <param name="progress">Called with the number of pages written so far, now and then.</param>
     /// <param name="cancellationToken">Ends the work; what was written by then is no backup.</param>
     /// <exception cref="ArgumentException">The reader is another store's.</exception>
-    /// <exception cref="StoreDamagedException">A page is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page is corrupt.</exception>
     /// <exception cref="ReaderOustedException">The reader was ousted.</exception>
     /// <exception cref="ObjectDisposedException">The reader or the store was disposed.</exception>
     public BackupSummary Backup(ReadTransaction state, Stream destination, IProgress<long>? progress = null, CancellationToken cancellationToken = default)

@@ -8,8 +8,8 @@ namespace HarmonyDB.Storage.Tree;
 /// readers that neither wait nor make anyone wait.
 /// </summary>
 /// <remarks>
-/// Safe for use from several threads. After a failed write or flush writes are refused with <see cref="StoreFailedException"/> until the
-/// store is reopened, and reads go on.
+/// Safe for use from several threads. After a failed write or flush writes are rejected with
+/// <see cref="StoreFailedException"/> until the store is reopened, and reads continue.
 /// </remarks>
 public sealed partial class Store : IDisposable
 {
@@ -92,20 +92,20 @@ public sealed partial class Store : IDisposable
     public int KeyBytesMaximum => _options.MaxKeyBytes;
 
     /// <summary>
-    /// The mark of the newest state that survives power loss. After opening it is that of the state found, which a process that was killed may have left in the
-    /// system's cache only: a checkpoint makes sure of it.
+    /// The mark of the newest state that survives power loss. After opening it is that of the state found, which a
+    /// process that was killed may have left in the page cache only: a checkpoint makes sure of it.
     /// </summary>
     public ulong DurableMark => _durable.Newest.Mark;
 
     /// <summary>
-    /// The mark of the durable state before the newest, to which the store falls back if its newest meta page is lost: whoever redoes work
-    /// from a log keeps the log back to here. The newest mark if only one meta page was valid.
+    /// The mark of the second-newest durable state, to which the store falls back if its newest meta page is lost. A
+    /// write-ahead log must be kept back to here. Equals the newest mark if only one meta page was valid.
     /// </summary>
     public ulong OlderDurableMark => (_durable.Older ?? _durable.Newest).Mark;
 
     /// <summary>
-    /// The commit that opening found begun and not finished, because power was lost before it returned, and took back whole; null if there was
-    /// none. Damage to a page of the very last commit looks the same, unless the store was disposed after it.
+    /// The commit that opening rolled back because power was lost before it returned, or null. Corruption in the very
+    /// last commit looks the same, unless the store was disposed after it.
     /// </summary>
     public TxId? DiscardedTxId { get; }
 
@@ -146,7 +146,9 @@ public sealed partial class Store : IDisposable
     /// <param name="options">How to open it.</param>
     /// <exception cref="FileLockedException">The store is open elsewhere.</exception>
     /// <exception cref="FileNotFoundException">There is no such file, and it was to be opened read-only.</exception>
-    /// <exception cref="StoreDamagedException">Neither meta page is valid, the file is shorter than it says, or its free list is damaged.</exception>
+    /// <exception cref="StoreDamagedException">
+    /// Neither meta page is valid, the file is shorter than it says, or its free list is corrupt.
+    /// </exception>
     /// <exception cref="NotSupportedException">The file has a format version that this code does not know.</exception>
     public static Store Open(string path, StoreOptions options) => StoreOpener.Open(path, options);
 
@@ -201,17 +203,22 @@ public sealed partial class Store : IDisposable
         }
     }
 
-    /// <summary>Makes the newest deferred commit, and all before it, survive power loss. The writer may go on meanwhile.</summary>
+    /// <summary>
+    /// Makes the newest deferred commit, and all before it, survive power loss. The writer may continue meanwhile.
+    /// </summary>
     /// <exception cref="DiskFullException">No space is left. Nothing has changed and the store stays usable.</exception>
     /// <exception cref="StoreFailedException">A write or flush failed, now or earlier.</exception>
-    /// <exception cref="StoreDamagedException">A page of the commit that the store was opened with is damaged.</exception>
+    /// <exception cref="StoreDamagedException">
+    /// A page of the commit that the store was opened with is corrupt.
+    /// </exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
     public void Checkpoint() => Checkpoint(rest: null);
 
     /// <summary>Closes the store without making deferred commits durable. Open readers stay valid; the file is released with the last of them.</summary>
     /// <remarks>
-    /// Also notes in the file that the last flushed commit is whole, so that later damage to it is not taken for an interrupted commit. An open write transaction
-    /// ends, after the change or commit that another thread may be at; what was read through it, cursors included, must not be used any more.
+    /// Also notes in the file that the last flushed commit is whole, so that later corruption to it is not taken for an
+    /// interrupted commit. An open write transaction ends, after the change or commit that another thread may be at;
+    /// what was read through it, cursors included, must not be used any more.
     /// </remarks>
     public void Dispose()
     {

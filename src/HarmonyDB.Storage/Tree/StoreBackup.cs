@@ -16,12 +16,12 @@ public static class StoreBackup
     /// <param name="source">The backup, read up to its end and not beyond.</param>
     /// <param name="path">The file to create.</param>
     /// <param name="disk">The disk it lives on.</param>
-    /// <param name="progress">Is told the number of pages restored so far, now and then.</param>
+    /// <param name="progress">Called with the number of pages restored so far, now and then.</param>
     /// <param name="cancellationToken">Ends the work; no file is left.</param>
     /// <returns>What the backup holds. The store carries the identity of the one that was backed up.</returns>
     /// <exception cref="IOException">There is such a file already.</exception>
     /// <exception cref="FileLockedException">A store of that name is open.</exception>
-    /// <exception cref="InvalidDataException">It is no backup, it ends early, or it is damaged.</exception>
+    /// <exception cref="InvalidDataException">The stream is not a backup, or is truncated or corrupt.</exception>
     /// <exception cref="NotSupportedException">The backup has a format version that this code does not know.</exception>
     /// <exception cref="DiskFullException">No space is left.</exception>
     public static BackupSummary Restore(
@@ -33,7 +33,7 @@ public static class StoreBackup
     /// <param name="path">The file to create.</param>
     /// <param name="disk">The disk it lives on.</param>
     /// <param name="storeId">Identity of the store; null for that of the one that was backed up.</param>
-    /// <param name="progress">Is told the number of pages restored so far, now and then.</param>
+    /// <param name="progress">Called with the number of pages restored so far, now and then.</param>
     /// <param name="cancellationToken">Ends the work; no file is left.</param>
     /// <returns>What the backup holds, with the identity of the store that was backed up.</returns>
     /// <inheritdoc cref="Restore(Stream, string, Disk, IProgress{long}, CancellationToken)" path="/exception"/>

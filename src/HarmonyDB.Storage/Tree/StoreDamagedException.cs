@@ -1,13 +1,15 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>The store file does not hold what was written to it. Nothing that was read from the damaged page has been returned.</summary>
+/// <summary>
+/// The store file does not hold what was written to it. Nothing that was read from the corrupt page has been returned.
+/// </summary>
 public sealed class StoreDamagedException : IOException
 {
     internal const string UnreadableReason = "the device cannot read it";
 
     /// <summary>Creates the exception.</summary>
     /// <param name="path">The store file.</param>
-    /// <param name="page">The damaged page, or the page that was pointed at wrongly.</param>
+    /// <param name="page">The corrupt page, or the page that was pointed at wrongly.</param>
     /// <param name="reason">What is wrong with it.</param>
     public StoreDamagedException(string path, PageId page, string reason)
         : base($"Page {page} of the store '{path}' is corrupt: {reason}. Restore the store from a backup or from "
@@ -21,14 +23,15 @@ public sealed class StoreDamagedException : IOException
     /// <summary>The store file.</summary>
     public string Path { get; }
 
-    /// <summary>The damaged page.</summary>
+    /// <summary>The corrupt page.</summary>
     public PageId Page { get; }
 
     /// <summary>What is wrong with it.</summary>
     public string Reason { get; }
 
     /// <summary>
-    /// Whether the device could not read the page, for some seconds. While a store is open nobody can tell whether it can read others: <see cref="Tools.StoreFileCheck.IsReadable"/> does it later.
+    /// Whether the device failed to read the page for some seconds. Whether it can read others is known only after the
+    /// store is closed: see <see cref="Tools.StoreFileCheck.IsReadable"/>.
     /// </summary>
     public bool IsUnreadable => Reason == UnreadableReason;
 }

@@ -5,7 +5,10 @@ namespace HarmonyDB.Storage.Tree;
 /// <summary>How to open a store.</summary>
 public sealed class StoreOptions
 {
-    /// <summary>The disk the file lives on; a <see cref="SystemDisk"/> of its own unless set. Share one object among the files of a data folder.</summary>
+    /// <summary>
+    /// The disk the file lives on; a <see cref="SystemDisk"/> of its own unless set. Share one object among the files
+    /// of a data directory.
+    /// </summary>
     public Disk Disk { get; init; } = new SystemDisk();
 
     /// <summary>Page size in bytes of a store that is created: a power of two from 4,096 (the default) to 65,536. An existing store keeps its own.</summary>
@@ -18,8 +21,8 @@ public sealed class StoreOptions
     public Guid StoreId { get; init; }
 
     /// <summary>
-    /// Opens an existing store without ever writing to its file; write transactions are refused. It takes no lock, and sees only the state it was opened with: nobody may have
-    /// the store open for writing meanwhile, in another process either, for pages of that state would be used again under its readers.
+    /// Opens an existing store read-only; write transactions are rejected. It takes no lock and sees only the state at
+    /// opening. No process may have the store open for writing meanwhile, or that state's pages could be reused.
     /// </summary>
     public bool ReadOnly { get; init; }
 
@@ -76,7 +79,7 @@ public sealed class StoreOptions
     /// </summary>
     public int MaxKeyBytes { get; init; } = StoreLimits.DefaultMaxKeyBytes;
 
-    /// <summary>Tells the age of readers; the system's clock unless set.</summary>
+    /// <summary>The clock for the age of readers; the system clock by default.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
     internal void ThrowIfInvalid()

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// The commit would make the file longer than <see cref="StoreOptions.MaximumBytes"/> allows, or take pages of the reserve. Nothing has changed;
-/// reads go on, and so do transactions that only delete, as long as the reserve lasts.
+/// The commit would make the file longer than <see cref="StoreOptions.MaximumBytes"/> allows, or take pages of the
+/// reserve. Nothing has changed; reads continue, and so do transactions that only delete, as long as the reserve lasts.
 /// </summary>
 public sealed class StoreSizeLimitException : IOException
 {

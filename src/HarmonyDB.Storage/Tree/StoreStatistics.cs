@@ -2,7 +2,7 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>An open read transaction.</summary>
 /// <param name="Id">Number of this use of a reader, unique as long as the store is open.</param>
-/// <param name="Name">Name given by whoever opened it.</param>
+/// <param name="Name">The name given at opening.</param>
 /// <param name="TxId">The state it pins.</param>
 /// <param name="Age">How long ago it began.</param>
 /// <param name="IsOusted">Whether it was ousted and has not been disposed yet.</param>

@@ -1,6 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>As many read transactions are open as the store allows: see <see cref="StoreOptions.MaximumReaders"/>.</summary>
+/// <summary>
+/// The store has the maximum number of open read transactions: see <see cref="StoreOptions.MaximumReaders"/>.
+/// </summary>
 public sealed class TooManyReadersException : InvalidOperationException
 {
     /// <summary>Creates the exception.</summary>

@@ -35,10 +35,10 @@ public readonly struct TreeReader
     /// <summary>Reads a value.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value, valid until the transaction is disposed; empty if there is none.</param>
-    /// <returns>Whether the key is there; an empty value is a value (B35).</returns>
+    /// <returns>Whether the key exists; an empty value is a value (B35).</returns>
     /// <exception cref="ReaderOustedException">The transaction was ousted.</exception>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         ThrowIfEnded();
@@ -56,10 +56,10 @@ public readonly struct TreeReader
     /// <summary>Reads the values of many keys, which takes a fraction of the time of reading them one by one. Allocates nothing.</summary>
     /// <param name="keys">The keys, in any order.</param>
     /// <param name="values">At least as many; receives what <see cref="ValueOf"/> makes a value, valid until the transaction is disposed.</param>
-    /// <returns>How many of the keys are there.</returns>
+    /// <returns>How many of the keys exist.</returns>
     /// <exception cref="ArgumentException">There are fewer values than keys.</exception>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public int GetMany(ReadOnlySpan<ReadOnlyMemory<byte>> keys, Span<ValueReference> values)
     {
         ThrowIfEnded();
@@ -71,10 +71,10 @@ public readonly struct TreeReader
     /// <param name="keys">The keys, one behind the other, in any order.</param>
     /// <param name="keyBytes">Length of each.</param>
     /// <param name="values">At least as many as there are keys; receives what <see cref="ValueOf"/> makes a value.</param>
-    /// <returns>How many of the keys are there.</returns>
+    /// <returns>How many of the keys exist.</returns>
     /// <exception cref="ArgumentException">The keys are not a multiple of the length, or there are fewer values than keys.</exception>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public int GetMany(ReadOnlySpan<byte> keys, int keyBytes, Span<ValueReference> values)
     {
         ThrowIfEnded();
@@ -127,7 +127,7 @@ public readonly struct TreeReader
     /// <summary>Counts the keys of a range. Takes time in proportion to its leaves, not to its keys.</summary>
     /// <param name="start">First key of the range; empty to begin with the first there is.</param>
     /// <param name="end">First key after the range; empty to go to the end.</param>
-    /// <exception cref="StoreDamagedException">A page of the range is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page of the range is corrupt.</exception>
     public long CountRange(scoped ReadOnlySpan<byte> start, scoped ReadOnlySpan<byte> end)
     {
         using Cursor cursor = OpenCursor();

@@ -6,7 +6,9 @@ public sealed partial class TreeWriter
     /// <summary>Removes an entry.</summary>
     /// <param name="key">The key.</param>
     /// <returns>Whether it was there.</returns>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged; the transaction can only be disposed.</exception>
+    /// <exception cref="StoreDamagedException">
+    /// A page on the way is corrupt; the transaction can only be disposed.
+    /// </exception>
     /// <exception cref="HarmonyDB.Storage.Files.DiskFullException">
     /// No space is left to copy the pages on the way; the transaction can only be disposed. See <see cref="StoreOptions.ReserveBytes"/>.
     /// </exception>
@@ -34,7 +36,9 @@ public sealed partial class TreeWriter
     /// <param name="start">First key of the range; empty to begin with the first there is.</param>
     /// <param name="end">First key after the range; empty to go to the end.</param>
     /// <returns>How many were removed.</returns>
-    /// <exception cref="StoreDamagedException">A page of the range is damaged; the transaction can only be disposed.</exception>
+    /// <exception cref="StoreDamagedException">
+    /// A page of the range is corrupt; the transaction can only be disposed.
+    /// </exception>
     /// <exception cref="HarmonyDB.Storage.Files.DiskFullException">
     /// No space is left to copy the pages on the way; the transaction can only be disposed. See <see cref="StoreOptions.ReserveBytes"/>.
     /// </exception>

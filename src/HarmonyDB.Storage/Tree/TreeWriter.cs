@@ -65,9 +65,9 @@ public sealed partial class TreeWriter
     /// <summary>Reads a value.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value, valid until the next change in this transaction or its end; empty if there is none.</param>
-    /// <returns>Whether the key is there; an empty value is a value (B35).</returns>
+    /// <returns>Whether the key exists; an empty value is a value (B35).</returns>
     /// <exception cref="ObjectDisposedException">The transaction has ended.</exception>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         _transaction.BeginOperation();
@@ -86,7 +86,7 @@ public sealed partial class TreeWriter
     /// <summary>Reads a value that is about to be replaced: a <see cref="Put"/> of the same key, if it is the next change of this tree, needs no descent of its own then.</summary>
     /// <param name="key">From 1 to <see cref="KeyBytesMaximum"/> bytes.</param>
     /// <param name="value">The value, valid until the next change in this transaction or its end; empty if there is none.</param>
-    /// <returns>Whether the key is there.</returns>
+    /// <returns>Whether the key exists.</returns>
     /// <inheritdoc cref="Put" path="/exception"/>
     public bool TryGetForPut(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
@@ -121,7 +121,7 @@ public sealed partial class TreeWriter
         }
     }
 
-    /// <summary>Writes a value, replacing the one that is there. Key and value are copied.</summary>
+    /// <summary>Writes a value, replacing the one that exists. Key and value are copied.</summary>
     /// <remarks>
     /// Keys that come in ascending order, each behind the last one of the tree, are noticed: they fill their pages, and need no descent.
     /// </remarks>
@@ -132,7 +132,9 @@ public sealed partial class TreeWriter
     /// <exception cref="StoreSizeLimitException">The file may not grow any more; the transaction can only be disposed.</exception>
     /// <exception cref="MappingFailedException">The grown file cannot be mapped; the transaction can only be disposed.</exception>
     /// <exception cref="StoreFailedException">A write failed; the transaction can only be disposed.</exception>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged; the transaction can only be disposed.</exception>
+    /// <exception cref="StoreDamagedException">
+    /// A page on the way is corrupt; the transaction can only be disposed.
+    /// </exception>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         ThrowIfNotPuttable(key, value);
@@ -153,12 +155,14 @@ public sealed partial class TreeWriter
     }
 
     /// <summary>
-    /// Writes an entry behind all others, as <see cref="Put"/> does with a key above them, and refuses any other key: for loading sorted input,
-    /// where a key out of order is a mistake of whoever sorted it.
+    /// Appends an entry like <see cref="Put"/>, but rejects a key that is not above all others. Use it to load sorted
+    /// input and detect keys out of order.
     /// </summary>
     /// <param name="key">From 1 to <see cref="KeyBytesMaximum"/> bytes, above every key of the tree.</param>
     /// <param name="value">From 0 to <see cref="StoreLimits.ValueBytesMaximum"/> bytes.</param>
-    /// <exception cref="ArgumentException">The key is not above the last one of the tree. Nothing has changed; the transaction can go on.</exception>
+    /// <exception cref="ArgumentException">
+    /// The key is not above the last one of the tree. Nothing has changed; the transaction can continue.
+    /// </exception>
     /// <inheritdoc cref="Put" path="/exception"/>
     public void Append(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
@@ -217,7 +221,7 @@ public sealed partial class TreeWriter
     /// <summary>Counts the keys of a range. Takes time in proportion to its leaves, not to its keys.</summary>
     /// <param name="start">First key of the range; empty to begin with the first there is.</param>
     /// <param name="end">First key after the range; empty to go to the end.</param>
-    /// <exception cref="StoreDamagedException">A page of the range is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page of the range is corrupt.</exception>
     public long CountRange(scoped ReadOnlySpan<byte> start, scoped ReadOnlySpan<byte> end)
     {
         using Cursor cursor = OpenCursor();

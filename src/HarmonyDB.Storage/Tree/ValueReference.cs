@@ -13,7 +13,7 @@ public readonly struct ValueReference
         _lengthPlusOne = lengthBytes + 1;
     }
 
-    /// <summary>Whether the key is there; an empty value is a value (B35).</summary>
+    /// <summary>Whether the key exists; an empty value is a value (B35).</summary>
     public bool IsFound => _lengthPlusOne != 0;
 
     /// <summary>Length of the value in bytes, 0 if there is none.</summary>

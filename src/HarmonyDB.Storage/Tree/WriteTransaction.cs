@@ -59,7 +59,7 @@ public sealed class WriteTransaction : IDisposable
     /// <summary>Opens a named tree, creating it if it is missing. The same name gives the same object.</summary>
     /// <param name="name">From 1 byte to the longest key.</param>
     /// <exception cref="ObjectDisposedException">The transaction has ended.</exception>
-    /// <exception cref="StoreDamagedException">A page on the way is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public TreeWriter OpenTree(ReadOnlySpan<byte> name)
     {
         ThrowIfNotWritable();

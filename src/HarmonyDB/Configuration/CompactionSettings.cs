@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace HarmonyDB.Configuration;
 
-/// <summary><c>harmony.compaction</c>: what history is let go of by itself, as etcd's auto-compaction.</summary>
+/// <summary><c>harmony.compaction</c>: automatic history compaction, as in etcd.</summary>
 public sealed record CompactionSettings
 {
     private static readonly TimeSpan RetentionMinimum = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetentionMaximum = TimeSpan.FromDays(3650);
 
-    /// <summary>By what it is let go of.</summary>
+    /// <summary>Whether history is retained by time or by revisions.</summary>
     public required CompactionMode Mode { get; init; }
 
     /// <summary>With <see cref="CompactionMode.Periodic"/>: how long history is kept at the least. Zero otherwise.</summary>
@@ -64,7 +64,7 @@ public sealed record CompactionSettings
     }
 }
 
-/// <summary>By what history is let go of.</summary>
+/// <summary>How automatic compaction chooses the history to discard.</summary>
 public enum CompactionMode
 {
     /// <summary>Only when it is asked for.</summary>

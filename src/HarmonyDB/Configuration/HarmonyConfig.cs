@@ -66,8 +66,9 @@ public static class HarmonyConfig
         ForRemoting(config).WithFallback(Parse(RemotingDefaults.ForOwnSystem(HarmonySettings.From(config))));
 
     /// <summary>
-    /// Creates an ActorSystem for a node alone: with the name that its cluster's systems have (<c>harmony.cluster.actor-system</c>) and <see cref="ForActorSystem"/>. Unless the configuration
-    /// has <c>akka.loggers</c>, its log goes to the standard output, where what remoting says of a member that is not there comes once a minute instead of each second.
+    /// Creates an ActorSystem just for a node, named <c>harmony.cluster.actor-system</c> and configured by
+    /// <see cref="ForActorSystem"/>. Unless the configuration sets <c>akka.loggers</c>, it logs to standard output, and
+    /// limits remoting's messages about an unreachable member to one a minute.
     /// </summary>
     /// <remarks>
     /// The system keeps Akka.NET's serializers and remote deployment, for actors of your own.

@@ -34,7 +34,7 @@ public sealed partial record HarmonySettings
     /// <summary>Whether and how the members follow Akka.Cluster.</summary>
     public required DiscoverySettings Discovery { get; init; }
 
-    /// <summary>How often a blank node greets the others.</summary>
+    /// <summary>How often an uninitialized node probes its peers.</summary>
     public required TimeSpan BirthProbeInterval { get; init; }
 
     /// <summary><c>harmony.raft</c>.</summary>
@@ -43,7 +43,7 @@ public sealed partial record HarmonySettings
     /// <summary>Size of a log segment, in bytes.</summary>
     public required long LogSegmentBytes { get; init; }
 
-    /// <summary>Whether this node, while blank, joins a cluster that exists.</summary>
+    /// <summary>Whether this node, while uninitialized, joins an existing cluster.</summary>
     public required bool Joins { get; init; }
 
     /// <summary>Whether this node lets the cluster version rise as soon as all members support a newer one.</summary>
@@ -70,24 +70,24 @@ public sealed partial record HarmonySettings
     /// <summary>The log is not made smaller than this, in bytes.</summary>
     public required long LogRetainBytes { get; init; }
 
-    /// <summary>Up to this length, in bytes, the log keeps what a follower that is there has not got yet.</summary>
+    /// <summary>The size in bytes up to which the log keeps entries that a live follower lacks.</summary>
     public required long LogRetainForFollowersBytes { get; init; }
 
-    /// <summary>How long a write or flush of the log may take before it is told and counted as a stall.</summary>
+    /// <summary>How long a log write or flush may take before it is logged and counted as a stall.</summary>
     public required TimeSpan LogStallThreshold { get; init; }
 
-    /// <summary>How long a write, or a linearizable read, may take before it is told with the time of its stages; null to tell none.</summary>
+    /// <summary>
+    /// How long a write or linearizable read may take before it is logged with its stages; null for never.
+    /// </summary>
     public required TimeSpan? SlowOperationThreshold { get; init; }
 
-    /// <summary>Whether a node whose log is damaged sets its files aside and joins its cluster anew.</summary>
+    /// <summary>Whether a node with a corrupt log quarantines its files and rejoins under a new member id.</summary>
     public required bool RejoinsWhenDamaged { get; init; }
 
     /// <summary>How long such a node waits for the others to have a quorum without it before it stops.</summary>
     public required TimeSpan RecoveryQuorumTimeout { get; init; }
 
-    /// <summary>
-    /// How long it must have been since the node last made its store anew by itself, because its state was not that of the others, for it to do so again; null: it never does.
-    /// </summary>
+    /// <summary>The minimum time between two automatic rebuilds of a diverged store; null to never rebuild.</summary>
     public required TimeSpan? RefetchInterval { get; init; }
 
     /// <summary><c>harmony.store</c>.</summary>

@@ -9,7 +9,9 @@ public sealed record RaftSettings
     /// <summary>Time between a leader's heartbeats.</summary>
     public required TimeSpan HeartbeatInterval { get; init; }
 
-    /// <summary>How long a leader waits for its next entries to tell followers what is committed; null for not at all.</summary>
+    /// <summary>
+    /// How long a leader waits for more entries before it sends the commit index alone; null to send it at once.
+    /// </summary>
     public required TimeSpan? CommitNoticeDelay { get; init; }
 
     /// <summary>Shortest time without a leader after which a follower asks for votes.</summary>
@@ -42,10 +44,12 @@ public sealed record RaftSettings
     /// <summary>Whether a member asks for pre-votes before it stands for election.</summary>
     public required bool PreVote { get; init; }
 
-    /// <summary>Whether a leader without a quorum gives up, and members protect a leader they hear.</summary>
+    /// <summary>
+    /// Whether a leader without a quorum steps down, and members ignore vote requests while they hear a leader.
+    /// </summary>
     public required bool CheckQuorum { get; init; }
 
-    /// <summary>Which linearizable reads a leader answers by its lease.</summary>
+    /// <summary>Which linearizable reads a leader serves under its lease.</summary>
     public required LeaseReadMode LeaseReads { get; init; }
 
     /// <summary>By how many percent of elapsed time a member's clock may be wrong.</summary>
@@ -96,7 +100,7 @@ public sealed record RaftSettings
     }
 }
 
-/// <summary>Which linearizable reads a leader answers by its lease.</summary>
+/// <summary>Which linearizable reads a leader serves under its lease.</summary>
 public enum LeaseReadMode
 {
     /// <summary>None: there are no leases.</summary>
@@ -195,7 +199,7 @@ public sealed record LimitSettings
 /// <summary><c>harmony.watch</c>.</summary>
 public sealed record WatchSettings
 {
-    /// <summary>How often a watch that asks for it, and has nothing to tell, says how far it is.</summary>
+    /// <summary>The interval of progress notifications for idle watches that ask for them.</summary>
     public required TimeSpan ProgressInterval { get; init; }
 
     /// <summary>Most bytes of events that wait for one watcher; beyond, it reads the history.</summary>
@@ -235,7 +239,7 @@ public sealed record ServerSettings
     /// <summary>Most watches of all streams together.</summary>
     public int MaxWatches { get; init; } = 200_000;
 
-    /// <summary>Most memory that answers to reads take together until they are sent, in bytes.</summary>
+    /// <summary>Most memory that responses to reads take together until they are sent, in bytes.</summary>
     public required long AnswerBytesMaximum { get; init; }
 
     /// <summary>Most concurrent streams in one connection.</summary>

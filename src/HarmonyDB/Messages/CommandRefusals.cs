@@ -11,8 +11,10 @@ internal static class CommandRefusals
         CommandRefusal.NoSpace => new DiskSpaceException(
             "The NOSPACE alarm is raised, so the cluster accepts no new data. Nothing was written. "
             + "Run harmony compact, harmony defrag and harmony alarm disarm."),
-        CommandRefusal.Corrupt => new CorruptClusterException("The alarm CORRUPT is raised: the cluster changes nothing until it is taken back (etcdctl alarm disarm). Nothing was written."),
-        CommandRefusal.TooManyAlarms => new TooManyRequestsException("There are as many alarms as there can be. Take some back first."),
+        CommandRefusal.Corrupt => new CorruptClusterException(
+            "The alarm CORRUPT is raised: the cluster rejects all changes until it is cleared (harmony alarm disarm). "
+            + "Nothing was written."),
+        CommandRefusal.TooManyAlarms => new TooManyRequestsException("Too many alarms are raised. Disarm some first."),
         _ => null,
     };
 

@@ -28,7 +28,7 @@ internal sealed class NodeGauges : IDisposable
         Gauge("harmonydb.raft.is_leader", () => view().IsLeader ? 1 : 0, null, "1 while this node leads.");
         Gauge("harmonydb.raft.has_leader", () => view().Leader.IsNone ? 0 : 1, null, "1 while this node knows a leader.");
         Gauge("harmonydb.raft.term", () => (long)view().Term.Value, null, "The term of this node.");
-        _meter.CreateObservableCounter("harmonydb.raft.leader.changes", () => new Measurement<long>(Interlocked.Read(ref _leaderChanges), _tags), "{change}", "Leaders this node has come to know, one after the other.");
+        _meter.CreateObservableCounter("harmonydb.raft.leader.changes", () => new Measurement<long>(Interlocked.Read(ref _leaderChanges), _tags), "{change}", "Leader changes seen by this node.");
         Gauge("harmonydb.raft.proposals.committed", () => (long)view().Commit.Value, null, "Index of the last log entry known to be committed.");
         Gauge("harmonydb.raft.proposals.applied", () => (long)view().Applied.Value, null, "Index of the last log entry applied.");
         Gauge(

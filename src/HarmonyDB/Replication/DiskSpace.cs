@@ -58,7 +58,7 @@ internal sealed class DiskSpace
                 true,
                 $"The disk is full (found by the {part.ToString().ToLowerInvariant()}). This node accepts no new data and "
                 + "transfers leadership; reads, deletes and compaction continue. Compact and defragment, or add space.")
-            : new NoticeEffect(NoticeKind.DiskSpace, false, "There is space on the disk again: this node takes writes."));
+            : new NoticeEffect(NoticeKind.DiskSpace, false, "The disk has space again: this node accepts writes."));
     }
 
     /// <summary>Hands leadership over, if that is due.</summary>

@@ -16,10 +16,10 @@ internal sealed class NodeMetrics
     private static readonly Histogram<double> FlushDuration = Meter.CreateHistogram<double>("harmonydb.log.flush.duration", "s", "Duration of a flush of the log.");
     private static readonly Histogram<double> StallDuration = Meter.CreateHistogram<double>(
         "harmonydb.disk.stall.duration", "s", "Duration of a write or flush that took longer than harmony.log.stall-threshold, by part.");
-    private static readonly Histogram<double> TickDelay = Meter.CreateHistogram<double>("harmonydb.raft.tick.delay", "s", "How late the timer of the raft actor rang.");
+    private static readonly Histogram<double> TickDelay = Meter.CreateHistogram<double>("harmonydb.raft.tick.delay", "s", "How late the Raft tick fired.");
     private static readonly Counter<long> Full = Meter.CreateCounter<long>("harmonydb.disk.full", "{time}", "Times that the disk was found full, by part.");
     private static readonly Histogram<double> ApplyDuration = Meter.CreateHistogram<double>(
-        "harmonydb.store.apply.duration", "s", "How long it took to apply the log entries that had gathered, in one transaction of the store.");
+        "harmonydb.store.apply.duration", "s", "Time to apply a batch of log entries in one store transaction.");
     private static readonly Counter<long> Slow = Meter.CreateCounter<long>(
         "harmonydb.operations.slow", "{operation}", "Batches of writes, linearizable reads, and writes that failed, that took longer than harmony.slow-operation-threshold.");
 
@@ -66,7 +66,7 @@ internal sealed class NodeMetrics
                 from part in Enum.GetValues<DiskPart>()
                 select new Measurement<long>(Volatile.Read(ref m._quarantinedFiles[(int)part]), m.With(part)),
             "{file}",
-            "Files that were damaged and set aside, by part.");
+            "Corrupt files that were quarantined, by part.");
         Meter.CreateObservableUpDownCounter(
             "harmonydb.watch.watchers",
             () => ByDatabase.Values.Select(m => new Measurement<int>(Volatile.Read(ref m._watchers), m._tags)),

@@ -19,7 +19,9 @@ public sealed partial class SimulatedDisk
         }
     }
 
-    /// <summary>Makes a coming read of a file fail or lie, once. What is read through a mapping is not counted.</summary>
+    /// <summary>
+    /// Makes one future read of a file fail or return wrong data. Reads through a mapping do not count.
+    /// </summary>
     /// <param name="countdown">1 for the next read, 2 for the one after, and so on.</param>
     /// <param name="fault">What goes wrong.</param>
     public void InjectReadFault(int countdown, DiskReadFault fault)
@@ -91,7 +93,7 @@ public sealed partial class SimulatedDisk
         }
     }
 
-    /// <summary>Forgets what is cached of sectors that count as flushed: from now on everybody reads what the device has.</summary>
+    /// <summary>Drops the cache of flushed sectors, so later reads return what the device has.</summary>
     public void DropCaches()
     {
         lock (Gate)

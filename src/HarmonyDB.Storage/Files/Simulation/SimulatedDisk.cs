@@ -14,7 +14,7 @@ namespace HarmonyDB.Storage.Files;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimulatedDisk : Disk, IDisposable
 {
-    /// <summary>Size a file can grow to unless the constructor is told otherwise: 256 MiB of address space, not of memory.</summary>
+    /// <summary>Size a file can grow to by default: 256 MiB of address space, not of memory.</summary>
     public const long DefaultMaximumFileBytes = 256L << 20;
 
     internal const int InputOutputError = 5;
@@ -32,7 +32,9 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
 
     /// <summary>Creates an empty disk.</summary>
     /// <param name="seed">Decides what survives a torn crash.</param>
-    /// <param name="maximumFileBytes">Address space reserved for each file, in bytes; a larger file is refused.</param>
+    /// <param name="maximumFileBytes">
+    /// Address space reserved for each file, in bytes; a larger file is rejected.
+    /// </param>
     public SimulatedDisk(ulong seed = 0, long maximumFileBytes = DefaultMaximumFileBytes)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maximumFileBytes, SimulatedInode.SectorBytes);
@@ -59,7 +61,10 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
     /// <summary>Space of the disk in bytes, counted by the length of its files; unlimited unless set.</summary>
     public long CapacityBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Whether deleting and renaming need space, too, as on file systems that copy on write: on a full disk both are refused.</summary>
+    /// <summary>
+    /// Whether deleting and renaming need space, too, as on file systems that copy on write: on a full disk both are
+    /// rejected.
+    /// </summary>
     public bool CopiesOnWrite { get; set; }
 
     /// <summary>Length of all files together, in bytes: what counts against <see cref="CapacityBytes"/>.</summary>
@@ -91,7 +96,9 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
 
     internal Lock Gate { get; } = new();
 
-    /// <summary>Ends the process that used this disk, and the power too unless told otherwise. The disk is then as the next process finds it.</summary>
+    /// <summary>
+    /// Simulates the end of the process and, by default, a power cut. The disk is then as the next process finds it.
+    /// </summary>
     public void Crash(CrashKind kind = CrashKind.PowerLost)
     {
         lock (Gate)
@@ -110,7 +117,10 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         }
     }
 
-    /// <summary>The disk that a crash at this moment would leave, as another disk; this one goes on. Faults and recorded operations are not copied.</summary>
+    /// <summary>
+    /// The disk that a crash at this moment would leave, as another disk; this one continues. Faults and recorded
+    /// operations are not copied.
+    /// </summary>
     /// <param name="kind">What the crash takes away.</param>
     /// <param name="seed">Decides what survives a torn crash, and seeds the new disk.</param>
     public SimulatedDisk CrashedCopy(CrashKind kind, ulong seed)

@@ -5,7 +5,7 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// Makes a new cluster from the data directory of one member, after a majority was lost for good: etcd's
+/// Makes a new cluster from the data directory of one member, after a majority was lost permanently: etcd's
 /// <c>--force-new-cluster</c>.
 /// </summary>
 /// <remarks>Safe for use from any thread. No node may run on the directory; it is locked meanwhile.</remarks>

@@ -20,7 +20,7 @@ public static class SnapshotFile
     /// <param name="path">The file.</param>
     /// <param name="scratchDirectory">An existing directory with space for the store in it, where one is made and deleted again.</param>
     /// <param name="cancellationToken">Ends it between two parts of the file.</param>
-    /// <exception cref="InvalidDataException">It is no snapshot, ends early, or is damaged.</exception>
+    /// <exception cref="InvalidDataException">The file is not a snapshot, or is truncated or corrupt.</exception>
     /// <exception cref="IOException">It cannot be read, or there is no space.</exception>
     public static SnapshotContent Inspect(string path, string scratchDirectory, CancellationToken cancellationToken = default) =>
         Inspect(path, scratchDirectory, skipHashCheck: false, progress: null, cancellationToken);
@@ -52,11 +52,11 @@ public static class SnapshotFile
     }
 
     /// <summary>
-    /// Makes the data folder of the first member of a new cluster, which begins with what the snapshot holds. Its ids are new, so that no node of the old cluster takes it for one of
-    /// its own; it is the only voter, and others join it as they join any cluster.
+    /// Creates the data directory of a new cluster's first member from a snapshot. The cluster and member ids are new,
+    /// so the old cluster's nodes do not accept it. It is the only voter, and others join it as usual.
     /// </summary>
     /// <param name="path">The snapshot.</param>
-    /// <param name="dataDirectory">The folder: not there yet, or empty.</param>
+    /// <param name="dataDirectory">The directory, which must be empty or not exist.</param>
     /// <param name="name">The member's name, as <c>harmony.name</c> will be, 1 to 64 bytes.</param>
     /// <param name="raftAddress">Where its peers will reach it, <c>host:port</c>.</param>
     /// <param name="clientUrls">Where clients will reach it, each with <c>http://</c> or <c>https://</c>.</param>
@@ -66,8 +66,10 @@ public static class SnapshotFile
     /// A failure leaves nothing behind. What a crash leaves is rejected by every start, and replaced by the next restore.
     /// </remarks>
     /// <exception cref="ArgumentException">The name or an address cannot be used.</exception>
-    /// <exception cref="DataFolderException">There is something in the folder.</exception>
-    /// <exception cref="InvalidDataException">The file is no snapshot, ends early, or is damaged. Nothing was made of it.</exception>
+    /// <exception cref="DataFolderException">The directory is not empty.</exception>
+    /// <exception cref="InvalidDataException">
+    /// The file is not a snapshot, or is truncated or corrupt. Nothing was created.
+    /// </exception>
     /// <exception cref="IOException">Something cannot be read or written, or there is no space.</exception>
     public static RestoredMember Restore(
         string path, string dataDirectory, string name, string raftAddress, IReadOnlyList<string> clientUrls, CancellationToken cancellationToken = default)
@@ -80,7 +82,7 @@ public static class SnapshotFile
 
     /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"/>
     /// <param name="path">The snapshot.</param>
-    /// <param name="dataDirectory">The directory: not there yet, or empty.</param>
+    /// <param name="dataDirectory">The directory, which must be empty or not exist.</param>
     /// <param name="options">The member, with its name and address, and the revision to start at.</param>
     /// <param name="cancellationToken">Ends it, like a failure.</param>
     public static RestoredMember Restore(
@@ -235,5 +237,7 @@ public sealed record SnapshotContent(long Revision, ulong AppliedIndex, long Key
 /// <summary>The first member of a cluster that was made of a snapshot.</summary>
 /// <param name="ClusterId">The new cluster.</param>
 /// <param name="MemberId">The member.</param>
-/// <param name="Content">What it begins with; the applied index is the restored folder's, one more than the snapshot's.</param>
+/// <param name="Content">
+/// What it begins with; the applied index is the restored directory's, one more than the snapshot's.
+/// </param>
 public sealed record RestoredMember(ulong ClusterId, ulong MemberId, SnapshotContent Content);
