@@ -33,6 +33,34 @@ public static class HarmonyDbHostingExtensions
     }
 
     /// <summary>
+    /// Adds Akka.NET's lease <c>akka.coordination.lease.harmony</c>, in a database of <see cref="WithHarmonyDb"/>. To
+    /// use it, give a <see cref="HarmonyLeaseOption"/> as the <c>LeaseImplementation</c> of a singleton, a shard region
+    /// or the split brain resolver.
+    /// </summary>
+    /// <param name="builder">The ActorSystem's builder.</param>
+    /// <param name="configure">Sets the options. Bad ones fail the host's start.</param>
+    /// <returns>The same builder.</returns>
+    public static AkkaConfigurationBuilder WithHarmonyLease(
+        this AkkaConfigurationBuilder builder, Action<HarmonyLeaseOption>? configure = null)
+    {
+        var option = new HarmonyLeaseOption();
+        configure?.Invoke(option);
+        return builder.WithHarmonyLease(option);
+    }
+
+    /// <inheritdoc cref="WithHarmonyLease(AkkaConfigurationBuilder, Action{HarmonyLeaseOption})" path="/summary"/>
+    /// <param name="builder">The ActorSystem's builder.</param>
+    /// <param name="option">The options. Bad ones fail the host's start.</param>
+    /// <returns>The same builder.</returns>
+    public static AkkaConfigurationBuilder WithHarmonyLease(this AkkaConfigurationBuilder builder, HarmonyLeaseOption option)
+    {
+        ArgumentNullException.ThrowIfNull(option);
+        option.Apply(builder);
+        return builder;
+    }
+
+
+    /// <summary>
     /// Calls Akka.Hosting's <c>AddAkka</c>, and registers the services of the databases that
     /// <see cref="WithHarmonyDb"/> adds. The compiler chooses this overload for a callback that returns its builder.
     /// </summary>

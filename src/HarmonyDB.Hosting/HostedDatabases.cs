@@ -1,9 +1,11 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Akka.Configuration;
 using Akka.DependencyInjection;
 using Akka.Hosting;
 using Akka.Hosting.Logging;
 using HarmonyDB.Configuration;
+using HarmonyDB.Coordination;
 using HarmonyDB.Node;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -23,6 +25,7 @@ internal sealed class HostedDatabases : Setup, IExtension
     private readonly List<(string? Name, string User)> _required = [];
     private readonly Lock _preparing = new();
     private bool _isPrepared;
+    private bool _hasLease;
 
     private HostedDatabases(AkkaConfigurationBuilder builder)
     {
@@ -81,6 +84,13 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <param name="user">The call that needs it.</param>
     public void Require(string? name, string user) => _required.Add((name, user));
 
+        /// <summary>Adds the lease's defaults. Its settings are checked at the start.</summary>
+    public void AddLease()
+    {
+        _hasLease = true;
+        _systemSettings.Append(HarmonyLease.DefaultHocon);
+    }
+
     private static string AddedTwice(string? name) =>
         $"The host adds {Describe(name)} twice. Remove one call of WithHarmonyDb or AddHarmonyDb, or give each "
         + "database its own HarmonyDbOptions.Name.";
@@ -118,11 +128,20 @@ internal sealed class HostedDatabases : Setup, IExtension
                 """));
         }
 
+        List<string> leaseProblems = [];
+        if (_hasLease)
+        {
+            Config section = system.Settings.Config.GetConfig(HarmonyLease.ConfigPath);
+            var lease = HarmonyLeaseSettings.From(section, $"{HarmonyLease.ConfigPath}.", leaseProblems);
+            Require(lease.Database, "WithHarmonyLease");
+        }
+
         DatabaseSetup[] setups = [.. Names.Select(name => DatabaseSetup.From(system, name))];
         bool hasOwnSystem = ServiceOf<HarmonyDbHostOptions>(system)?.Configuration is not null;
         IEnumerable<string> problems =
         [
             .. _problems,
+            .. leaseProblems,
             .. hasOwnSystem && Names.Contains(null) ? [AddedTwice(null)] : Array.Empty<string>(),
             .. from need in _required
                where !Names.Contains(need.Name)

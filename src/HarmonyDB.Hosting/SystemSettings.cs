@@ -35,6 +35,13 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
         }
     }
 
+    /// <summary>Adds defaults, and remembers them to find the settings that they hide.</summary>
+    public void Append(string hocon)
+    {
+        _added.Add(HarmonyConfig.Parse(hocon));
+        builder.AddHocon(_added[^1], HoconAddMode.Append);
+    }
+
     /// <summary>The settings of a running system that the databases cannot work with, each with its remedy.</summary>
     public IEnumerable<string> ConflictsOf(ExtendedActorSystem system, IReadOnlyList<DatabaseSetup> setups)
     {
@@ -126,11 +133,5 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
                 }
             }
         }
-    }
-
-    private void Append(string hocon)
-    {
-        _added.Add(HarmonyConfig.Parse(hocon));
-        builder.AddHocon(_added[^1], HoconAddMode.Append);
     }
 }
