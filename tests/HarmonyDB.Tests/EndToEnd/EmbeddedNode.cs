@@ -3,68 +3,32 @@ using Akka.Actor;
 using Akka.Configuration;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>A node in an ActorSystem of its own in this process, as an application embeds it: real threads, real disk, real remoting.</summary>
-internal sealed class EmbeddedNode
+/// <summary>A member of the test kit, with keys and values as text.</summary>
+internal sealed record EmbeddedNode(TestNode Node)
 {
-    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(20);
+    public string Name => Node.Name;
 
-    private EmbeddedNode(string name, ActorSystem system, HarmonyDb database)
-    {
-        Name = name;
-        System = system;
-        Database = database;
-    }
+    public ActorSystem System => Node.System;
 
-    public string Name { get; }
+    public HarmonyDb Database => (HarmonyDb)Node.Database;
 
-    public ActorSystem System { get; }
-
-    public HarmonyDb Database { get; }
-
-    /// <summary>Starts a node with what HarmonyDB's settings say of its remoting.</summary>
+    /// <summary>Starts a node outside any <see cref="TestCluster"/>, at its raft-address.</summary>
     /// <exception cref="Exception">What <see cref="HarmonyDb.Get"/> throws; the system has ended then.</exception>
     public static async Task<EmbeddedNode> StartAsync(Config config)
     {
         var settings = HarmonySettings.From(config);
-        int colon = settings.Self.RaftAddress.LastIndexOf(':');
-        Config remoting = ConfigurationFactory.ParseString($$"""
-            akka {
-              actor.provider = remote
-              loglevel = WARNING
-              stdout-loglevel = OFF
-              log-dead-letters = off
-              remote.retry-gate-closed-for = 200ms
-              remote.use-passive-connections = off
-              remote.dot-netty.tcp {
-                hostname = "{{settings.Self.RaftAddress[..colon]}}"
-                port = {{settings.Self.RaftAddress[(colon + 1)..]}}
-                maximum-frame-size = 2MiB
-
-                # For as long Akka.NET can wait for a system that has ended, and does not hear the next one at its address.
-                connection-timeout = 5s
-              }
-            }
-            """);
-        var system = ActorSystem.Create(settings.ActorSystemName, config.WithFallback(remoting).WithFallback(HarmonyConfig.Akka));
-        try
-        {
-            return new EmbeddedNode(settings.Name, system, HarmonyDb.Get(system));
-        }
-        catch
-        {
-            await system.Terminate().WaitAsync(StopLimit);
-            throw;
-        }
+        return new(await TestNode.StartAsync(settings.Name, settings.ActorSystemName, settings.Self.RaftAddress, config, new()));
     }
 
     /// <summary>Ends the ActorSystem, as its application would; the node goes with it.</summary>
     public async Task<NodeStopReason> StopAsync()
     {
-        await System.Terminate().WaitAsync(StopLimit);
-        return await Database.Completion.WaitAsync(StopLimit);
+        await Node.StopAsync();
+        return await Database.Completion;
     }
 
     /// <summary>Writes a snapshot to a new file.</summary>

@@ -1,0 +1,101 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Akka.Configuration;
+using HarmonyDB.Configuration;
+
+namespace HarmonyDB.Testing;
+
+/// <summary>The names, ports, directories and settings of a test cluster's nodes.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class ClusterLayout : IDisposable
+{
+    private readonly TestClusterOptions _options;
+    private readonly Config _given;
+    private readonly string[] _founders;
+    private readonly string[] _withoutData;
+    private readonly ConcurrentDictionary<string, int> _ports = new(StringComparer.Ordinal);
+    private readonly string _root;
+    private int _members;
+
+    public ClusterLayout(TestClusterOptions options)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.Members, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Members, 7);
+        ArgumentOutOfRangeException.ThrowIfNegative(options.NodesWithoutData);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.NodesWithoutData, 32);
+        if (options.Databases.Select(DatabaseSetup.ProblemOfName).FirstOrDefault(p => p is not null) is { } problem)
+        {
+            throw new ArgumentException(problem, nameof(options));
+        }
+
+        (_options, _given) = (options, HarmonyConfig.Parse(options.Hocon));
+        _founders = [.. Enumerable.Range(0, options.Members).Select(_ => ReserveMember())];
+        _withoutData = [.. Enumerable.Range(1, options.NodesWithoutData).Select(i => Reserve($"c{i}"))];
+        _root = Directory.CreateTempSubdirectory("harmony-test-").FullName;
+    }
+
+    /// <summary>The nodes that the cluster starts with.</summary>
+    public IEnumerable<string> InitialNodes => _founders.Concat(_withoutData);
+
+    /// <summary>Gives the next member a name and a port, and returns the name.</summary>
+    public string ReserveMember() => Reserve($"n{Interlocked.Increment(ref _members)}");
+
+    public int PortOf(string name) => _ports.TryGetValue(name, out int port) ? port : throw new ArgumentException(
+        $"The cluster has no node \"{name}\". Use one of {string.Join(", ", _ports.Keys.Order())}.", nameof(name));
+
+    public string AddressOf(string name) => $"127.0.0.1:{PortOf(name)}";
+
+    public string DirectoryOf(string name) => Path.Combine(_root, name);
+
+    /// <summary>A node's settings, except those of its remoting.</summary>
+    public Config ConfigOf(string name)
+    {
+        IEnumerable<string> databases = _options.Databases.Select(database =>
+            $"{DatabaseSetup.Databases}.{database} {SectionOf(name, DirectoryOf($"{name}-{database}"))}");
+        string cluster = !_options.UsesAkkaCluster ? "" : $$"""
+            akka.actor.provider = cluster
+            akka.cluster {
+              roles = [{{(_withoutData.Contains(name) ? "" : "harmony")}}]
+              split-brain-resolver { keep-majority.role = harmony, lease-majority.role = harmony }
+              gossip-interval = 100ms
+              leader-actions-interval = 100ms
+              periodic-tasks-initial-delay = 100ms
+              seed-node-timeout = 1s
+              retry-unsuccessful-join-after = 1s
+            }
+            """;
+        return _given.WithFallback(HarmonyConfig.Parse(
+            string.Join('\n', [$"harmony {SectionOf(name, DirectoryOf(name))}", cluster, .. databases])));
+    }
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    private string Reserve(string name)
+    {
+        _ports[name] = FreePorts.Take(1)[0];
+        return name;
+    }
+
+    // Elections are slow enough for a busy machine.
+    private string SectionOf(string name, string directory)
+    {
+        bool joins = !InitialNodes.Contains(name);
+        IEnumerable<string> members = (joins ? _founders.Append(name) : _founders)
+            .Select(member => $$"""{ name = {{member}}, raft-address = "{{AddressOf(member)}}" }""");
+        return $$"""
+            {
+              name = "{{(_withoutData.Contains(name) ? "" : name)}}"
+              data-dir = {{JsonSerializer.Serialize(directory)}}
+              cluster {
+                actor-system = {{JsonSerializer.Serialize(_options.SystemName)}}
+                birth-probe-interval = 50ms
+                join = {{(joins ? "on" : "off")}}
+                members = [{{string.Join(", ", members)}}]
+              }
+              raft { election-timeout-min = 500ms, election-timeout-max = 1s }
+              log.segment-bytes = 4MiB
+              limits.request-timeout = 30s
+            }
+            """;
+    }
+}

@@ -1,0 +1,305 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Akka.Actor;
+using Akka.Cluster;
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+
+namespace HarmonyDB.Testing;
+
+/// <summary>
+/// A cluster inside a test. Each node has an ActorSystem of its own, a free loopback port and a temporary data
+/// directory. Disposing the cluster ends the nodes and deletes their data.
+/// </summary>
+/// <remarks>
+/// Thread-safe, except for two operations on the same node at once. A method that is given an unknown name throws
+/// <see cref="ArgumentException"/>. One that waits throws <see cref="TimeoutException"/> after
+/// <see cref="TestClusterOptions.Timeout"/>.
+/// </remarks>
+public sealed class TestCluster : IAsyncDisposable
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
+
+    private readonly TestClusterOptions _options;
+    private readonly TestNetwork _network = new();
+    private readonly ConcurrentDictionary<string, TestNode> _nodes = new(StringComparer.Ordinal);
+    private int _isDisposed;
+
+    internal TestCluster(TestClusterOptions options) => (_options, Layout) = (options, new ClusterLayout(options));
+
+    /// <summary>The nodes that the test has not stopped or crashed, ordered by name.</summary>
+    public IReadOnlyList<TestNode> Nodes => [.. _nodes.Values.OrderBy(node => node.Name, StringComparer.Ordinal)];
+
+    /// <summary>Those of <see cref="Nodes"/> that hold data.</summary>
+    public IReadOnlyList<TestNode> Members => [.. Nodes.Where(node => node.Database is HarmonyDb)];
+
+    internal ClusterLayout Layout { get; }
+
+    /// <summary>One of <see cref="Nodes"/>.</summary>
+    /// <exception cref="InvalidOperationException">The node is stopped.</exception>
+    public TestNode this[string name] => _nodes.GetValueOrDefault(name) ?? throw new InvalidOperationException(
+        $"The node {name} at {Layout.AddressOf(name)} is stopped. Start it with {nameof(StartNodeAsync)}.");
+
+    /// <summary>Starts a cluster, and waits until it has a leader and, in an Akka.Cluster, all nodes are up.</summary>
+    /// <param name="options">Null for three members.</param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
+    /// <exception cref="ConfigurationProblemException">Settings are wrong. Nothing is left running.</exception>
+    public static async Task<TestCluster> StartAsync(TestClusterOptions? options = null)
+    {
+        var cluster = new TestCluster(options ?? new TestClusterOptions());
+        try
+        {
+            await cluster.StartAllAsync().ConfigureAwait(false);
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>The data directory of a member's unnamed database. Delete it to simulate the loss of a disk.</summary>
+    public string DataDirectoryOf(string name)
+    {
+        _ = Layout.PortOf(name);
+        return Layout.DirectoryOf(name);
+    }
+
+    /// <summary>
+    /// Splits the network, replacing any earlier partition. The nodes of a group reach only each other, and so do the
+    /// nodes that no group lists. All that Akka.Remote carries is dropped, the application's messages too.
+    /// </summary>
+    /// <param name="groups">Names of nodes. A node stays on its side when it restarts.</param>
+    /// <exception cref="ArgumentException">A node is listed twice.</exception>
+    public void Partition(params IReadOnlyList<string>[] groups)
+    {
+        ArgumentNullException.ThrowIfNull(groups);
+        if (groups.SelectMany(group => group).CountBy(name => name).FirstOrDefault(n => n.Value > 1).Key is { } twice)
+        {
+            throw new ArgumentException($"The node {twice} is listed twice. Put it into one group.", nameof(groups));
+        }
+
+        _network.Partition(groups.Select(group => group.Select(Layout.PortOf)));
+    }
+
+    /// <summary>Cuts one node off from all others, replacing any earlier partition.</summary>
+    public void Isolate(string name) => Partition([name]);
+
+    /// <summary>Ends the partition.</summary>
+    public void Heal() => Partition();
+
+    /// <summary>Starts a node that was stopped or crashed, at its address and with its data. It catches up later.</summary>
+    /// <param name="name">The node.</param>
+    /// <param name="hocon">Settings of this incarnation alone.</param>
+    /// <exception cref="InvalidOperationException">The node is running.</exception>
+    /// <inheritdoc cref="HarmonyDb.Get" path="/exception"/>
+    public async Task<TestNode> StartNodeAsync(string name, string hocon = "")
+    {
+        ObjectDisposedException.ThrowIf(_isDisposed != 0, this);
+        if (_nodes.TryGetValue(name, out TestNode? old))
+        {
+            await (old.IsRunning
+                ? throw new InvalidOperationException($"The node {name} is running. Stop or crash it first.")
+                : StopAsync(name)).ConfigureAwait(false);
+        }
+
+        _network.SetCrashed(Layout.PortOf(name), false);
+        Address[] seeds = [.. Nodes.Where(other => other.IsRunning).Select(other => other.Address)];
+        TestNode node = _nodes[name] = await TestNode.StartAsync(
+            name,
+            _options.SystemName,
+            Layout.AddressOf(name),
+            HarmonyConfig.Parse(hocon).WithFallback(Layout.ConfigOf(name)),
+            _network).ConfigureAwait(false);
+        try
+        {
+            foreach (string database in _options.Databases)
+            {
+                _ = HarmonyDb.Connect(node.System, database);
+            }
+
+            if (_options.UsesAkkaCluster)
+            {
+                Cluster.Get(node.System).JoinSeedNodes(seeds is [] ? [node.Address] : seeds);
+            }
+
+            _options.NodeStarted?.Invoke(node);
+            return node;
+        }
+        catch
+        {
+            await CrashAsync(name).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Stops a node gracefully: its coordinated shutdown runs, and a leader transfers leadership first.</summary>
+    /// <inheritdoc cref="this[string]" path="/exception"/>
+    public Task StopAsync(string name) => Remove(name).StopAsync();
+
+    /// <summary>
+    /// Ends a node as <c>kill -9</c> would: peers are not notified, no coordinated shutdown runs, and the next start
+    /// recovers from the log.
+    /// </summary>
+    /// <inheritdoc cref="this[string]" path="/exception"/>
+    public Task CrashAsync(string name)
+    {
+        TestNode node = Remove(name);
+        _network.SetCrashed(Layout.PortOf(name), true);
+        return node.CrashAsync();
+    }
+
+    /// <summary>Stops a node gracefully, unless it is stopped or crashed already, and starts it again.</summary>
+    /// <returns>The new incarnation.</returns>
+    public async Task<TestNode> RestartAsync(string name)
+    {
+        await (_nodes.ContainsKey(name) ? StopAsync(name) : Task.CompletedTask).ConfigureAwait(false);
+        return await StartNodeAsync(name).ConfigureAwait(false);
+    }
+
+    /// <summary>Adds a member to all databases and starts it. It votes once it has caught up.</summary>
+    /// <exception cref="HarmonyException">The cluster rejected the change, or has no quorum.</exception>
+    public async Task<TestNode> AddMemberAsync()
+    {
+        string name = Layout.ReserveMember();
+        TestNode leader = await LeaderAsync().ConfigureAwait(false);
+        foreach (string? database in _options.Databases.Prepend<string?>(null))
+        {
+            await HarmonyDb.Connect(leader.System, database)
+                .AddMemberAsync(new AddMemberRequest(Layout.AddressOf(name))).ConfigureAwait(false);
+        }
+
+        return await StartNodeAsync(name).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Waits until all running members follow one leader, and returns it. In a partition only the side that has a
+    /// quorum counts.
+    /// </summary>
+    /// <param name="database">The database's name; null for the unnamed one.</param>
+    public async Task<TestNode> LeaderAsync(string? database = null)
+    {
+        TestNode? leader = null;
+        await UntilAsync("the members follow one leader", async () =>
+        {
+            (TestNode Node, NodeStatus Status)[] all = await StatusesAsync(database).ConfigureAwait(false);
+            leader = (
+                from candidate in all
+                where candidate.Status.Role == "Leader"
+                let side = all.Where(other => Connects(candidate.Node, other.Node)).Select(m => m.Status).ToList()
+                let voters = candidate.Status.Members.Where(member => !member.IsLearner).Select(m => m.Id).ToList()
+                where side.All(status => status.Leader == candidate.Status.Header.MemberId)
+                    && 2 * side.Count(status => voters.Contains(status.Header.MemberId)) > voters.Count
+                select candidate.Node).FirstOrDefault();
+            return leader is not null;
+        }).ConfigureAwait(false);
+        return leader!;
+    }
+
+    /// <summary>Transfers leadership of the unnamed database, and retries a transfer that timed out.</summary>
+    /// <param name="memberId">The voter that is to lead; 0 for any other.</param>
+    /// <returns>The former leader.</returns>
+    /// <exception cref="MembershipException">That member cannot lead.</exception>
+    public async Task<TestNode> MoveLeaderAsync(ulong memberId = 0)
+    {
+        TestNode? leader = null;
+        await UntilAsync("leadership is transferred", async () =>
+        {
+            leader = await LeaderAsync().ConfigureAwait(false);
+            try
+            {
+                await leader.Database.MoveLeaderAsync(memberId).ConfigureAwait(false);
+                return true;
+            }
+            catch (HarmonyException e) when (e is OutcomeUnknownException
+                or MembershipException { Reason: MembershipRefusal.TransferTimedOut or MembershipRefusal.NotLeader })
+            {
+                return false;
+            }
+        }).ConfigureAwait(false);
+        return leader!;
+    }
+
+    /// <summary>Waits until all running members have applied the same log, and serve serializable reads of it.</summary>
+    /// <param name="database">The database's name; null for the unnamed one.</param>
+    public Task ConvergeAsync(string? database = null) => UntilAsync("all members have applied the same log", async () =>
+    {
+        (TestNode Node, NodeStatus Status)[] all = await StatusesAsync(database).ConfigureAwait(false);
+        if (!all.All(m => m.Status.AppliedIndex == all[0].Status.AppliedIndex && m.Status.AppliedIndex == m.Status.RaftIndex))
+        {
+            return false;
+        }
+
+        // A member that has just joined rejects reads until it knows how far the others are.
+        await Task.WhenAll(all.Select(m => HarmonyDb.Connect(m.Node.System, database)
+            .GetAsync(new byte[1], ReadConsistency.Serializable))).ConfigureAwait(false);
+        return true;
+    });
+
+    /// <summary>Ends all nodes and deletes their data.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
+        {
+            // Leaving an Akka.Cluster that is partitioned, or lacks a node, would wait for several timeouts.
+            await Task.WhenAll(Nodes.Select(node => _options.UsesAkkaCluster ? CrashAsync(node.Name) : StopAsync(node.Name)))
+                .ConfigureAwait(false);
+            Layout.Dispose();
+        }
+    }
+
+    internal async Task StartAllAsync()
+    {
+        foreach (string name in Layout.InitialNodes)
+        {
+            await StartNodeAsync(name).ConfigureAwait(false);
+        }
+
+        foreach (string? database in _options.Databases.Prepend<string?>(null))
+        {
+            await LeaderAsync(database).ConfigureAwait(false);
+        }
+
+        await UntilAsync("all nodes are up in Akka.Cluster", () => Task.FromResult(!_options.UsesAkkaCluster || Nodes.All(
+            node => Cluster.Get(node.System).State.Members.Count(m => m.Status == MemberStatus.Up) == _nodes.Count)))
+            .ConfigureAwait(false);
+    }
+
+    private TestNode Remove(string name)
+    {
+        TestNode node = this[name];
+        _nodes.TryRemove(name, out _);
+        return node;
+    }
+
+    private bool Connects(TestNode first, TestNode second) =>
+        _network.Connects(Layout.PortOf(first.Name), Layout.PortOf(second.Name));
+
+    private Task<(TestNode, NodeStatus)[]> StatusesAsync(string? database) => Task.WhenAll(Members
+        .Where(node => node.IsRunning)
+        .Select(async node => (node, await HarmonyDb.Connect(node.System, database).StatusAsync().ConfigureAwait(false))));
+
+    private async Task UntilAsync(string what, Func<Task<bool>> condition)
+    {
+        for (var waited = Stopwatch.StartNew(); waited.Elapsed < _options.Timeout;)
+        {
+            try
+            {
+                if (await condition().ConfigureAwait(false))
+                {
+                    return;
+                }
+            }
+            catch (RequestTimeoutException)
+            {
+                // A member is rebuilding its store, or catching up.
+            }
+
+            await Task.Delay(PollInterval).ConfigureAwait(false);
+        }
+
+        throw new TimeoutException($"Timed out after {_options.Timeout.TotalSeconds} s of waiting until {what}. "
+            + $"Running nodes: {string.Join(", ", Nodes.Where(node => node.IsRunning))}.");
+    }
+}

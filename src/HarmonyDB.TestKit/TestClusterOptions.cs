@@ -1,0 +1,35 @@
+namespace HarmonyDB.Testing;
+
+/// <summary>What a <see cref="TestCluster"/> consists of.</summary>
+public sealed record TestClusterOptions
+{
+    /// <summary>How many nodes hold data and vote, 1 to 7. They are named n1, n2 and so on. Default: 3.</summary>
+    public int Members { get; init; } = 3;
+
+    /// <summary>How many nodes hold no data, 0 to 32. They are named c1, c2 and so on. Default: 0.</summary>
+    public int NodesWithoutData { get; init; }
+
+    /// <summary>
+    /// Whether the nodes also form an Akka.Cluster, in which the members have the role <c>harmony</c>. Its split brain
+    /// resolver has Akka.NET's defaults. Default: false, for Akka.Remote alone.
+    /// </summary>
+    public bool UsesAkkaCluster { get; init; }
+
+    /// <summary>The name of the ActorSystems. Default: <c>harmony</c>.</summary>
+    public string SystemName { get; init; } = "harmony";
+
+    /// <summary>Named databases, which every node has beside the unnamed one. Default: none.</summary>
+    public IReadOnlyList<string> Databases { get; init; } = [];
+
+    /// <summary>Settings of all nodes, as HOCON. They take precedence over the kit's.</summary>
+    public string Hocon { get; init; } = "";
+
+    /// <summary>
+    /// Called after each start and restart of a node: the place to start the application's actors. If it throws, the
+    /// node is stopped and the start fails.
+    /// </summary>
+    public Action<TestNode>? NodeStarted { get; init; }
+
+    /// <summary>How long the cluster's methods wait for a condition. Default: 50 s.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(50);
+}

@@ -1,0 +1,27 @@
+using System.Collections.Concurrent;
+using Akka.Actor.Setup;
+
+namespace HarmonyDB.Testing;
+
+/// <summary>Says which nodes, identified by their ports, reach each other.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed class TestNetwork : Setup
+{
+    private readonly ConcurrentDictionary<int, bool> _crashed = new();
+    private volatile Dictionary<int, int> _sides = [];
+
+    /// <summary>Replaces the partition. The ports that no group lists are on one more side.</summary>
+    public void Partition(IEnumerable<IEnumerable<int>> groups) =>
+        _sides = groups.SelectMany((group, index) => group.Select(port => (port, index + 1))).ToDictionary();
+
+    /// <summary>Cuts a port off whatever the partition is, or ends that.</summary>
+    public void SetCrashed(int port, bool isCrashed) => _crashed[port] = isCrashed;
+
+    /// <summary>Whether frames pass between two ports.</summary>
+    public bool Connects(int first, int second)
+    {
+        Dictionary<int, int> sides = _sides;
+        return sides.GetValueOrDefault(first) == sides.GetValueOrDefault(second)
+            && !_crashed.GetValueOrDefault(first) && !_crashed.GetValueOrDefault(second);
+    }
+}
