@@ -16,7 +16,7 @@ namespace HarmonyDB.Server.Client;
 /// the next if that one is unavailable. A write fails over only if it is certain that nothing was written. Each node is
 /// tried once, and again for as long as one reports no leader, all within one deadline.
 /// </remarks>
-public sealed class EtcdClient : IDisposable
+public sealed partial class EtcdClient : IDisposable
 {
     // For what reads or moves all that a node has.
     private static readonly TimeSpan MaintenanceTimeout = TimeSpan.FromDays(1);
@@ -48,7 +48,10 @@ public sealed class EtcdClient : IDisposable
         _timeout = options.RequestTimeout;
         _http = new HttpClient(handler ?? CreateHandler(options)) { Timeout = Timeout.InfiniteTimeSpan };
         _http.DefaultRequestHeaders.Add(EtcdMethods.FailFastHeader, "true");
-        _transport = new GrpcTransport(_http, options.MaxResponseBytes, _disposed.Token);
+        _transport = new GrpcTransport(_http, options.MaxResponseBytes, _disposed.Token)
+        {
+            Login = options.Credentials is { } credentials ? new LoginSession(credentials) : null,
+        };
         _watches = new WatchCaller(_transport, Endpoints, options.RequestTimeout);
     }
 

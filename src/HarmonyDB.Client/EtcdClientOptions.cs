@@ -9,6 +9,12 @@ public sealed record EtcdClientOptions
     /// <summary>Whom to trust, and what to show, where an endpoint has TLS; null for what this machine trusts and no certificate. Default: null.</summary>
     public TlsClientOptions? Tls { get; init; }
 
+    /// <summary>
+    /// The user to log in as; null, the default, for none. The client logs in before its first call, and again when its
+    /// token is rejected; it then repeats the call. While authentication is disabled it works without a token.
+    /// </summary>
+    public UserCredentials? Credentials { get; init; }
+
     /// <summary>How long a call may take in all, failover included; those that read or move all that a node has may take a day. Over 0 and up to 1 day. Default: 5 s.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(5);
 

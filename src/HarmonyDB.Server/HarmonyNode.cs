@@ -7,6 +7,7 @@ using HarmonyDB.Configuration;
 using HarmonyDB.Remoting;
 using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Metrics;
+using HarmonyDB.Server.Services;
 
 namespace HarmonyDB.Server;
 
@@ -59,6 +60,11 @@ public sealed class HarmonyNode : IAsyncDisposable
         if (settings.Server.Tls is { } tls)
         {
             ServerCertificates.Check(tls);
+        }
+
+        if (settings.Server.Auth.Jwt is { } jwt)
+        {
+            _ = JwtKeys.Load(jwt);
         }
 
         await LocalHostName.ResolveAsync(listen.Host, settings.ResolveTimeout, Warn, cancellationToken)

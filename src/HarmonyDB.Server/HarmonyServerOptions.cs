@@ -34,6 +34,9 @@ public sealed record HarmonyServerOptions
     /// </summary>
     public IReadOnlyList<string> ConsoleHosts { get; init; } = [];
 
+    /// <summary>Tokens and password hashes. Default: simple tokens of 5 min, bcrypt cost 10.</summary>
+    public ServerAuthSettings Auth { get; init; } = new();
+
     /// <summary>Largest request in bytes, 1 KiB to 16 MiB; the same as the database's own limit. Default: 1.5 MiB.</summary>
     public int MaxRequestBytes { get; init; } = 1536 * 1024;
 
@@ -136,6 +139,7 @@ public sealed record HarmonyServerOptions
             Tls = settings.Server.Tls,
             ServesConsole = settings.Server.ServesConsole,
             ConsoleHosts = settings.Server.ConsoleHosts,
+            Auth = settings.Server.Auth,
             MaxConnections = settings.Server.ConnectionsMaximum,
             MaxStreamsPerConnection = settings.Server.StreamsPerConnectionMaximum,
             MaxUnpacedCalls = settings.Server.UnpacedCallsMaximum,
@@ -159,6 +163,11 @@ public sealed record HarmonyServerOptions
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(Host);
         ThrowUnless(Port is >= 0 and <= 65535, nameof(Port), "0 to 65535");
+        ThrowUnless(Auth.BcryptCost is >= 4 and <= 31, nameof(Auth.BcryptCost), "4 to 31");
+        ThrowUnless(
+            IsWithin(Auth.TokenTimeToLive, TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
+            nameof(Auth.TokenTimeToLive),
+            "1 s to 365 days");
         ThrowUnless(MaxRequestBytes is >= 1024 and <= 16 * 1024 * 1024, nameof(MaxRequestBytes), "1 KiB to 16 MiB");
         ThrowUnless(MaxPendingRequests is >= 1 and <= 1_000_000, nameof(MaxPendingRequests), "1 to 1,000,000");
         ThrowUnless(MaxPendingBytes is >= 1L << 20 and <= 16L << 30, nameof(MaxPendingBytes), "1 MiB to 16 GiB");

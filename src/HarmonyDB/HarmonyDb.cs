@@ -82,6 +82,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// </summary>
     public ILoggerFactory LoggerFactory => _node.Loggers;
 
+    /// <inheritdoc/>
+    bool IMemberDatabase.IsAuthEnabled => _node.ServingIncarnation.Files.Keyspace.VisibleAuth.IsEnabled;
+
     /// <summary>Users, roles and logins.</summary>
     internal NodeAuth Auth => _node.Auth;
 

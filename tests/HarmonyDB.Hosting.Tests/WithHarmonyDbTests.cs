@@ -117,6 +117,38 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     }
 
     [Fact(Timeout = Timeout)]
+    public async Task AuthEnabled_NodeWithoutDataServesNoNetworkClient_AndItsOwnCodeStaysTrusted()
+    {
+        IReadOnlyList<int> ports = FreePorts.Take(4);
+        string Url(int node) => $"http://127.0.0.1:{ports[2 + node]}";
+        IHost[] nodes = await Task.WhenAll(Enumerable.Range(0, 2).Select(node => _hosts.StartAsync(akka => akka
+            .WithRemoting("127.0.0.1", ports[node])
+            .WithHarmonyDb(_hosts.In($"{node}", db => db.Members = [$"127.0.0.1:{ports[0]}"]))
+            .WithEtcdApi(Url(node)))));
+        await Database(nodes[1]).PutAsync(Key, Key);
+        using var http = new HttpClient();
+        async Task<string> PostAsync(int node, string path, string body)
+        {
+            using var content = new StringContent(body);
+            using HttpResponseMessage response = await http.PostAsync(new Uri($"{Url(node)}/v3/{path}"), content);
+            return await response.Content.ReadAsStringAsync();
+        }
+
+        Assert.Contains("kvs", await PostAsync(1, "kv/range", """{"key":"aw=="}"""), StringComparison.Ordinal);
+        await PostAsync(0, "auth/user/add", """{"name":"root","options":{"no_password":true}}""");
+        await PostAsync(0, "auth/user/grant", """{"user":"root","role":"root"}""");
+        await PostAsync(0, "auth/enable", "{}");
+
+        await Poll.UntilAsync("the node without data rejects clients", async () =>
+            (await PostAsync(1, "kv/range", """{"key":"aw=="}""")).Contains("connect to a member", StringComparison.Ordinal));
+        foreach (IHost host in nodes)
+        {
+            await Database(host).PutAsync(Key, Key);
+            Assert.NotNull(await Database(host).GetAsync(Key));
+        }
+    }
+
+    [Fact(Timeout = Timeout)]
     public async Task BadSettings_FailTheHostWithOneError_BeforeAnyActorOrFile()
     {
         int port = FreePorts.Take(1)[0];

@@ -114,7 +114,6 @@ public sealed class GrpcWireTests : ServerFixture
 
     [Theory]
     [InlineData("/etcdserverpb.KV/Nonsense", "unknown method Nonsense for service etcdserverpb.KV")]
-    [InlineData("/etcdserverpb.Auth/AuthEnable", "unknown method AuthEnable for service etcdserverpb.Auth")]
     [InlineData("/health", "unknown service health")]
     [InlineData("/", "unknown service ")]
     public async Task UnknownPath_IsUnimplemented(string path, string message)

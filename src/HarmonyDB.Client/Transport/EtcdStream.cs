@@ -11,10 +11,20 @@ internal sealed class EtcdStream<TRequest, TResponse>(
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>
 {
+    private TRequest? _first;
+    private int _retriesLeft = LoginSession.MaxRetries;
+
+    /// <summary>Makes the client log in again before its next call; null if it has no credentials.</summary>
+    public Action? RejectLogin { get; init; }
+
+    /// <summary>Begins the call again, if its only request is rejected for its login; null if it cannot.</summary>
+    public Func<CancellationToken, Task<AsyncDuplexStreamingCall<OutgoingMessage, TResponse>>>? Reopen { get; init; }
+
     /// <summary>Sends the first message, if there is one, and waits for the response headers.</summary>
     /// <exception cref="EtcdException">The node could not be reached.</exception>
     public async Task StartAsync(TRequest? first, bool goesOn)
     {
+        _first = first;
         if (first is not null)
         {
             // If this fails, the headers or the first read give the reason.
@@ -57,7 +67,19 @@ internal sealed class EtcdStream<TRequest, TResponse>(
         try
         {
             var responses = call.ResponseStream;
-            return await responses.MoveNext(cancellationToken).ConfigureAwait(false) ? responses.Current : null;
+            var hasNext = await responses.MoveNext(cancellationToken).ConfigureAwait(false);
+            (_first, _retriesLeft) = (null, 0);
+            return hasNext ? responses.Current : null;
+        }
+        catch (RpcException exception)
+            when (Reopen is not null && _retriesLeft > 0 && EtcdErrors.AsksForLogin(exception.Status.Detail))
+        {
+            _retriesLeft--;
+            RejectLogin?.Invoke();
+            call.Dispose();
+            call = await Reopen(cancellationToken).ConfigureAwait(false);
+            await StartAsync(_first, goesOn: false).WaitAsync(cancellationToken).ConfigureAwait(false);
+            return await ReadAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (RpcException exception)
         {

@@ -6,7 +6,9 @@ using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Client;
 
-/// <summary>Makes single calls to single nodes with Grpc.Net.Client. It never retries.</summary>
+/// <summary>
+/// Makes single calls to single nodes with Grpc.Net.Client. It repeats only a call that was rejected for its login.
+/// </summary>
 /// <param name="http">Owns the connections; the channels own nothing.</param>
 /// <param name="maxResponseBytes">The size limit of a response message.</param>
 /// <param name="disposed">Canceled when the client is disposed.</param>
@@ -18,6 +20,9 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
     private static readonly ConcurrentDictionary<string, IMethod> Methods = new();
 
     private readonly ConcurrentDictionary<Uri, CallInvoker> _channels = new();
+
+    /// <summary>Supplies the token of each call; null for none.</summary>
+    public LoginSession? Login { get; init; }
 
     /// <summary>Makes a unary call.</summary>
     /// <param name="endpoint">The node.</param>
@@ -40,22 +45,32 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         where TResponse : class, IMessage<TResponse>
     {
         ObjectDisposedException.ThrowIf(disposed.IsCancellationRequested, typeof(EtcdClient));
-        var outgoing = new OutgoingMessage(request);
+        var login = path == EtcdMethods.Authenticate ? null : Login;
+        for (var retries = 0; ; retries++)
+        {
+            var ticket = login is null ? null : await login.GetAsync(this, endpoint, deadline).ConfigureAwait(false);
+            var outgoing = new OutgoingMessage(request);
 
-        // The library needs a wall-clock time for the grpc-timeout header. The token is monotonic.
-        var options = new CallOptions(Headers(needsLeader), DateTime.UtcNow + deadline.Remaining, deadline.Token);
-        try
-        {
-            using var call = Channel(endpoint)
-                .AsyncUnaryCall(Method(MethodType.Unary, path, parser), null, options, outgoing);
-            return await call.ResponseAsync.ConfigureAwait(false);
-        }
-        catch (RpcException exception)
-        {
-            var isSent = !outgoing.TryWithdraw();
-            deadline.ThrowIfCancelledByCaller();
-            throw CallFailure.Of(exception, deadline.IsOver, disposed.IsCancellationRequested)
-                .ToException(endpoint, isSentWrite: isWrite && isSent);
+            // The library needs a wall-clock time for the grpc-timeout header. The token is monotonic.
+            var options = new CallOptions(Headers(needsLeader, ticket), DateTime.UtcNow + deadline.Remaining, deadline.Token);
+            try
+            {
+                using var call = Channel(endpoint)
+                    .AsyncUnaryCall(Method(MethodType.Unary, path, parser), null, options, outgoing);
+                return await call.ResponseAsync.ConfigureAwait(false);
+            }
+            catch (RpcException exception)
+                when (login is not null && retries < LoginSession.MaxRetries && EtcdErrors.AsksForLogin(exception.Status.Detail))
+            {
+                login.Reject(ticket);
+            }
+            catch (RpcException exception)
+            {
+                var isSent = !outgoing.TryWithdraw();
+                deadline.ThrowIfCancelledByCaller();
+                throw CallFailure.Of(exception, deadline.IsOver, disposed.IsCancellationRequested)
+                    .ToException(endpoint, isSentWrite: isWrite && isSent);
+            }
         }
     }
 
@@ -83,9 +98,19 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         where TResponse : class, IMessage<TResponse>
     {
         var method = Method(MethodType.DuplexStreaming, path, parser);
-        var call = Channel(endpoint)
-            .AsyncDuplexStreamingCall(method, null, new CallOptions(Headers(needsLeader), null, disposed));
-        var stream = new EtcdStream<TRequest, TResponse>(endpoint, call, disposed);
+        LoginSession.Ticket? ticket = null;
+        if (goesOn && path != EtcdMethods.Watch && Login is not null)
+        {
+            // The caller's further messages cannot be sent again, so the token must not have expired.
+            Login.Reject(await TicketAsync(cancellationToken).ConfigureAwait(false));
+        }
+
+        var call = await BeginAsync(cancellationToken).ConfigureAwait(false);
+        var stream = new EtcdStream<TRequest, TResponse>(endpoint, call, disposed)
+        {
+            RejectLogin = Login is null ? null : () => Login.Reject(ticket),
+            Reopen = Login is null || goesOn ? null : BeginAsync,
+        };
         try
         {
             await stream.StartAsync(request, goesOn).WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
@@ -102,6 +127,19 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             stream.Dispose();
             throw;
         }
+
+        async Task<LoginSession.Ticket> TicketAsync(CancellationToken token)
+        {
+            using var deadline = new CallDeadline(timeout, token);
+            return await Login!.GetAsync(this, endpoint, deadline).ConfigureAwait(false);
+        }
+
+        async Task<AsyncDuplexStreamingCall<OutgoingMessage, TResponse>> BeginAsync(CancellationToken token)
+        {
+            ticket = Login is null ? null : await TicketAsync(token).ConfigureAwait(false);
+            var options = new CallOptions(Headers(needsLeader, ticket), null, disposed);
+            return Channel(endpoint).AsyncDuplexStreamingCall(method, null, options);
+        }
     }
 
     /// <summary>Waits before a retry. Disposing the client ends the wait, and the retry then reports that.</summary>
@@ -112,7 +150,12 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    private static Metadata? Headers(bool needsLeader) => needsLeader ? RequireLeader : null;
+    private static Metadata? Headers(bool needsLeader, LoginSession.Ticket? ticket) => ticket?.Token switch
+    {
+        null => needsLeader ? RequireLeader : null,
+        var token when needsLeader => [RequireLeader[0], new Metadata.Entry(EtcdMethods.TokenHeader, token)],
+        var token => [new Metadata.Entry(EtcdMethods.TokenHeader, token)],
+    };
 
     // Channels cache data for each method object, so there must be only one for a path.
     private static Method<OutgoingMessage, TResponse> Method<TResponse>(

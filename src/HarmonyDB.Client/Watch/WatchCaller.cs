@@ -32,6 +32,7 @@ internal sealed class WatchCaller
         var beginning = new Beginning(_endpoints.Count, _timeout);
         var isCreated = false;
         var failures = 0;
+        var logins = 0;
         var cluster = 0UL;
         using var asked = new ProgressRequests(progress);
         while (true)
@@ -50,7 +51,8 @@ internal sealed class WatchCaller
                         response = await stream.ReadAsync(cancellationToken)
                             ?? throw new EtcdException(GrpcStatusCode.Unavailable, "the node ended the watch", endpoint, mayHaveHappened: false);
                     }
-                    catch (EtcdException exception) when (exception.StatusCode is GrpcStatusCode.Unavailable or GrpcStatusCode.Internal or GrpcStatusCode.Unknown
+                    catch (EtcdException exception) when (exception.StatusCode
+                        is GrpcStatusCode.Unavailable or GrpcStatusCode.Internal or GrpcStatusCode.Unknown or GrpcStatusCode.DeadlineExceeded
                         ? isCreated || beginning.GoesOnAfter(exception)
                         : isCreated && exception.IsOverloaded)
                     {
@@ -58,6 +60,16 @@ internal sealed class WatchCaller
                     }
 
                     ThrowIfAnother(ref cluster, response.Header, endpoint);
+                    if (response.Canceled && EtcdErrors.AsksForLogin(response.CancelReason)
+                        && stream.RejectLogin is { } rejectLogin && logins++ < LoginSession.MaxRetries)
+                    {
+                        rejectLogin();
+                        stream.Dispose();
+                        (stream, whole) = (null, null);
+                        continue;
+                    }
+
+                    logins = 0;
 
                     // Events of a revision that came in part are not given on before the rest is there: after a break they would come again.
                     whole = Join(whole, response);

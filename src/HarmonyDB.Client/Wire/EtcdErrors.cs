@@ -58,6 +58,42 @@ internal static class EtcdErrors
         _ => new(GrpcStatusCode.OutOfRange, "etcdserver: too large lease TTL"),
     };
 
+    /// <summary>For a failed login, a missing permission, or a rejected change of users or roles.</summary>
+    public static GrpcStatus ToStatus(AuthRefusal reason) => reason switch
+    {
+        AuthRefusal.UserNameEmpty => Invalid("user name is empty"),
+        AuthRefusal.InvalidToken => new(GrpcStatusCode.Unauthenticated, "etcdserver: invalid auth token"),
+        AuthRefusal.OldRevision => Invalid("revision of auth store is old"),
+        AuthRefusal.AuthenticationFailed => Invalid("authentication failed, invalid user ID or password"),
+        AuthRefusal.NoPasswordUser =>
+            new(GrpcStatusCode.Unknown, "auth: authentication failed, password was given for no password user"),
+        AuthRefusal.NotEnabled => AuthNotEnabled,
+        AuthRefusal.RootUserMissing => Unmet("root user does not exist"),
+        AuthRefusal.RootRoleMissing => Unmet("root user does not have root role"),
+        AuthRefusal.UserExists => Unmet("user name already exists"),
+        AuthRefusal.UserNotFound => Unmet("user name not found"),
+        AuthRefusal.RoleExists => Unmet("role name already exists"),
+        AuthRefusal.RoleNotFound => Unmet("role name not found"),
+        AuthRefusal.RoleNameEmpty => Invalid("role name is empty"),
+        AuthRefusal.RoleNotGranted => Unmet("role is not granted to the user"),
+        AuthRefusal.PermissionNotGranted => Unmet("permission is not granted to the role"),
+        AuthRefusal.PermissionNotGiven => Invalid("permission not given"),
+        AuthRefusal.InvalidManagement => Invalid("invalid auth management"),
+        AuthRefusal.TooLarge => new(
+            GrpcStatusCode.FailedPrecondition,
+            "harmonydb: a user or role may take 1 MiB, and all of them 32 MiB; delete some, or grant prefixes"),
+        _ => new(GrpcStatusCode.PermissionDenied, "etcdserver: permission denied"),
+    };
+
+    /// <summary>The <c>cancel_reason</c> of a watch that is denied: the status as Go prints it.</summary>
+    public static string CancelReasonOf(AuthRefusal reason) =>
+        $"rpc error: code = {ToStatus(reason).Code} desc = {ToStatus(reason).Message}";
+
+    /// <summary>Whether an error text or a cancel reason says that nothing was done, and a new login may help.</summary>
+    public static bool AsksForLogin(string text) => Array.Exists(
+        [AuthRefusal.UserNameEmpty, AuthRefusal.InvalidToken, AuthRefusal.OldRevision],
+        (AuthRefusal reason) => text.EndsWith(ToStatus(reason).Message, StringComparison.Ordinal));
+
     /// <summary>For a refused change of members or of leadership.</summary>
     public static GrpcStatus ToStatus(MembershipRefusal reason) => reason switch
     {
@@ -102,6 +138,7 @@ internal static class EtcdErrors
         FutureRevisionException => FutureRevision,
         LeaseException refused => ToStatus(refused.Reason),
         MembershipException refused => ToStatus(refused.Reason),
+        AuthException refused => ToStatus(refused.Reason),
         NodeStoppedException => Stopped,
         ClusterVersionException old => new(GrpcStatusCode.FailedPrecondition, ClusterVersionPrefix + old.Message),
 
@@ -110,4 +147,8 @@ internal static class EtcdErrors
         HarmonyException other => new GrpcStatus(GrpcStatusCode.Unavailable, $"etcdserver: {other.Message}"),
         _ => null,
     };
+
+    private static GrpcStatus Invalid(string text) => new(GrpcStatusCode.InvalidArgument, $"etcdserver: {text}");
+
+    private static GrpcStatus Unmet(string text) => new(GrpcStatusCode.FailedPrecondition, $"etcdserver: {text}");
 }

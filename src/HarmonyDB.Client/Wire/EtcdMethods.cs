@@ -9,6 +9,9 @@ internal static class EtcdMethods
     /// <summary>Not etcd's: the caller fails over by itself, so a node that is starting does not hold its call.</summary>
     public const string FailFastHeader = "harmony-fail-fast";
 
+    /// <summary>The header with the token of a login. <c>authorization</c> is accepted too.</summary>
+    public const string TokenHeader = "token";
+
     public const string Range = "/etcdserverpb.KV/Range";
     public const string RangeStream = "/etcdserverpb.KV/RangeStream";
     public const string Put = "/etcdserverpb.KV/Put";
@@ -35,6 +38,21 @@ internal static class EtcdMethods
     public const string Snapshot = "/etcdserverpb.Maintenance/Snapshot";
     public const string Authenticate = "/etcdserverpb.Auth/Authenticate";
     public const string AuthStatus = "/etcdserverpb.Auth/AuthStatus";
+    public const string AuthEnable = "/etcdserverpb.Auth/AuthEnable";
+    public const string AuthDisable = "/etcdserverpb.Auth/AuthDisable";
+    public const string UserAdd = "/etcdserverpb.Auth/UserAdd";
+    public const string UserGet = "/etcdserverpb.Auth/UserGet";
+    public const string UserList = "/etcdserverpb.Auth/UserList";
+    public const string UserDelete = "/etcdserverpb.Auth/UserDelete";
+    public const string UserChangePassword = "/etcdserverpb.Auth/UserChangePassword";
+    public const string UserGrantRole = "/etcdserverpb.Auth/UserGrantRole";
+    public const string UserRevokeRole = "/etcdserverpb.Auth/UserRevokeRole";
+    public const string RoleAdd = "/etcdserverpb.Auth/RoleAdd";
+    public const string RoleGet = "/etcdserverpb.Auth/RoleGet";
+    public const string RoleList = "/etcdserverpb.Auth/RoleList";
+    public const string RoleDelete = "/etcdserverpb.Auth/RoleDelete";
+    public const string RoleGrantPermission = "/etcdserverpb.Auth/RoleGrantPermission";
+    public const string RoleRevokePermission = "/etcdserverpb.Auth/RoleRevokePermission";
     public const string Lock = "/v3lockpb.Lock/Lock";
     public const string Unlock = "/v3lockpb.Lock/Unlock";
     public const string Campaign = "/v3electionpb.Election/Campaign";

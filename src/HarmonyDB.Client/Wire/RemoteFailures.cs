@@ -65,6 +65,12 @@ internal static class RemoteFailures
             texts.TryAdd(status.Message, (message, cause) => new InvalidRequestException(reason, message, cause));
         }
 
+        foreach (var reason in Enum.GetValues<AuthRefusal>())
+        {
+            texts[EtcdErrors.ToStatus(reason).Message] = texts[EtcdErrors.CancelReasonOf(reason)] =
+                (message, cause) => new AuthException(reason, message, cause);
+        }
+
         foreach (var reason in Enum.GetValues<LeaseRefusal>())
         {
             texts.TryAdd(EtcdErrors.ToStatus(reason).Message, (message, cause) => new LeaseException(reason, message, cause));

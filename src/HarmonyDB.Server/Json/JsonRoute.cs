@@ -5,8 +5,6 @@ namespace HarmonyDB.Server.Json;
 /// <summary>Which method a path of the JSON gateway stands for, by the method's path in gRPC.</summary>
 internal static class JsonRoute
 {
-    private const string AuthPath = "/auth/";
-
     // Under each of them the paths are the same; etcd's own names for its API as it grew.
     private static readonly string[] Prefixes = ["/v3", "/v3beta", "/v3alpha"];
 
@@ -33,6 +31,21 @@ internal static class JsonRoute
         ["/cluster/member/promote"] = EtcdMethods.MemberPromote,
         ["/auth/authenticate"] = EtcdMethods.Authenticate,
         ["/auth/status"] = EtcdMethods.AuthStatus,
+        ["/auth/enable"] = EtcdMethods.AuthEnable,
+        ["/auth/disable"] = EtcdMethods.AuthDisable,
+        ["/auth/user/add"] = EtcdMethods.UserAdd,
+        ["/auth/user/get"] = EtcdMethods.UserGet,
+        ["/auth/user/list"] = EtcdMethods.UserList,
+        ["/auth/user/delete"] = EtcdMethods.UserDelete,
+        ["/auth/user/changepw"] = EtcdMethods.UserChangePassword,
+        ["/auth/user/grant"] = EtcdMethods.UserGrantRole,
+        ["/auth/user/revoke"] = EtcdMethods.UserRevokeRole,
+        ["/auth/role/add"] = EtcdMethods.RoleAdd,
+        ["/auth/role/get"] = EtcdMethods.RoleGet,
+        ["/auth/role/list"] = EtcdMethods.RoleList,
+        ["/auth/role/delete"] = EtcdMethods.RoleDelete,
+        ["/auth/role/grant"] = EtcdMethods.RoleGrantPermission,
+        ["/auth/role/revoke"] = EtcdMethods.RoleRevokePermission,
         ["/lock/lock"] = EtcdMethods.Lock,
         ["/lock/unlock"] = EtcdMethods.Unlock,
         ["/election/campaign"] = EtcdMethods.Campaign,
@@ -58,16 +71,15 @@ internal static class JsonRoute
         ["/maintenance/downgrade"] = "/etcdserverpb.Maintenance/Downgrade",
     };
 
+    /// <summary>Every path of the gateway, with its method.</summary>
+    public static IEnumerable<(string Path, string Method)> All =>
+        Prefixes.SelectMany(_ => Routes, (prefix, route) => (prefix + route.Key, route.Value));
+
     /// <summary>Whether a path belongs to the gateway.</summary>
     public static bool IsUnderPrefix(string path) => Rest(path) is not null;
 
     /// <summary>Finds the method of a path; null when there is none.</summary>
-    public static string? Find(string path) => Rest(path) is not { } rest ? null
-        : Routes.TryGetValue(rest, out var route) ? route
-
-        // There are no users yet: the caller is told that, and not that there is no such path.
-        : rest.StartsWith(AuthPath, StringComparison.Ordinal) ? "/etcdserverpb.Auth" + rest[(AuthPath.Length - 1)..]
-        : null;
+    public static string? Find(string path) => Rest(path) is { } rest ? Routes.GetValueOrDefault(rest) : null;
 
     private static string? Rest(string path)
     {

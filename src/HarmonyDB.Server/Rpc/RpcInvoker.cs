@@ -91,6 +91,7 @@ internal sealed partial class RpcInvoker
                 await _requirement.ThrowIfUnmetAsync(method.IsLongLived, call.Cancellation);
             }
 
+            CallIdentity.Current = Methods.Gate is { } gate ? await gate.AdmitAsync(call, method) : null;
             status = GrpcStatus.TooManyRequests;
             if (method.IsLongLived)
             {
@@ -170,6 +171,7 @@ internal sealed partial class RpcInvoker
             }
 
             watch = isRequired ? _requirement.Watch(status => End(status)) : null;
+            using var admission = Methods.Gate?.Follow(method, End);
             await method.InvokeAsync(call);
             return GrpcStatus.Ok;
         }

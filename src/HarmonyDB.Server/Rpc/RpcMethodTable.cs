@@ -35,6 +35,12 @@ internal sealed class RpcMethodTable
     /// <summary>The methods of the API, served or not.</summary>
     public IReadOnlyList<MethodDescriptor> Declared { get; }
 
+    /// <summary>Admits each call; null if all are.</summary>
+    public CallGate? Gate { get; init; }
+
+    /// <summary>The paths of the methods that are served.</summary>
+    public IEnumerable<string> ServedPaths => _served.Keys;
+
     /// <summary>Whether a path belongs to the API, served or not.</summary>
     public bool IsDeclared(string path) => _declared.Contains(path);
 

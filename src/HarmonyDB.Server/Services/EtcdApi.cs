@@ -1,4 +1,5 @@
 using HarmonyDB.Client;
+using HarmonyDB.Configuration;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using HarmonyDB.Server.Rpc;
@@ -6,16 +7,26 @@ using static HarmonyDB.Server.Client.EtcdMethods;
 
 namespace HarmonyDB.Server.Services;
 
-/// <summary>Which methods of the etcd API a node serves, and by what. To serve one more is to add its line here.</summary>
+/// <summary>Which methods of the etcd API a node serves, and by what. A new one needs its line here, and a row in <see cref="MethodAccess"/>.</summary>
 internal static class EtcdApi
 {
     /// <param name="database">What is served.</param>
     /// <param name="answers">What the memory of answers to reads counts in.</param>
     /// <param name="sendTimeout">How long a caller may take nothing of such an answer, of a snapshot or of a large revision before it is cut off.</param>
     /// <param name="maxWatches">The most watches of all streams together.</param>
+    /// <param name="auth">Tokens and password hashes; null for the defaults.</param>
+    /// <param name="tls">The port's TLS; null for clear text.</param>
     public static RpcMethodTable CreateMethods(
-        IHarmonyDb database, AnswerBudget answers, TimeSpan sendTimeout, int maxWatches = int.MaxValue)
+        IHarmonyDb database,
+        AnswerBudget answers,
+        TimeSpan sendTimeout,
+        int maxWatches = int.MaxValue,
+        ServerAuthSettings? auth = null,
+        ServerTlsSettings? tls = null)
     {
+        var access = AccessControl.For(database, auth ?? new ServerAuthSettings(), tls);
+        database = access.Database;
+
         // The node repeats what is written to the queue when a leader falls. All else is its caller's to repeat: an unlock that comes late would take the lock from whoever has it by then.
         var turns = new WaiterQueue(database);
         var journal = new JournalService(database, sendTimeout);
@@ -28,7 +39,6 @@ internal static class EtcdApi
         var watch = new WatchService(database, sendTimeout, maxWatches);
         var cluster = new ClusterService(database);
         var maintenance = new MaintenanceService(database, sendTimeout);
-        var auth = new AuthService(database);
         return new RpcMethodTable(
             [
                 .. HealthReflection.Descriptor.Services,
@@ -62,8 +72,7 @@ internal static class EtcdApi
                 new UnaryMethod<HashRequest, HashResponse>(Hash, HashRequest.Parser, maintenance.HashAsync),
                 new UnaryMethod<HashKVRequest, HashKVResponse>(HashKV, HashKVRequest.Parser, maintenance.HashKVAsync),
                 new ServerStreamingMethod<SnapshotRequest, SnapshotResponse>(Snapshot, SnapshotRequest.Parser, maintenance.SnapshotAsync),
-                new UnaryMethod<AuthenticateRequest, AuthenticateResponse>(Authenticate, AuthenticateRequest.Parser, auth.AuthenticateAsync),
-                new UnaryMethod<AuthStatusRequest, AuthStatusResponse>(AuthStatus, AuthStatusRequest.Parser, auth.StatusAsync),
+                .. access.Methods,
                 new WaitingMethod<LockRequest, LockResponse>(EtcdMethods.Lock, LockRequest.Parser, locks.LockAsync),
                 new UnaryMethod<UnlockRequest, UnlockResponse>(Unlock, UnlockRequest.Parser, locks.UnlockAsync),
                 new WaitingMethod<CampaignRequest, CampaignResponse>(Campaign, CampaignRequest.Parser, elections.CampaignAsync),
@@ -74,6 +83,9 @@ internal static class EtcdApi
                 new UnaryMethod<FinalizeUpgradeRequest, FinalizeUpgradeResponse>(
                     FinalizeUpgrade, FinalizeUpgradeRequest.Parser, maintenance.FinalizeUpgradeAsync),
                 .. journal.Methods,
-            ]);
+            ])
+        {
+            Gate = access.Gate,
+        };
     }
 }

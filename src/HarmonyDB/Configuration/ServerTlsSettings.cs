@@ -12,6 +12,11 @@ public sealed record ServerTlsSettings
     /// <summary>The CAs that clients' certificates must come from; null: clients need none.</summary>
     public string? TrustedCaFile { get; init; }
 
+    /// <summary>
+    /// Whether a gRPC client without a token is the user that its certificate's Common Name names. Default: false.
+    /// </summary>
+    public bool ClientCertAuth { get; init; }
+
     /// <returns>Null when the port is to speak clear text.</returns>
     internal static ServerTlsSettings? From(SettingsReader reader)
     {
@@ -19,7 +24,8 @@ public sealed record ServerTlsSettings
         string certificate = reader.FilePath($"{Section}.cert-file");
         string key = reader.FilePath($"{Section}.key-file");
         string authorities = reader.FilePath($"{Section}.trusted-ca-file");
-        if (reader.Switch($"{Section}.client-cert-auth") && authorities.Length == 0)
+        bool identifies = reader.Switch($"{Section}.client-cert-auth");
+        if (identifies && authorities.Length == 0)
         {
             reader.Problems.Add(
                 $"{Section}.client-cert-auth is on, but {Section}.trusted-ca-file is not set. Name the file with the CA that clients' certificates come from.");
@@ -42,6 +48,7 @@ public sealed record ServerTlsSettings
             CertificateFile = certificate,
             KeyFile = key,
             TrustedCaFile = authorities.Length == 0 ? null : authorities,
+            ClientCertAuth = identifies,
         };
     }
 }

@@ -230,6 +230,9 @@ public sealed record ServerSettings
     /// <summary>TLS for clients; null: they are served in clear text.</summary>
     public ServerTlsSettings? Tls { get; init; }
 
+    /// <summary>Tokens and password hashes.</summary>
+    public ServerAuthSettings Auth { get; init; } = new();
+
     /// <summary>Most connections.</summary>
     public required int ConnectionsMaximum { get; init; }
 
@@ -278,6 +281,7 @@ public sealed record ServerSettings
                 .. self.ClientUrls.Select(u => Uri.TryCreate(u, UriKind.Absolute, out Uri? url) ? url.Host : "localhost"),
             ],
             Tls = ServerTlsSettings.From(reader),
+            Auth = ServerAuthSettings.From(reader),
             ConnectionsMaximum = reader.Number("harmony.server.max-connections", 1, 100_000),
             StreamsMaximum = reader.Number("harmony.server.max-streams", 1, 1_000_000),
             AnswerBytesMaximum = reader.Bytes("harmony.server.max-answer-bytes", 1 << 20, 1L << 40),

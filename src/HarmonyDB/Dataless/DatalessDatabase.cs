@@ -17,6 +17,10 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     private readonly DatabaseWrites _writes =
         new(node.Gateway, node.Settings, new RequestOptions(requestTimeout, UsesSession: true), node.Header);
 
+    /// <summary>Asks a member whether network clients must log in.</summary>
+    public Task<bool> IsAuthEnabledAsync(CancellationToken cancellationToken) =>
+        _caller.CallAsync(RemoteMethods.IsAuthEnabled, default, cancellationToken);
+
     /// <inheritdoc/>
     public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken = default) =>
         _writes.PutAsync(request, cancellationToken);

@@ -86,6 +86,9 @@ internal static class RemoteMethods
     public static RemoteMethod<int, Nothing> RequireVersion { get; } = Unary<int, Nothing>(
         nameof(RequireVersion), (db, version, token) => DoneAsync(db.RequireVersionAsync(version, token)));
 
+    public static RemoteMethod<Nothing, bool> IsAuthEnabled { get; } =
+        Unary<Nothing, bool>(nameof(IsAuthEnabled), (db, _, _) => Task.FromResult(db.IsAuthEnabled));
+
     /// <summary>The operation of a name; null if this release does not have it.</summary>
     public static RemoteMethod? Find(string name) => ByName.GetValueOrDefault(name);
 

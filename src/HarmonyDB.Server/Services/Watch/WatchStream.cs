@@ -247,6 +247,10 @@ internal sealed class WatchStream : IDisposable
                 await TellCanceledAsync(watch);
             }
         }
+        catch (Db.AuthException denied)
+        {
+            await TellDeniedAsync(watch, denied.Reason);
+        }
         catch (Db.CompactedRevisionException lost)
         {
             lock (_gate)
@@ -424,6 +428,21 @@ internal sealed class WatchStream : IDisposable
     {
         var header = (await _database.StatusAsync(_end.Token)).Header.ToWire();
         await SendAsync(new WatchResponse { Header = header, WatchId = watch.Id, Canceled = true, CompactRevision = compactRevision }, watch);
+    });
+
+    // A watch that was never created is rejected as in etcd. The stream and its other watches continue.
+    private Task TellDeniedAsync(RunningWatch watch, Db.AuthRefusal reason) => TryAsync(async () =>
+    {
+        var isCreated = watch.Answered.Task.IsCompleted;
+        var response = new WatchResponse
+        {
+            Header = (await _database.StatusAsync(_end.Token)).Header.ToWire(),
+            WatchId = isCreated ? watch.Id : NoWatch,
+            Created = !isCreated,
+            Canceled = true,
+            CancelReason = EtcdErrors.CancelReasonOf(reason),
+        };
+        await SendAsync(response, watch);
     });
 
     private async ValueTask TellAsync(RunningWatch watch, Db.WatchResponse response)

@@ -10,6 +10,10 @@ internal interface IMemberDatabase : IHarmonyDb
     /// <summary>Commits the commands of event streams, and runs their queries.</summary>
     StreamTransport StreamTransport { get; }
 
+    /// <summary>Whether network clients must log in, by this member's state.</summary>
+    /// <exception cref="RequestTimeoutException">The member has no data yet.</exception>
+    bool IsAuthEnabled { get; }
+
     /// <summary>Runs a transaction that only reads.</summary>
     Task<CommandResult> ReadAsync(TxnCommand txn, ReadConsistency consistency, CancellationToken cancellationToken);
 

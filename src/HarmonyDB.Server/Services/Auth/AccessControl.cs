@@ -1,0 +1,34 @@
+using HarmonyDB.Client;
+using HarmonyDB.Configuration;
+using HarmonyDB.Dataless;
+using HarmonyDB.Server.Rpc;
+
+namespace HarmonyDB.Server.Services;
+
+/// <summary>What a server needs to enforce users and roles on a database.</summary>
+/// <param name="Database">The database for the services: it checks the permissions of the current call.</param>
+/// <param name="Gate">Admits calls; null for a database that is not a HarmonyDB node.</param>
+/// <param name="Methods">Those of the Auth service.</param>
+internal sealed record AccessControl(IHarmonyDb Database, CallGate? Gate, RpcMethod[] Methods)
+{
+    /// <param name="database">What is served.</param>
+    /// <param name="settings">Tokens and password hashes.</param>
+    /// <param name="tls">The port's TLS; null for clear text.</param>
+    /// <exception cref="ConfigurationProblemException">The keys for JSON Web Tokens cannot be used.</exception>
+    public static AccessControl For(IHarmonyDb database, ServerAuthSettings settings, ServerTlsSettings? tls)
+    {
+        if (database is not HarmonyDb node)
+        {
+            CallGate? gate = database is DatalessDatabase dataless ? new DatalessGate(dataless.IsAuthEnabledAsync) : null;
+            return new AccessControl(database, gate, NoAuthService.Methods(database));
+        }
+
+        TokenProvider tokens = settings.Jwt is { } jwt
+            ? new JwtTokens(JwtKeys.Load(jwt), settings.TokenTimeToLive, TimeProvider.System)
+            : new SimpleTokens(node.Auth, settings.TokenTimeToLive);
+        return new AccessControl(
+            node.OnBehalfOf(CallIdentity.CurrentCaller),
+            new AuthGate(node.Auth, tokens, tls is { ClientCertAuth: true, TrustedCaFile: not null }),
+            new AuthService(node.Auth, tokens, settings.BcryptCost).Methods);
+    }
+}

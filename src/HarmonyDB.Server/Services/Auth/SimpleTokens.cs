@@ -1,0 +1,50 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using HarmonyDB.Messages;
+using HarmonyDB.Node;
+using HarmonyDB.Server.Rpc;
+
+namespace HarmonyDB.Server.Services;
+
+/// <summary>
+/// etcd's simple tokens: 16 random letters, a dot, and the log index of the login. The log has only their digest.
+/// </summary>
+internal sealed class SimpleTokens(NodeAuth auth, TimeSpan timeToLive) : TokenProvider
+{
+    private const string Letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    private const int SecretLength = 16;
+
+    public override async Task<string> IssueAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        string secret = RandomNumberGenerator.GetString(Letters, SecretLength);
+        var login = new Login
+        {
+            Caller = caller,
+            TokenDigest = DigestOf(secret),
+            IssuedAt = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),
+        };
+        var command = new AuthCommand { Action = AuthCommand.Types.Action.Login, Login = login };
+        (_, ulong index) = await auth.WriteAsync(command, caller: null, cancellationToken);
+        return string.Create(CultureInfo.InvariantCulture, $"{secret}.{index}");
+    }
+
+    public override bool IsAhead(string token) => IndexOf(token) > auth.AppliedIndex;
+
+    protected override Decoded? Decode(string token) =>
+        IndexOf(token) > 0 && auth.Logins.Find(DigestOf(token[..SecretLength])) is { } login
+            ? new Decoded(new CallIdentity(login.Caller), () => IsCurrent(login.Caller) && login.TryUse(timeToLive))
+            : null;
+
+    private static ByteString DigestOf(string secret) => ByteString.CopyFrom(SHA256.HashData(Encoding.UTF8.GetBytes(secret)));
+
+    // 0 if the token is malformed.
+    private static ulong IndexOf(string token) => token.Length > SecretLength && token[SecretLength] == '.'
+        && ulong.TryParse(token.AsSpan(SecretLength + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)
+            ? index
+            : 0;
+
+    private bool IsCurrent(Caller caller) =>
+        auth.State is var state && caller.Revision >= state.Status.DisabledAt && state.RightsOf(caller).CheckLogin is null;
+}

@@ -1,0 +1,53 @@
+using System.Collections.Concurrent;
+using HarmonyDB.Messages;
+using HarmonyDB.Server.Rpc;
+
+namespace HarmonyDB.Server.Services;
+
+/// <summary>Issues and verifies the tokens of one kind. A token is decoded once, and then found in a cache.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal abstract class TokenProvider
+{
+    private const int MaxTokenLength = 8192;
+    private const int MaxCached = 16_384;
+
+    private readonly ConcurrentDictionary<string, Decoded> _cache = new(StringComparer.Ordinal);
+
+    /// <summary>Makes a token for a user whose password was verified.</summary>
+    public abstract Task<string> IssueAsync(Caller caller, CancellationToken cancellationToken);
+
+    /// <summary>Whether this member may have yet to apply the login of a token.</summary>
+    public virtual bool IsAhead(string token) => false;
+
+    /// <summary>The identity of a token; null if it is unknown, malformed or expired.</summary>
+    public CallIdentity? Verify(string token)
+    {
+        bool isCached = _cache.TryGetValue(token, out Decoded? decoded);
+        decoded ??= token.Length <= MaxTokenLength ? Decode(token) : null;
+        if (decoded is null || !decoded.TryUse())
+        {
+            _cache.TryRemove(token, out _);
+            return null;
+        }
+
+        if (!isCached)
+        {
+            if (_cache.Count >= MaxCached)
+            {
+                _cache.Clear();
+            }
+
+            _cache[token] = decoded;
+        }
+
+        return decoded.Identity;
+    }
+
+    /// <summary>Checks what never changes about a token; null if it is not authentic.</summary>
+    protected abstract Decoded? Decode(string token);
+
+    /// <summary>An authentic token.</summary>
+    /// <param name="Identity">Its user.</param>
+    /// <param name="TryUse">Returns whether it is valid now.</param>
+    protected sealed record Decoded(CallIdentity Identity, Func<bool> TryUse);
+}

@@ -1,0 +1,70 @@
+namespace HarmonyDB.Configuration;
+
+/// <summary><c>harmony.server.auth</c>: how clients log in. Whether they must is replicated state, not a setting.</summary>
+public sealed record ServerAuthSettings
+{
+    /// <summary>How JSON Web Tokens are signed; null, the default, for simple tokens.</summary>
+    public JwtSettings? Jwt { get; init; }
+
+    /// <summary>
+    /// How long a simple token may be unused on a member, or a JWT lasts. 1 s to 365 days. Default: 5 min.
+    /// </summary>
+    public TimeSpan TokenTimeToLive { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>The work factor of new password hashes, 4 to 31. Default: 10.</summary>
+    public int BcryptCost { get; init; } = 10;
+
+    internal static ServerAuthSettings From(SettingsReader reader)
+    {
+        const string Section = "harmony.server.auth";
+        string token = reader.Text($"{Section}.token");
+        var jwt = new JwtSettings
+        {
+            SignMethod = reader.Text($"{Section}.jwt.sign-method"),
+            PrivateKeyFile = reader.FilePath($"{Section}.jwt.private-key-file") is { Length: > 0 } key ? key : null,
+            PublicKeyFile = reader.FilePath($"{Section}.jwt.public-key-file") is { Length: > 0 } open ? open : null,
+        };
+        string? problem = token switch
+        {
+            "jwt" => jwt.Problem,
+            not "simple" => $"{Section}.token is \"{token}\"; it must be simple or jwt.",
+            _ when (jwt.PrivateKeyFile ?? jwt.PublicKeyFile) is not null =>
+                $"{Section}.jwt names a key file, but {Section}.token is simple. Set it to jwt, or remove the file.",
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            reader.Problems.Add(problem);
+        }
+
+        return new ServerAuthSettings
+        {
+            Jwt = token == "jwt" ? jwt : null,
+            TokenTimeToLive = reader.Duration($"{Section}.token-ttl", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
+            BcryptCost = reader.Number($"{Section}.bcrypt-cost", 4, 31),
+        };
+    }
+}
+
+/// <summary><c>harmony.server.auth.jwt</c>. The files are read when the server starts.</summary>
+public sealed record JwtSettings
+{
+    /// <summary><c>RS</c>, <c>PS</c>, <c>ES</c> or <c>HS</c>, followed by 256, 384 or 512. Default: RS256.</summary>
+    public string SignMethod { get; init; } = "RS256";
+
+    /// <summary>The private key in PEM, or the shared secret of HS. Without it the server issues no tokens.</summary>
+    public string? PrivateKeyFile { get; init; }
+
+    /// <summary>The public key in PEM; null to take it from the private key.</summary>
+    public string? PublicKeyFile { get; init; }
+
+    /// <summary>Why these settings cannot be used; null if they can.</summary>
+    internal string? Problem =>
+        SignMethod.Length != 5 || SignMethod[..2] is not ("RS" or "PS" or "ES" or "HS")
+            || SignMethod[2..] is not ("256" or "384" or "512")
+            ? $"harmony.server.auth.jwt.sign-method is \"{SignMethod}\"; it must be RS, PS, ES or HS, followed by 256, "
+                + "384 or 512."
+        : PrivateKeyFile is null && (PublicKeyFile is null || SignMethod[0] == 'H')
+            ? "harmony.server.auth.token is jwt, but harmony.server.auth.jwt.private-key-file is not set."
+        : null;
+}
