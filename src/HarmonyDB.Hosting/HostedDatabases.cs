@@ -153,7 +153,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                    by Path.TrimEndingDirectorySeparator(setup.Settings.DataDirectory) into same
                where same.Count() > 1
                select $"{string.Join(" and ", same)} are the same, {same.Key}. Give each database its own directory.",
-            .. _systemSettings.ConflictsOf(system, setups),
+            .. setups is [] ? [] : _systemSettings.ConflictsOf(system, setups),
         ];
         return [.. problems.Distinct()];
     }

@@ -11,7 +11,7 @@ namespace HarmonyDB.Persistence;
 /// <param name="defaultSerializer">The serializer for types without a binding; null for that of <c>object</c>.</param>
 internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defaultSerializer)
 {
-    /// <summary>Serializes an event. One that has no timestamp gets <paramref name="now"/>, in UTC ticks.</summary>
+    /// <summary>Serializes an event, with a timestamp in UTC ticks.</summary>
     public StreamEvent ToEvent(IPersistentRepresentation message, long now)
     {
         (object payload, IReadOnlyCollection<string>? tags) =
@@ -23,7 +23,7 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
         };
         return new StreamEvent(message.SequenceNr, stored.Encode())
         {
-            Timestamp = message.Timestamp > 0 ? message.Timestamp : now,
+            Timestamp = now,
             Tags = tags ?? [],
         };
     }

@@ -1,0 +1,135 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
+using HarmonyDB.Client;
+using HarmonyDB.Hosting;
+using HarmonyDB.Testing;
+using HarmonyDB.Tests;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Xunit;
+
+namespace HarmonyDB.Persistence.Tests;
+
+/// <summary>Hosts with the plugins, and a directory for their data.</summary>
+internal sealed class TestNodes : IAsyncDisposable
+{
+    public const string Settings = "log.segment-bytes = 4MiB";
+
+    public const string AkkaSettings = """
+        akka { loglevel = OFF, stdout-loglevel = OFF }
+        akka.actor.serializers {
+          typed = "HarmonyDB.Persistence.Tests.TypeManifestSerializer, HarmonyDB.Persistence.Tests"
+          named = "HarmonyDB.Persistence.Tests.StringManifestSerializer, HarmonyDB.Persistence.Tests"
+        }
+        akka.actor.serialization-bindings {
+          "HarmonyDB.Persistence.Tests.Typed, HarmonyDB.Persistence.Tests" = typed
+          "HarmonyDB.Persistence.Tests.Named, HarmonyDB.Persistence.Tests" = named
+          "HarmonyDB.Persistence.Tests.WithRef, HarmonyDB.Persistence.Tests" = named
+          "HarmonyDB.Persistence.Tests.Unserializable, HarmonyDB.Persistence.Tests" = named
+        }
+        """;
+
+    private readonly List<IHost> _hosts = [];
+    private IReadOnlyList<int>? _ports;
+
+    /// <summary>With HARMONY_FULL_SIZE=1 the tests of scale take minutes instead of seconds.</summary>
+    public static bool IsFullSize { get; } = Environment.GetEnvironmentVariable("HARMONY_FULL_SIZE") == "1";
+
+    public string Root { get; } = Directory.CreateTempSubdirectory("harmony-persistence-").FullName;
+
+    /// <summary>The index of the member that leads, once all of them agree.</summary>
+    public static async Task<int> LeaderAsync(params ActorSystem[] members)
+    {
+        int leader = -1;
+        await Poll.UntilAsync("there is a leader", async () =>
+        {
+            NodeStatus[] all = await Task.WhenAll(members.Select(member => HarmonyDb.Connect(member).StatusAsync()));
+            leader = Array.FindIndex(all, status => status.Role == "Leader");
+            return leader >= 0 && all.All(status => status.Leader == all[leader].Leader);
+        });
+        return leader;
+    }
+
+    public IHost HostOf(ActorSystem system) => _hosts.Single(host => host.Services.GetRequiredService<ActorSystem>() == system);
+
+    public async Task<ActorSystem> StartAsync(Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> configure)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddAkka("shop", akka => configure(akka.AddHocon(AkkaSettings, HoconAddMode.Prepend)));
+        IHost host = builder.Build();
+        try
+        {
+            await host.StartAsync();
+        }
+        catch
+        {
+            host.Dispose();
+            throw;
+        }
+
+        lock (_hosts)
+        {
+            _hosts.Add(host);
+        }
+
+        return host.Services.GetRequiredService<ActorSystem>();
+    }
+
+    public Action<HarmonyDbOptions> In(string directory, string hocon = "", string? name = null) =>
+        db => (db.DataDirectory, db.Hocon, db.Name) = (Path.Combine(Root, directory), $"{Settings}\n{hocon}", name);
+
+    public Task<ActorSystem> StartLocalAsync(string hocon = "") =>
+        StartAsync(akka => akka.WithHarmonyDb(In("local", hocon)).WithHarmonyPersistence());
+
+    /// <summary>Starts a node of a cluster whose members are 0 to 2. Node 3 holds no data.</summary>
+    public Task<ActorSystem> StartNodeAsync(int node, string hocon = "")
+    {
+        IReadOnlyList<int> ports = _ports ??= FreePorts.Take(4);
+        return Task.Run(() => StartAsync(akka => akka
+            .WithRemoting("127.0.0.1", ports[node])
+            .WithHarmonyDb(In($"{node}", hocon) + (db => db.Members = [.. ports.Take(3).Select(port => $"127.0.0.1:{port}")]))
+            .WithHarmonyPersistence()));
+    }
+
+    public Task<ActorSystem[]> StartClusterAsync(string hocon = "") =>
+        Task.WhenAll(Enumerable.Range(0, 4).Select(node => StartNodeAsync(node, hocon)));
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_hosts
+            .Where(host => !host.Services.GetRequiredService<ActorSystem>().WhenTerminated.IsCompleted)
+            .Select(host => host.StopAsync()));
+        _hosts.ForEach(host => host.Dispose());
+        Directory.Delete(Root, recursive: true);
+    }
+}
+
+/// <summary>A local node and a cluster, for the tests that stop no node. Each test has a journal of its own.</summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
+public sealed class SharedNodes : IAsyncLifetime
+{
+    private readonly TestNodes _nodes = new();
+
+    public ActorSystem Local { get; private set; } = null!;
+
+    /// <summary>Three members, and a node without data.</summary>
+    public IReadOnlyList<ActorSystem> Cluster { get; private set; } = [];
+
+    public ActorSystem Follower { get; private set; } = null!;
+
+    public ActorSystem Dataless => Cluster[3];
+
+    public async Task InitializeAsync()
+    {
+        Task<ActorSystem[]> cluster = _nodes.StartClusterAsync();
+        Local = await _nodes.StartLocalAsync();
+        Cluster = await cluster;
+        Follower = Cluster[(await TestNodes.LeaderAsync([.. Cluster.Take(3)]) + 1) % 3];
+    }
+
+    public async Task DisposeAsync() => await _nodes.DisposeAsync();
+}
+
+[CollectionDefinition(nameof(SharedNodes))]
+public sealed class SharedNodesDefinition : ICollectionFixture<SharedNodes>;
