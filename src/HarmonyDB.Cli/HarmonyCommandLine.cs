@@ -107,6 +107,7 @@ internal sealed class HarmonyCommandLine
         Add(store, new StoreRestoreCommand(host, _globals));
         Add(store, new StoreSalvageCommand(host, _globals));
         Add(store, new StorePagesCommand(host, _globals));
+        Add(_root, new CompletionCommand(host, _globals));
 
         _help[_root] = ("",
         [
@@ -138,6 +139,16 @@ internal sealed class HarmonyCommandLine
         if (arguments.Count == 0)
         {
             arguments = ["--help"];
+        }
+
+        if (arguments is [Completions.Request, .., ['+', .. string partial]])
+        {
+            foreach (string word in Completions.Find(_root, OptionsOf, arguments.Skip(1).SkipLast(1), partial))
+            {
+                _host.Terminal.WriteNotice(word);
+            }
+
+            return ExitCode.Success;
         }
 
         var result = _root.Parse(arguments, Parsing);

@@ -105,7 +105,11 @@ internal sealed class GlobalOptions
         }
         catch (ArgumentException exception)
         {
-            throw new CommandException(ExitCode.Usage, exception.Message, "--cacert, --cert and --key with files in PEM", exception);
+            string message = exception.Message
+                .Replace(nameof(TlsClientOptions.TrustedCaFile), "--cacert", StringComparison.Ordinal)
+                .Replace(nameof(TlsClientOptions.CertificateFile), "--cert", StringComparison.Ordinal)
+                .Replace(nameof(TlsClientOptions.KeyFile), "--key", StringComparison.Ordinal);
+            throw new CommandException(ExitCode.Usage, message, "--cacert, --cert and --key with files in PEM", exception);
         }
     }
 

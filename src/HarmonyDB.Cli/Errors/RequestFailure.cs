@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+using System.Security.Authentication;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
@@ -22,7 +24,7 @@ internal sealed record RequestFailure(FailureKind Kind, string Message)
     };
 
     /// <summary>What the user can do. For an unknown outcome the command supplies that.</summary>
-    public string Remedy => Kind switch
+    public string Remedy => ConnectionRemedy ?? Kind switch
     {
         FailureKind.Unavailable => "harmony status shows which nodes respond; --endpoints or HARMONY_ENDPOINTS names "
             + "others",
@@ -32,6 +34,9 @@ internal sealed record RequestFailure(FailureKind Kind, string Message)
         _ => "",
     };
 
+    /// <summary>What the user can do if the connection failed for a known cause; otherwise null.</summary>
+    public string? ConnectionRemedy { get; private init; }
+
     /// <summary>Describes an exception of either client; returns null for any other exception.</summary>
     public static RequestFailure? Of(Exception exception) => exception switch
     {
@@ -39,11 +44,34 @@ internal sealed record RequestFailure(FailureKind Kind, string Message)
             KindOf(call),
             call.Detail.Contains(call.Endpoint.Authority, StringComparison.Ordinal)
                 ? call.Detail
-                : $"{call.Endpoint.Authority}: {call.Detail}"),
+                : $"{call.Endpoint.Authority}: {call.Detail}")
+        {
+            ConnectionRemedy = ConnectionRemedyOf(call),
+        },
         HarmonyException { InnerException: EtcdException call } => Of(call),
         HarmonyException other =>
             new(other.MayHaveHappened ? FailureKind.OutcomeUnknown : FailureKind.Failed, other.Message),
         _ => null,
+    };
+
+    private static string? ConnectionRemedyOf(EtcdException call) => call switch
+    {
+        { Detail: CallFailure.ClosedAfterHandshake } =>
+            "--cert and --key with a client certificate from a CA in the node's trusted-ca-file",
+        _ when call.Detail.Contains("clear text there", StringComparison.Ordinal) =>
+            "an endpoint with http://, and no TLS options",
+        _ when call.Detail.Contains("TLS there", StringComparison.Ordinal) =>
+            "--cacert with the CA of the node's certificate, and an endpoint with https://",
+        _ when CallFailure.Chain(call).Any(cause => cause is AuthenticationException) =>
+            "--cacert with the CA of the node's certificate, and an endpoint whose host is in that certificate",
+        _ => CallFailure.Chain(call).OfType<SocketException>().FirstOrDefault()?.SocketErrorCode switch
+        {
+            SocketError.ConnectionRefused =>
+                "harmony start to run a node; --endpoints or HARMONY_ENDPOINTS to name a running one",
+            SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData =>
+                "a host name that resolves on this machine, in --endpoints or HARMONY_ENDPOINTS",
+            _ => null,
+        },
     };
 
     private static FailureKind KindOf(EtcdException call)

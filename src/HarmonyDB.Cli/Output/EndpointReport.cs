@@ -30,6 +30,9 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
     /// <summary>The members, as the node knows them.</summary>
     public IReadOnlyList<Client.Member> Members { get; init; } = [];
 
+    /// <summary>What the user can do about <see cref="Error"/>; null if its cause is not known.</summary>
+    public string? Remedy { get; init; }
+
     /// <summary>Whether it responded and knows a leader.</summary>
     public bool IsHealthy => Status is { Header.MemberId: not 0, Leader: not 0 };
 
@@ -51,7 +54,8 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
         }
         catch (EtcdException exception)
         {
-            return new EndpointReport(address, "", null, RequestFailure.Of(exception)!.Message);
+            RequestFailure failure = RequestFailure.Of(exception)!;
+            return new EndpointReport(address, "", null, failure.Message) { Remedy = failure.ConnectionRemedy };
         }
     }
 }

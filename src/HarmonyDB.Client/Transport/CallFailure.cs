@@ -11,6 +11,16 @@ namespace HarmonyDB.Server.Client;
 /// <param name="Cause">The underlying exception, if any.</param>
 internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection, Exception? Cause)
 {
+    /// <summary>
+    /// The detail of a TLS connection that was closed before its first response. In TLS 1.3 the client finishes its
+    /// handshake before the node has judged its certificate, so this is the only sign of a rejection.
+    /// </summary>
+    public const string ClosedAfterHandshake = "the node closed the connection after the TLS handshake: "
+        + "most likely the client certificate is missing or was rejected; the node's log says why";
+
+    private const string ClosedAtOnce = "the connection was closed without a response: "
+        + "this is not a node's client port, or the node is stopping or at its connection limit";
+
     // RFC 9113, section 7.
     private const long InadequateSecurity = 12;
 
@@ -74,7 +84,22 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
     /// <param name="endpoint">The node that was called.</param>
     /// <param name="isSentWrite">Whether the request is a write that may have reached the node.</param>
     public EtcdException ToException(Uri endpoint, bool isSentWrite = false) =>
-        new(Status.Code, Status.Message, endpoint, isSentWrite && !IsRejection, Cause);
+        new(Status.Code, DetailFor(endpoint), endpoint, isSentWrite && !IsRejection, Cause);
+
+    /// <summary>An exception and its causes.</summary>
+    public static IEnumerable<Exception> Chain(Exception? failure)
+    {
+        for (; failure is not null; failure = failure.InnerException)
+        {
+            yield return failure;
+        }
+    }
+
+    // Only its text tells .NET's exception for a connection without the server's first HTTP/2 frame from others.
+    private string DetailFor(Uri endpoint) =>
+        IsRejection || !Chain(Cause).Any(e => e.Message.Contains("HTTP/2 handshake", StringComparison.Ordinal))
+            ? Status.Message
+            : endpoint.Scheme == Uri.UriSchemeHttps ? ClosedAfterHandshake : ClosedAtOnce;
 
     private static CallFailure Local(GrpcStatusCode code, string detail, Exception? cause) =>
         new(new GrpcStatus(code, detail), IsRejection: false, cause);

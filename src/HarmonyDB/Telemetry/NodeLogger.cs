@@ -13,9 +13,10 @@ internal sealed class NodeLogger : DefaultLogger
     protected override void Print(LogEvent logEvent)
     {
         TimeSpan now = Context.System.Scheduler.MonotonicClock;
-        if (_repeats.IsDue(logEvent.LogSource, logEvent.Message.ToString() ?? "", now))
+        if (RemotingMessages.Restate(logEvent) is { } restated
+            && _repeats.IsDue(restated.LogSource, restated.Message.ToString() ?? "", now))
         {
-            base.Print(logEvent);
+            base.Print(restated);
         }
     }
 }

@@ -12,21 +12,24 @@ internal sealed partial class RemotingRepeats
 
     private readonly Dictionary<string, TimeSpan> _last = [];
 
+    /// <summary>Whether a log source is a part of Akka.Remote.</summary>
+    public static bool IsFromRemoting(string source) => IsTransport(source)
+        || source.StartsWith("remoting", StringComparison.Ordinal)
+        || source.Contains("/system/endpointManager/", StringComparison.Ordinal);
+
     /// <summary>Whether a line is to be written.</summary>
     /// <param name="source">Who logs it, as Akka.NET names it.</param>
     /// <param name="text">The line.</param>
     /// <param name="at">When it came, on a monotonic clock.</param>
     public bool IsDue(string source, string text, TimeSpan at)
     {
-        bool isTransport = source.StartsWith("Tcp", StringComparison.Ordinal);
-        if (!isTransport && !source.StartsWith("remoting", StringComparison.Ordinal)
-            && !source.Contains("/system/endpointManager/", StringComparison.Ordinal))
+        if (!IsFromRemoting(source))
         {
             return true;
         }
 
         // The transport's lines, such as those of failed TLS handshakes, differ in each connection's port and id.
-        text = isTransport ? ConnectionDetails().Replace(text, "") : text;
+        text = IsTransport(source) ? ConnectionDetails().Replace(text, "") : text;
 
         if (_last.TryGetValue(text, out TimeSpan last) && at - last < Interval)
         {
@@ -41,6 +44,8 @@ internal sealed partial class RemotingRepeats
         _last[text] = at;
         return true;
     }
+
+    private static bool IsTransport(string source) => source.StartsWith("Tcp", StringComparison.Ordinal);
 
     [GeneratedRegex(@":[0-9]{5}\b|\(Id=\w+\)")]
     private static partial Regex ConnectionDetails();

@@ -89,7 +89,7 @@ public sealed class HarmonySettingsTests
     [MemberData(nameof(Leaves))]
     public void S16_From_NonsenseValue_IsAProblemThatNamesTheSetting(string leaf, bool isQuantity)
     {
-        if (leaf == "harmony.data-dir")
+        if (leaf is "harmony.data-dir" or "harmony.backup.dir")
         {
             // Any text can be a folder, but for this one.
             Assert.StartsWith(leaf, TestSettings.Problem($"{leaf} = \"/data\\u0000\""), StringComparison.Ordinal);

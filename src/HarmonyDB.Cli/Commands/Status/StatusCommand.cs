@@ -96,7 +96,7 @@ internal sealed class StatusCommand : ICommand
             ?? throw new CommandException(
                 ExitCode.Unavailable,
                 string.Join("; ", reports.Select(report => report.Error)),
-                "another member's address in --endpoints");
+                reports[0].Remedy ?? "another member's address in --endpoints");
     }
 
     private void Print(IReadOnlyList<EndpointReport> reports)
@@ -114,6 +114,11 @@ internal sealed class StatusCommand : ICommand
         foreach (var error in reports.Select(report => report.Error).OfType<string>())
         {
             _host.Terminal.WriteError(error);
+        }
+
+        if (reports.All(report => report.Status is null))
+        {
+            _host.Terminal.WriteRemedy(reports[0].Remedy ?? "");
         }
     }
 }
