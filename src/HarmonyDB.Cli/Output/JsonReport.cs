@@ -92,6 +92,9 @@ internal static class JsonReport
             json.WriteStartObject("etcd");
             Number(json, "compact_revision", etcd.CompactedRevision);
             Number(json, "leases", etcd.Leases);
+            Number(json, "users", etcd.Users);
+            Number(json, "roles", etcd.Roles);
+            json.WriteBoolean("auth_enabled", etcd.IsAuthEnabled);
             Number(json, "largest_value", etcd.LargestValueBytes);
             json.WriteEndObject();
         }

@@ -146,19 +146,37 @@ public sealed class EtcdSnapshotTests : IDisposable
     }
 
     [Fact]
-    public void Restore_AuthEnabled_IsRejected()
+    public void Restore_UsersAndRoles_KeepTheirHashesAndPermissions()
     {
-        BoltWriter file = Empty();
-        file["auth"].Add(("authEnabled"u8.ToArray(), [1]));
+        EtcdSnapshotDetails etcd = Restore(WithAuth(Empty())).Content.Etcd!;
 
-        AssertRejected(BoltWriter.WithHash(file.ToArray()), "authentication enabled");
+        Assert.Equal((true, 2, 1), (etcd.IsAuthEnabled, etcd.Users, etcd.Roles));
+        using Store store = OpenRestored();
+        using ReadTransaction read = store.BeginRead();
+        AuthState auth = AuthState.Read(read);
+        Assert.Equal((true, 9UL), (auth.IsEnabled, auth.Status.Revision));
+        Assert.Equal(("$2a$hash", true), (auth.Users["root"].PasswordHash.ToStringUtf8(), auth.Users["app"].NoPassword));
+        var app = new CallerRights(auth, "app", 0);
+        Assert.Null(app.CheckWrite("ab"u8));
+        Assert.NotNull(app.CheckWrite("b"u8));
+        Assert.NotNull(app.CheckRead("ab"u8, []));
+        Assert.Equal(KeyspaceReader.Hash(read).Value, KeyspaceReader.ComputeHash(read).Value);
+    }
+
+    [Fact]
+    public void Restore_AuthEnabledWithoutRoot_IsRejected()
+    {
+        BoltWriter file = WithAuth(Empty());
+        file["authUsers"].RemoveAt(1);
+
+        AssertRejected(BoltWriter.WithHash(file.ToArray()), "no user root");
     }
 
     [Fact(Timeout = 120_000)]
     public Task Import_SeededMutations_AreRejectedOrGiveASoundStore() => Task.Run(() =>
     {
         KeyspaceModel model = History(7, commands: 60);
-        byte[] original = Snapshot(model, Compaction.Finished, model.Revision / 2, 1024).ToArray();
+        byte[] original = WithAuth(Snapshot(model, Compaction.Finished, model.Revision / 2, 1024)).ToArray();
         int rejected = 0;
         const int Seeds = 1500;
         for (int seed = 0; seed < Seeds; seed++)
@@ -192,6 +210,7 @@ public sealed class EtcdSnapshotTests : IDisposable
         KeyspaceHash.Compute(read, 0, CancellationToken.None);
         KeyspaceHash.Compute(read, KeyspaceReader.State(read).OldestRevision, CancellationToken.None);
         LeaseReader.All(read);
+        AuthState.Read(read);
     }
 
     private static KeyspaceModel History(int seed, int commands)
@@ -241,6 +260,24 @@ public sealed class EtcdSnapshotTests : IDisposable
             file["lease"].Add((Revision(id)[..8], stored.ToByteArray()));
         }
 
+        return file;
+    }
+
+    private static BoltWriter WithAuth(BoltWriter file)
+    {
+        var root = new EtcdUser { Name = "root", Password = ByteString.CopyFromUtf8("$2a$hash"), Roles = { "root" } };
+        var app = new EtcdUser { Name = "app", Options = new() { NoPassword = true }, Roles = { "writer" } };
+        var writes = new KeyPermission
+        {
+            Kind = KeyPermission.Types.Kind.Write,
+            Key = ByteString.CopyFromUtf8("a"),
+            RangeEnd = ByteString.CopyFromUtf8("b"),
+        };
+        file["auth"].Add(("authEnabled"u8.ToArray(), [1]));
+        file["auth"].Add(("authRevision"u8.ToArray(), Revision(9)[..8]));
+        file["authUsers"].Add(("app"u8.ToArray(), app.ToByteArray()));
+        file["authUsers"].Add(("root"u8.ToArray(), root.ToByteArray()));
+        file["authRoles"].Add(("writer"u8.ToArray(), new EtcdRole { Name = "writer", Permissions = { writes } }.ToByteArray()));
         return file;
     }
 

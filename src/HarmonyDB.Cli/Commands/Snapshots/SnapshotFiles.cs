@@ -34,7 +34,8 @@ internal static class SnapshotFiles
         }
 
         terminal.WriteLine(
-            $"written by etcd; compacted revision: {etcd.CompactedRevision}, leases: {ByteText.Number(etcd.Leases)}");
+            $"written by etcd; compacted revision: {etcd.CompactedRevision}, leases: {ByteText.Number(etcd.Leases)}, "
+            + $"users: {etcd.Users}, roles: {etcd.Roles}, authentication: {(etcd.IsAuthEnabled ? "on" : "off")}");
         if (etcd.LargestValueBytes > DefaultMaxRequestBytes)
         {
             terminal.Error.WriteLine(

@@ -93,17 +93,30 @@ internal sealed class EtcdSnapshot
                 compacted = Math.Max(compacted, ParseRevision(value).Revision);
             }
         });
-        _details = _details with { CompactedRevision = compacted };
-
-        using var import = new KeyspaceImport(store, compacted);
-        ReadAuth();
-        Read("lease", (key, value) => AddLease(import, key, value));
-        if (!hasMeta || !Read("key", (key, value) => AddChange(import, key, value)))
+        var auth = new EtcdAuth();
+        Read("auth", auth.AddSetting);
+        Read("authUsers", (key, value) => auth.AddUser(key, Parse(EtcdUser.Parser, key, value, "authUsers")));
+        Read("authRoles", (key, value) => auth.AddRole(key, Parse(EtcdRole.Parser, key, value, "authRoles")));
+        _details = new EtcdSnapshotDetails
         {
-            throw new InvalidDataException("it is a bbolt database without etcd's buckets \"key\" and \"meta\"");
+            CompactedRevision = compacted,
+            IsAuthEnabled = auth.IsEnabled,
+            Users = auth.Users.Count,
+            Roles = auth.Roles.Count,
+        };
+
+        using (var import = new KeyspaceImport(store, compacted))
+        {
+            Read("lease", (key, value) => AddLease(import, key, value));
+            if (!hasMeta || !Read("key", (key, value) => AddChange(import, key, value)))
+            {
+                throw new InvalidDataException("it is a bbolt database without etcd's buckets \"key\" and \"meta\"");
+            }
+
+            import.Finish();
         }
 
-        import.Finish();
+        auth.WriteTo(store);
     }
 
     private bool Read(string bucket, BoltFile.Visitor visit) => _file.Read(bucket, (key, value) =>
@@ -116,17 +129,6 @@ internal sealed class EtcdSnapshot
 
         visit(key, value);
     });
-
-    private void ReadAuth()
-    {
-        Read("auth", (key, value) =>
-        {
-            if (key.SequenceEqual("authEnabled"u8) && value is not [0])
-            {
-                throw new InvalidDataException("it has authentication enabled, and this version cannot restore users and roles");
-            }
-        });
-    }
 
     private void AddLease(KeyspaceImport import, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

@@ -9,8 +9,8 @@ namespace HarmonyDB.DataFolder;
 
 /// <summary>A snapshot of a cluster in a file: what <see cref="Client.IHarmonyDb.SnapshotAsync"/> gives, and etcd's <c>Maintenance/Snapshot</c>.</summary>
 /// <remarks>
-/// Snapshots that etcd 3.4 to 3.6 wrote are read too, with their revisions, history and leases. Safe for use from any
-/// thread. No node has to run.
+/// Snapshots that etcd 3.4 to 3.6 wrote are read too, with their revisions, history, leases, users and roles. Safe for
+/// use from any thread. No node has to run.
 /// </remarks>
 public static class SnapshotFile
 {
