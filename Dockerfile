@@ -18,9 +18,9 @@ VOLUME /var/lib/harmony
 # 2379: clients. 4053: the other nodes.
 EXPOSE 2379 4053
 
-# Healthy: the node answers and knows a leader.
+# Healthy: the node serves a linearizable read. This one needs no login.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s --retries=3 \
-    CMD ["harmony", "status", "--endpoints", "127.0.0.1:2379", "--timeout", "3s"]
+    CMD ["harmony", "auth", "status", "--endpoints", "127.0.0.1:2379", "--timeout", "3s"]
 
 ENTRYPOINT ["harmony"]
 CMD ["start", "--config", "/etc/harmony/node.conf"]

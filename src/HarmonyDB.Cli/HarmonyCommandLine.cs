@@ -4,6 +4,7 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands;
+using HarmonyDB.Cli.Commands.Auth;
 using HarmonyDB.Cli.Commands.Bench;
 using HarmonyDB.Cli.Commands.Coordination;
 using HarmonyDB.Cli.Commands.Export;
@@ -79,6 +80,9 @@ internal sealed class HarmonyCommandLine
         Add(member, new MemberRemoveCommand(host, _globals));
         Add(member, new MemberReplaceCommand(host, _globals));
         Add(_root, new MoveLeaderCommand(host, _globals));
+        AddGroup(new Command("user", "Manage users."), new UserCommands(host, _globals).All);
+        AddGroup(new Command("role", "Manage roles and their permissions."), new RoleCommands(host, _globals).All);
+        AddGroup(new Command("auth", "Turn authentication on or off."), AuthSwitchCommands.All(host, _globals));
         var alarm = new Command("alarm", "List and clear alarms.");
         _root.Add(alarm);
         Add(alarm, new AlarmCommand(host, _globals, disarms: false));
@@ -203,6 +207,12 @@ internal sealed class HarmonyCommandLine
     {
         var parent = command.Parents.OfType<Command>().FirstOrDefault();
         return parent is null ? "harmony" : $"{CommandPath(parent)} {command.Name}";
+    }
+
+    private void AddGroup(Command group, ICommand[] commands)
+    {
+        _root.Add(group);
+        Array.ForEach(commands, command => Add(group, command));
     }
 
     private void Add(Command parent, ICommand command)

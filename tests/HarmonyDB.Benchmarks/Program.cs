@@ -21,7 +21,7 @@ const string Usage = """
                 --seconds N (5) per measurement  --rounds N (3)  --value-bytes N (256)
                 --only LOAD,...  --peer etcd|none (etcd)  --check
       builds    compares builds with the first one, under the loads of requests. A build is a directory with a
-                harmony.dll, or this, etcd, or bare (Kestrel, Akka.Remote and flushes only)
+                harmony.dll, or this, auth (this with a login), etcd, or bare (Kestrel, Akka.Remote and flushes only)
                 --of BUILD,BUILD,...  --seconds N (2)  --rounds N (15)  --value-bytes N (256)  --only LOAD,...
       watch-fanout
                 puts at the leader, with watchers of every key on all three nodes

@@ -21,12 +21,14 @@ internal sealed class GlobalOptions
     private readonly Option<TimeSpan> _timeout;
     private readonly Option<string> _writeOut;
     private readonly TlsOptions _tls;
+    private readonly LoginOptions _login;
     private readonly Dictionary<Command, Option[]> _refused = [];
 
     public GlobalOptions(CommandHost host)
     {
         _host = host;
         _tls = new TlsOptions(host);
+        _login = new LoginOptions(host);
         _endpoints = new Option<string>("--endpoints")
         {
             Description = "Nodes to connect to, separated by commas; if one is unreachable, the next is tried. An "
@@ -60,17 +62,17 @@ internal sealed class GlobalOptions
         root.Add(_endpoints);
         root.Add(_timeout);
         root.Add(_writeOut);
-        foreach (var option in _tls.All)
+        foreach (var option in _tls.All.Concat(_login.All))
         {
             root.Add(option);
         }
     }
 
     /// <summary>Makes a command that talks to no cluster refuse these options, rather than ignore them.</summary>
-    public void RefuseIn(Command command) => Refuse(command, [_endpoints, _timeout, _writeOut, .. _tls.All]);
+    public void RefuseIn(Command command) => Refuse(command, [_endpoints, _timeout, _writeOut, .. _tls.All, .. _login.All]);
 
     /// <summary>Makes a command that works on a file refuse the options about a cluster.</summary>
-    public void RefuseClusterIn(Command command) => Refuse(command, [_endpoints, _timeout, .. _tls.All]);
+    public void RefuseClusterIn(Command command) => Refuse(command, [_endpoints, _timeout, .. _tls.All, .. _login.All]);
 
     /// <summary>The options that a command refuses.</summary>
     public IReadOnlyList<Option> RefusedBy(Command command) => _refused.GetValueOrDefault(command, []);
@@ -101,7 +103,7 @@ internal sealed class GlobalOptions
     {
         try
         {
-            return _host.Connect(endpoints ?? Endpoints(result), Timeout(result), _tls.Read(result));
+            return _host.Connect(endpoints ?? Endpoints(result), Timeout(result), _tls.Read(result), _login.Read(result));
         }
         catch (ArgumentException exception)
         {

@@ -24,6 +24,12 @@ internal enum FailureKind
     /// <summary>The learner that it is about has not caught up yet. Nothing happened.</summary>
     NotCaughtUp,
 
+    /// <summary>The caller has not logged in, or its login failed. Nothing happened.</summary>
+    NotLoggedIn,
+
+    /// <summary>The user's roles do not allow the request. Nothing happened.</summary>
+    Denied,
+
     /// <summary>Anything else.</summary>
     Failed,
 }

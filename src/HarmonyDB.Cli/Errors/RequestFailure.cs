@@ -30,6 +30,8 @@ internal sealed record RequestFailure(FailureKind Kind, string Message)
             + "others",
         FailureKind.Busy => "again in a moment, with fewer requests at a time; large reads with a limit",
         FailureKind.NoSpace => "free space on the leader's disk; harmony status shows which node has NOSPACE",
+        FailureKind.NotLoggedIn => "--user NAME with its password, or HARMONY_USER and HARMONY_PASSWORD",
+        FailureKind.Denied => "harmony user get NAME shows the user's roles, and harmony role get ROLE what they allow",
         FailureKind.TooLarge => "smaller keys and values, fewer at a time; large reads with a limit",
         _ => "",
     };
@@ -84,6 +86,9 @@ internal sealed record RequestFailure(FailureKind Kind, string Message)
             GrpcStatusCode.ResourceExhausted when Says("message larger than max") => FailureKind.TooLarge,
             GrpcStatusCode.ResourceExhausted => FailureKind.Busy,
             GrpcStatusCode.NotFound => FailureKind.NotFound,
+            GrpcStatusCode.FailedPrecondition when Says("name not found") => FailureKind.NotFound,
+            GrpcStatusCode.PermissionDenied => FailureKind.Denied,
+            _ when EtcdErrors.AsksForLogin(call.Detail) || Says("authentication failed") => FailureKind.NotLoggedIn,
             GrpcStatusCode.FailedPrecondition when Says("in sync with leader") => FailureKind.NotCaughtUp,
             GrpcStatusCode.InvalidArgument when Says("request is too large") => FailureKind.TooLarge,
             _ => FailureKind.Failed,

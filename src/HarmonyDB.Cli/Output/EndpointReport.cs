@@ -14,7 +14,7 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
     /// <summary>The role as printed; <c>blank</c> is a node that is not in a cluster yet.</summary>
     public string Role => Status switch
     {
-        null => "unreachable",
+        null => NeedsLogin ? "needs login" : "unreachable",
         { Header.MemberId: 0 } => "blank",
         { Leader: 0 } => "no leader",
         { IsLearner: true } => "learner",
@@ -32,6 +32,9 @@ internal sealed record EndpointReport(string Endpoint, string Name, StatusRespon
 
     /// <summary>What the user can do about <see cref="Error"/>; null if its cause is not known.</summary>
     public string? Remedy { get; init; }
+
+    /// <summary>Whether it responded only that authentication is enabled.</summary>
+    public bool NeedsLogin => Error is not null && EtcdErrors.AsksForLogin(Error);
 
     /// <summary>Whether it responded and knows a leader.</summary>
     public bool IsHealthy => Status is { Header.MemberId: not 0, Leader: not 0 };

@@ -61,6 +61,41 @@ internal sealed class Terminal
         };
     }
 
+    /// <summary>Reads a line from the keyboard without showing it. Only if <see cref="IsInputInteractive"/>.</summary>
+    /// <exception cref="CommandException">The user pressed Ctrl+C.</exception>
+    public string ReadSecret(string prompt)
+    {
+        Console.TreatControlCAsInput = true;
+        try
+        {
+            Error.Write(prompt);
+            var secret = new StringBuilder();
+            while (Console.ReadKey(intercept: true) is { Key: not ConsoleKey.Enter } key)
+            {
+                if (key.KeyChar == '\u0003')
+                {
+                    throw new CommandException(ExitCode.Interrupted, "interrupted");
+                }
+
+                if (key.Key == ConsoleKey.Backspace)
+                {
+                    secret.Length -= secret.Length == 0 ? 0 : char.IsLowSurrogate(secret[^1]) ? 2 : 1;
+                }
+                else if (!char.IsControl(key.KeyChar))
+                {
+                    secret.Append(key.KeyChar);
+                }
+            }
+
+            return secret.ToString();
+        }
+        finally
+        {
+            Console.TreatControlCAsInput = false;
+            Error.WriteLine();
+        }
+    }
+
     /// <summary>Prints a part of a result.</summary>
     /// <exception cref="CommandException">The output cannot be written.</exception>
     public void Write(string text) => Guard(() => Out.Write(text));

@@ -59,7 +59,8 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
 
                 reports = await Task.WhenAll(_nodes.Select(node => EndpointReport.AskAsync(
                     node.Layout.ClientEndpoint, endpoints => _host.Connect(endpoints, TimeSpan.FromSeconds(2)), patience.Token)));
-                if (reports.All(report => report.IsHealthy) && reports.Select(report => report.Status?.Leader).Distinct().Count() == 1)
+                if (reports.All(report => report.NeedsLogin)
+                    || (reports.All(report => report.IsHealthy) && reports.DistinctBy(report => report.Status?.Leader).Count() == 1))
                 {
                     return reports;
                 }

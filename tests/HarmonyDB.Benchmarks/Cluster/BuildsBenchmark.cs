@@ -24,7 +24,7 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
     private readonly Dictionary<(int Build, string Load), List<LoadResult>> _results = [];
 
     /// <summary>Runs it.</summary>
-    /// <param name="builds">Each a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>etcd</c> or <c>bare</c>.</param>
+    /// <param name="builds">Each a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or <c>bare</c>.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <returns>The exit code: 1 if calls failed.</returns>
     /// <exception cref="FormatException">They are not two builds or more.</exception>
@@ -72,11 +72,12 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
         return failures > 0 ? 1 : 0;
     }
 
-    /// <summary>The cluster of a build: a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>etcd</c> or <c>bare</c>.</summary>
+    /// <summary>The cluster of a build: a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or <c>bare</c>.</summary>
     /// <exception cref="FormatException">There is no such build.</exception>
     public static IServerCluster ClusterOf(string build) => build switch
     {
         "this" => new HarmonyServers(),
+        "auth" => new AuthServers(),
         "etcd" => EtcdServers.TryVersion() is null ? throw new FormatException("etcd is not installed (Debian: etcd-server).") : new EtcdServers(),
         "bare" => new BareServers(),
         _ => File.Exists(Path.Combine(build, NodeProcess.ProgramName))

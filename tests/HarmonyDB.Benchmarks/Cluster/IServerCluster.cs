@@ -9,6 +9,9 @@ internal interface IServerCluster : IAsyncDisposable
     /// <summary>The leader's client address, as last found by <see cref="ResumeAsync"/>.</summary>
     Uri Endpoint { get; }
 
+    /// <summary>The token that each call carries; null for none.</summary>
+    string? Token => null;
+
     /// <summary>Processor time that all its processes have used so far.</summary>
     TimeSpan ProcessorTime { get; }
 

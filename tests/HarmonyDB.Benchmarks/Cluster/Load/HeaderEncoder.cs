@@ -27,6 +27,9 @@ internal sealed class HeaderEncoder
         _authority = authority;
     }
 
+    /// <summary>The token that each request carries; null for none.</summary>
+    public string? Token { get; init; }
+
     /// <summary>Writes the block of a request.</summary>
     /// <returns>Its length in bytes.</returns>
     public int Write(Span<byte> output, string path)
@@ -38,6 +41,7 @@ internal sealed class HeaderEncoder
         length += WriteField(output[length..], AuthorityName, "", _authority);
         length += WriteField(output[length..], ContentTypeName, "", "application/grpc");
         length += WriteField(output[length..], 0, "te", "trailers");
+        length += Token is null ? 0 : WriteField(output[length..], 0, "token", Token);
         return length;
     }
 

@@ -53,7 +53,7 @@ internal sealed class LoadConnection : IDisposable
         _numbers = numbers;
         _inFlight = inFlight;
         _perSecond = perSecond;
-        _headers = new HeaderEncoder(endpoint.Authority);
+        _headers = new HeaderEncoder(endpoint.Authority) { Token = workload.Token };
         _socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         _socket.Connect(new IPEndPoint(IPAddress.Parse(endpoint.Host), endpoint.Port));
     }

@@ -25,7 +25,7 @@ internal static class LoadRun
         var begin = Stopwatch.GetTimestamp() + Ticks(duration * Warmup);
         var end = begin + Ticks(duration);
         var processorTime = TimeSpan.Zero;
-        var connections = Run(cluster.Endpoint, workload, begin, end, i => new RandomNumbers(workload.Keys, (seed * 1000) + i), () =>
+        var connections = Run(cluster.Endpoint, workload with { Token = cluster.Token }, begin, end, i => new RandomNumbers(workload.Keys, (seed * 1000) + i), () =>
         {
             WaitUntil(begin);
             var before = cluster.ProcessorTime;
@@ -52,7 +52,7 @@ internal static class LoadRun
     {
         var begin = Stopwatch.GetTimestamp();
         var connections = Run(
-            cluster.Endpoint, workload, begin, begin + Ticks(NoEnd), i => new NumbersInOrder(workload.Keys, i, workload.Connections), () => { });
+            cluster.Endpoint, workload with { Token = cluster.Token }, begin, begin + Ticks(NoEnd), i => new NumbersInOrder(workload.Keys, i, workload.Connections), () => { });
         return FailuresOf(connections);
     }
 

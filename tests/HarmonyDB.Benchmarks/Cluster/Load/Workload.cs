@@ -21,6 +21,9 @@ internal sealed record Workload
     /// </summary>
     public double PerSecond { get; init; }
 
+    /// <summary>The token that each call carries; null for none.</summary>
+    public string? Token { get; init; }
+
     /// <summary>Connections the requests are spread over.</summary>
     public int Connections => Math.Min(16, InFlight);
 }
