@@ -1,69 +1,76 @@
 using Akka.Actor;
-using Akka.Cluster;
-using HarmonyDB;
+using Akka.Cluster.Hosting;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
 using HarmonyDB.Client;
-using HarmonyDB.Configuration;
+using HarmonyDB.Hosting;
 using HarmonyDB.Samples;
 using HarmonyDB.Samples.Counter;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
-const int CountsPerNode = 200;
-const int AtATime = 8;
+const int CountsPerWorker = 25;
+const int WorkersPerNode = 8;
 byte[] key = "/count/visits"u8.ToArray();
 
-// In your application each of these is a process, and its ActorSystem is there already, in an Akka.Cluster: HarmonyDb.Get is all that is new.
+// In your application each host is a process.
 using var nodes = new SampleNodes();
-var systems = new Dictionary<string, ActorSystem>();
-var counters = new Dictionary<string, IActorRef>();
-foreach (var name in SampleNodes.Names)
+var hosts = new List<IHost>();
+foreach (int port in nodes.Ports)
 {
-    var system = ActorSystem.Create("harmony", HarmonyConfig.ForActorSystem(nodes.ClusterConfiguration(name)));
-    var database = HarmonyDb.Get(system);
-    systems.Add(name, system);
-    counters.Add(name, system.ActorOf(Props.Create(() => new CounterActor(database)), "counter"));
+    HostApplicationBuilder builder = SampleNodes.CreateBuilder();
+    builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)
+        .WithRemoting("127.0.0.1", port)
+        .WithClustering(new() { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{nodes.Ports[0]}"], Roles = ["harmony"] })
+        .WithHarmonyDb(db => db.DataDirectory = nodes.DirectoryOf(port))
+        .WithActors((system, registry, resolver) =>
+            registry.Register<CounterActor>(system.ActorOf(resolver.Props<CounterActor>(), "counter"))));
+    hosts.Add(builder.Build());
+    await hosts[^1].StartAsync();
 }
 
-// Many at a time, on every node; in the midst of it the leader's system is stopped.
-long counted = 0, refused = 0, unknown = 0;
-var leader = await LeaderAsync();
-var cluster = Cluster.Get(systems[leader]).State;
-Console.WriteLine($"an Akka.Cluster of {string.Join(", ", cluster.Members.Select(m => m.Address))}");
-Console.WriteLine($"{leader} leads; counting on {string.Join(", ", counters.Keys)}");
-var workers = counters.Where(c => c.Key != leader).SelectMany(c => Enumerable.Range(0, AtATime).Select(_ => CountAsync(c.Value, CountsPerNode / AtATime))).ToList();
-workers.Add(CountAsync(counters[leader], CountsPerNode / AtATime));
-await workers[^1];
-await systems[leader].Terminate();
-systems.Remove(leader);
-Console.WriteLine($"{leader} has stopped; the others count on");
+// Every node counts, and the leader's host stops in the middle of it.
+long counted = 0, rejected = 0, unknown = 0;
+IHost leader = await LeaderAsync();
+IHost[] others = [.. hosts.Where(host => host != leader)];
+Console.WriteLine($"{(await DatabaseOf(leader).StatusAsync()).Name} leads; counting on {hosts.Count} nodes");
+Task[] workers = [.. others.SelectMany(host => Enumerable.Range(0, WorkersPerNode).Select(_ => CountAsync(host)))];
+await CountAsync(leader);
+await leader.StopAsync();
+Console.WriteLine("the leader has stopped; the others continue");
 await Task.WhenAll(workers);
 
-var survivor = HarmonyDb.Get(systems.Values.First());
-var stored = await survivor.ReadAsync(key, 0, static (entry, _) => CounterActor.Read(entry.Value));
-Console.WriteLine($"counted {counted}, refused {refused}, unknown {unknown}; stored {stored}");
-await Task.WhenAll(systems.Values.Select(s => s.Terminate()));
+long stored = await DatabaseOf(others[0]).ReadAsync(key, 0, static (entry, _) => CounterActor.Read(entry.Value));
+Console.WriteLine($"counted {counted}, rejected {rejected}, unknown {unknown}; stored {stored}");
+await Task.WhenAll(others.Select(host => host.StopAsync()));
+hosts.ForEach(host => host.Dispose());
 
 // Every count that was acknowledged is there, once.
 return stored >= counted && stored <= counted + unknown && counted > 0 ? 0 : 1;
 
-async Task CountAsync(IActorRef counter, int count)
+static IHarmonyDb DatabaseOf(IHost host) => host.Services.GetRequiredService<IHarmonyDb>();
+
+async Task CountAsync(IHost host)
 {
-    for (var i = 0; i < count; i++)
+    IActorRef counter = host.Services.GetRequiredService<ActorRegistry>().Get<CounterActor>();
+    for (int i = 0; i < CountsPerWorker; i++)
     {
-        var answer = await counter.Ask<Counted>(new Count("visits"), TimeSpan.FromSeconds(30));
-        Interlocked.Increment(ref answer.Failure is null ? ref counted : ref answer.Failure.MayHaveHappened ? ref unknown : ref refused);
+        Counted result = await counter.Ask<Counted>(new Count("visits"), TimeSpan.FromSeconds(60));
+        Interlocked.Increment(ref result.Failure is null ? ref counted : ref result.Failure.MayHaveHappened ? ref unknown : ref rejected);
     }
 }
 
-async Task<string> LeaderAsync()
+async Task<IHost> LeaderAsync()
 {
     // A linearizable read waits until there is a leader.
-    await HarmonyDb.Get(systems["n1"]).WithTimeout(TimeSpan.FromSeconds(30)).GetAsync(key);
+    await DatabaseOf(hosts[0]).WithTimeout(TimeSpan.FromSeconds(60)).GetAsync(key);
     while (true)
     {
-        foreach (var (name, system) in systems)
+        foreach (IHost host in hosts)
         {
-            if ((await HarmonyDb.Get(system).StatusAsync()).Role == "Leader")
+            if ((await DatabaseOf(host).StatusAsync()).Role == "Leader")
             {
-                return name;
+                return host;
             }
         }
 

@@ -1,18 +1,25 @@
+using Akka.Remote.Hosting;
+using HarmonyDB.Hosting;
 using HarmonyDB.Samples;
 using HarmonyDB.Samples.LeaderElection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 // In your application each of these is a process.
 using var nodes = new SampleNodes();
 var hosts = new List<IHost>();
-foreach (var name in SampleNodes.Names)
+foreach (var port in nodes.Ports)
 {
-    var builder = Host.CreateApplicationBuilder();
-    builder.Logging.SetMinimumLevel(LogLevel.Warning);
-    builder.Services.AddHarmonyDb(options => options.Configuration = nodes.Configuration(name));
-    builder.Services.AddHealthChecks().AddHarmonyDb();
+    var builder = SampleNodes.CreateBuilder();
+    builder.Services.AddAkka("workers", akka => SampleNodes.Tune(akka)
+        .WithRemoting("127.0.0.1", port)
+        .WithHarmonyDb(db =>
+        {
+            db.DataDirectory = nodes.DirectoryOf(port);
+            db.Members = [.. nodes.Ports.Select(member => $"127.0.0.1:{member}")];
+        }));
+
+    // Added after Akka.NET, so that it stops before the database does.
     builder.Services.AddSingleton<Worker>();
     builder.Services.AddHostedService(services => services.GetRequiredService<Worker>());
     hosts.Add(builder.Build());
@@ -21,16 +28,11 @@ foreach (var name in SampleNodes.Names)
 await Task.WhenAll(hosts.Select(h => h.StartAsync()));
 
 // Whoever is elected is stopped, and the next one elected: its token is larger, and the former one writes nothing any more.
-var tokens = new List<long>();
 var isFenced = true;
 Leadership? former = null;
 for (var round = 0; round < 2; round++)
 {
-    var elections = hosts.ToDictionary(h => h.Services.GetRequiredService<Worker>().Elected);
-    var elected = await Task.WhenAny(elections.Keys).WaitAsync(TimeSpan.FromSeconds(60));
-    var leadership = await elected;
-    tokens.Add(leadership.Token);
-    var leader = elections[elected];
+    var (leader, leadership) = await NextLeaderAsync(former).WaitAsync(TimeSpan.FromSeconds(60));
     if (former is not null)
     {
         var late = new Leadership(leader.Services.GetRequiredService<HarmonyDB.Client.IHarmonyDb>(), "/election/worker"u8.ToArray(), 0, default, 0, former.Token);
@@ -53,4 +55,20 @@ foreach (var host in hosts)
     host.Dispose();
 }
 
-return isFenced && tokens[1] > tokens[0] ? 0 : 1;
+return isFenced ? 0 : 1;
+
+async Task<(IHost, Leadership)> NextLeaderAsync(Leadership? after)
+{
+    while (true)
+    {
+        foreach (var host in hosts)
+        {
+            if (host.Services.GetRequiredService<Worker>().Latest is { } latest && latest.Token > (after?.Token ?? 0))
+            {
+                return (host, latest);
+            }
+        }
+
+        await Task.Delay(50);
+    }
+}

@@ -13,7 +13,7 @@ internal sealed class Worker : BackgroundService
     private static readonly byte[] ResultKey = "/work/result"u8.ToArray();
 
     private readonly HarmonyDb _database;
-    private readonly TaskCompletionSource<Leadership> _elected = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile Leadership? _latest;
 
     /// <summary>Creates the service; the host does.</summary>
     public Worker(HarmonyDb database)
@@ -21,8 +21,8 @@ internal sealed class Worker : BackgroundService
         _database = database;
     }
 
-    /// <summary>Ends when it leads for the first time and has done some work.</summary>
-    public Task<Leadership> Elected => _elected.Task;
+    /// <summary>The latest leadership under which it has done some work; null before the first.</summary>
+    public Leadership? Latest => _latest;
 
     /// <inheritdoc/>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -69,7 +69,7 @@ internal sealed class Worker : BackgroundService
         var value = Encoding.UTF8.GetBytes(leadership.Token.ToString(CultureInfo.InvariantCulture));
         while (await leadership.PutAsync(ResultKey, value, cancellationToken))
         {
-            _elected.TrySetResult(leadership);
+            _latest = leadership;
             await Task.Delay(Pause, cancellationToken);
         }
     }

@@ -59,7 +59,6 @@ public static class HarmonyDbHostingExtensions
         return builder;
     }
 
-
     /// <summary>
     /// Calls Akka.Hosting's <c>AddAkka</c>, and registers the services of the databases that
     /// <see cref="WithHarmonyDb"/> adds. The compiler chooses this overload for a callback that returns its builder.

@@ -84,7 +84,7 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <param name="user">The call that needs it.</param>
     public void Require(string? name, string user) => _required.Add((name, user));
 
-        /// <summary>Adds the lease's defaults. Its settings are checked at the start.</summary>
+    /// <summary>Adds the lease's defaults. Its settings are checked at the start.</summary>
     public void AddLease()
     {
         _hasLease = true;

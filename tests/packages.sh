@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# Packs the libraries as they are built, checks each package's contents, and builds and runs samples/Counter outside
+# the checkout against the packages. It uses no package source but the packages that the build has restored.
+#
+#   dotnet build -c Release && tests/packages.sh
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+feed=$work/feed
+version=$(sed -n 's:.*<Version>\(.*\)</Version>.*:\1:p' Directory.Build.props)
+cp global.json "$work"
+
+fail() {
+  echo "FAILED: $*"
+  exit 1
+}
+
+version_of() { sed -n "s:.*Include=\"$1\" Version=\"\([^\"]*\)\".*:\1:p" Directory.Packages.props; }
+
+libraries=()
+for project in src/*/*.csproj; do
+  grep -q '<OutputType>Exe' "$project" || libraries+=("$(basename "$project" .csproj)")
+done
+
+{
+  echo '<Solution>'
+  for name in "${libraries[@]}"; do echo "  <Project Path=\"$PWD/src/$name/$name.csproj\" />"; done
+  echo '</Solution>'
+} >"$work/libraries.slnx"
+dotnet pack "$work/libraries.slnx" -c Release --no-build -o "$feed" -m:1 --nologo -v q
+
+mkdir "$work/sample"
+cp samples/Counter/*.cs samples/SampleNodes.cs "$work/sample"
+cat >"$work/sample/Counter.csproj" <<PROJECT
+<Project Sdk="Microsoft.NET.Sdk">
+  <PropertyGroup>
+    <OutputType>Exe</OutputType>
+    <TargetFramework>net10.0</TargetFramework>
+    <Nullable>enable</Nullable>
+    <ImplicitUsings>enable</ImplicitUsings>
+    <NuGetAudit>false</NuGetAudit>
+    <!-- Where the repository pins a later version of an indirect dependency, only that one is there. -->
+    <NoWarn>NU1603</NoWarn>
+  </PropertyGroup>
+  <ItemGroup>
+    <PackageReference Include="Akka.Cluster.Hosting" Version="$(version_of Akka.Cluster.Hosting)" />
+    <PackageReference Include="Microsoft.Extensions.Hosting" Version="$(version_of Microsoft.Extensions.Hosting)" />
+$(printf "    <PackageReference Include=\"%s\" Version=\"$version\" />\n" "${libraries[@]}")
+  </ItemGroup>
+</Project>
+PROJECT
+
+# The packages go into a cache of their own, so that no later restore finds this build under a release's version.
+restored=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')
+dotnet build "$work/sample" -c Release -o "$work/out" --source "$feed" --source "$restored" --nologo -v q \
+  -p:RestorePackagesPath="$work/cache" -p:RestoreFallbackFolders="$restored" -p:RunAnalyzers=false
+
+for name in "${libraries[@]}"; do
+  package=$work/cache/${name,,}/$version
+  for file in README.md LICENSE "lib/net10.0/$name.dll" "lib/net10.0/$name.xml"; do
+    [ -s "$package/$file" ] || fail "the package $name lacks $file"
+  done
+  for text in '<license type="expression">Apache-2.0' '<readme>README.md' '<tags>harmonydb'; do
+    grep -qF "$text" "$package"/*.nuspec || fail "the manifest of $name lacks $text"
+  done
+  ! grep -qF '<description>Package Description' "$package"/*.nuspec || fail "the project $name has no Description"
+  grep -qF "lib/net10.0/$name.pdb" "$feed/$name.$version.snupkg" || fail "the package $name has no symbols"
+done
+echo "${#libraries[@]} packages of version $version: ${libraries[*]}"
+
+(cd "$work" && dotnet out/Counter.dll) || fail "the sample failed against the packages"
