@@ -12,9 +12,10 @@ public static class FreePorts
     private static readonly HashSet<int> Given = [];
 
     /// <summary>
-    /// Ports that nobody listens on, below those the system gives to outgoing connections: the port of a node that was killed must still be free when it
-    /// comes back. None is given twice, as whoever has it may not listen yet.
+    /// Ports that are free now, below the ephemeral range, so that a killed node's port is still free at its restart.
+    /// No port is returned twice in a process. Thread-safe.
     /// </summary>
+    /// <exception cref="InvalidOperationException">There are not that many.</exception>
     public static IReadOnlyList<int> Take(int count)
     {
         var end = File.Exists(EphemeralRangeFile)
