@@ -8,11 +8,13 @@ using HarmonyDB.Cli.Commands.Auth;
 using HarmonyDB.Cli.Commands.Bench;
 using HarmonyDB.Cli.Commands.Coordination;
 using HarmonyDB.Cli.Commands.Export;
+using HarmonyDB.Cli.Commands.Flags;
 using HarmonyDB.Cli.Commands.Journal;
 using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Commands.Leases;
 using HarmonyDB.Cli.Commands.Maintenance;
 using HarmonyDB.Cli.Commands.Members;
+using HarmonyDB.Cli.Commands.Settings;
 using HarmonyDB.Cli.Commands.Snapshots;
 using HarmonyDB.Cli.Commands.Status;
 using HarmonyDB.Cli.Commands.StoreTools;
@@ -44,6 +46,11 @@ internal sealed class HarmonyCommandLine
         _globals.AddTo(_root);
 
         Add(_root, new StartCommand(host, _globals));
+        var config = new Command("config", "Write, check and print a node's configuration.");
+        _root.Add(config);
+        Add(config, new ConfigInitCommand(host, _globals));
+        Add(config, new ConfigCheckCommand(host, _globals));
+        Add(config, new ConfigShowCommand(host, _globals));
         Add(_root, new PlaygroundCommand(host, _globals));
         Add(_root, new PutCommand(host, _globals));
         Add(_root, new GetCommand(host, _globals));
@@ -155,7 +162,7 @@ internal sealed class HarmonyCommandLine
             return ExitCode.Success;
         }
 
-        var result = _root.Parse(arguments, Parsing);
+        var result = _root.Parse(EtcdCommandLine.Rewrite(arguments), Parsing);
         if (result.Action is ParseErrorAction)
         {
             foreach (var error in result.Errors)
@@ -200,7 +207,13 @@ internal sealed class HarmonyCommandLine
         var mistyped = result.Tokens.FirstOrDefault(token => token.Type == TokenType.Argument && token.Value.StartsWith("--", StringComparison.Ordinal))?.Value ?? result.UnmatchedTokens[0];
         var command = result.CommandResult.Command;
         var options = OptionsOf(command).Where(option => !option.Hidden);
-        return Spelling.Closest(mistyped, command.Subcommands.Select(known => known.Name).Concat(options.Select(option => option.Name)));
+        var names = command.Subcommands.Select(known => known.Name).Concat(options.Select(option => option.Name));
+        if (command.Options.Any(option => option.Name == EtcdCommandLine.FlagOption))
+        {
+            (mistyped, names) = (mistyped.Split('=')[0], names.Concat(EtcdFlagTable.All.Select(f => $"--{f.Name}")));
+        }
+
+        return Spelling.Closest(mistyped, names);
     }
 
     private static string CommandPath(Command command)

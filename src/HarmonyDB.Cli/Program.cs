@@ -1,6 +1,20 @@
 using System.Runtime.InteropServices;
 using HarmonyDB.Cli;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands.Flags;
+using HarmonyDB.Server.Services;
+
+if (EtcdCommandLine.IsCalledAsEtcd())
+{
+    // Scripts choose their flags by the first line.
+    if (args is ["--version" or "-version"])
+    {
+        Console.WriteLine($"etcd Version: {ApiVersion.Etcd}\nHarmonyDB Version: {ProductVersion.Text}");
+        return 0;
+    }
+
+    args = ["start", EtcdCommandLine.AsEtcdOption, .. args];
+}
 
 using var signals = new StopSignals(TimeProvider.System);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
@@ -8,6 +7,7 @@ using HarmonyDB.Remoting;
 using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Metrics;
 using HarmonyDB.Server.Services;
+using HarmonyDB.Tls;
 
 namespace HarmonyDB.Server;
 
@@ -31,6 +31,12 @@ public sealed class HarmonyNode : IAsyncDisposable
     /// <summary>Where clients are served.</summary>
     public Uri ClientEndpoint => _server.Url;
 
+    /// <summary>All URLs at which clients are served. The first is <see cref="ClientEndpoint"/>.</summary>
+    public IReadOnlyList<Uri> ClientUrls => _server.Urls;
+
+    /// <summary>The URLs that serve only metrics and health checks.</summary>
+    public IReadOnlyList<Uri> MetricsUrls => _server.MetricsUrls;
+
     /// <summary>The database.</summary>
     public IHarmonyDb Database => _database;
 
@@ -52,24 +58,14 @@ public sealed class HarmonyNode : IAsyncDisposable
     /// <exception cref="ListenException">Another program has the port of the raft address, or the client address cannot be listened at.</exception>
     public static async Task<HarmonyNode> StartAsync(Config config, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(config);
-        HarmonySettings settings = HarmonySettings.From(config);
-
-        // Before anything is started.
-        DnsEndPoint listen = HarmonyServerOptions.ListenOf(settings);
-        if (settings.Server.Tls is { } tls)
+        HarmonySettings settings = Check(config);
+        IEnumerable<Uri> urls = settings.Server.ListenUrls.Concat(settings.Server.MetricsUrls);
+        foreach (string host in urls.Select(url => url.DnsSafeHost).Union([settings.Server.Listen!.Host]))
         {
-            ServerCertificates.Check(tls);
+            await LocalHostName.ResolveAsync(host, settings.ResolveTimeout, Warn, cancellationToken)
+                .ConfigureAwait(false);
         }
 
-        if (settings.Server.Auth.Jwt is { } jwt)
-        {
-            _ = JwtKeys.Load(jwt);
-        }
-
-        await LocalHostName.ResolveAsync(listen.Host, settings.ResolveTimeout, Warn, cancellationToken)
-            .ConfigureAwait(false);
-        
         // Before the database starts, so that its first flushes and its first election are counted.
         MeterCollector.Start();
         ActorSystem system = await CreateSystemAsync(config, settings, cancellationToken).ConfigureAwait(false);
@@ -85,6 +81,43 @@ public sealed class HarmonyNode : IAsyncDisposable
             await TerminateAsync(system).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
+    }
+
+    /// <summary>
+    /// Checks a node's settings and reads its TLS and JWT key files. It resolves no name, and touches neither the
+    /// network nor the data directory.
+    /// </summary>
+    /// <param name="config">As for <see cref="StartAsync"/>.</param>
+    /// <returns>The settings that the node would run with.</returns>
+    /// <exception cref="ConfigurationProblemException">Settings are wrong, or a TLS file cannot be used.</exception>
+    public static HarmonySettings Check(Config config)
+    {
+        ArgumentNullException.ThrowIfNull(config);
+        HarmonySettings settings = HarmonySettings.From(config);
+        _ = HarmonyServerOptions.ListenOf(settings);
+        if (settings.Server.Tls is { } tls)
+        {
+            ServerCertificates.Check(tls);
+        }
+
+        if (settings.Server.Auth.Jwt is { } jwt)
+        {
+            _ = JwtKeys.Load(jwt);
+        }
+
+        try
+        {
+            if (settings.Peer.Tls is { } peer)
+            {
+                _ = new CertificateFiles("harmony.peer.tls", peer.CertificateFile, peer.KeyFile, peer.TrustedCaFile);
+            }
+        }
+        catch (PemFileException exception)
+        {
+            throw new ConfigurationProblemException(exception.Message);
+        }
+
+        return settings;
     }
 
     /// <summary>Stops serving, lets running requests finish, stops the database and the ActorSystem.</summary>

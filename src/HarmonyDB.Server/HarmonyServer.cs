@@ -34,7 +34,13 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     private readonly TimeSpan _stopTimeout;
 
     private HarmonyServer(
-        ServiceProvider services, IServer kestrel, RequestPacer pacer, ServerCertificates? certificates, CancellationTokenSource stopping, IPEndPoint endpoint, TimeSpan stopTimeout)
+        ServiceProvider services,
+        IServer kestrel,
+        RequestPacer pacer,
+        ServerCertificates? certificates,
+        CancellationTokenSource stopping,
+        Listener[] bound,
+        TimeSpan stopTimeout)
     {
         _services = services;
         _kestrel = kestrel;
@@ -42,14 +48,23 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         _certificates = certificates;
         _stopping = stopping;
         _stopTimeout = stopTimeout;
-        Endpoint = endpoint;
+        Endpoint = bound[0].Endpoint;
+        Urls = [.. bound.Where(listener => !listener.IsForMetrics).Select(listener => listener.Url)];
+        MetricsUrls = [.. bound.Where(listener => listener.IsForMetrics).Select(listener => listener.Url)];
     }
 
     /// <summary>Where it listens; the port is the real one when port 0 was asked for.</summary>
     public IPEndPoint Endpoint { get; }
 
     /// <summary><see cref="Endpoint"/> as a client takes it.</summary>
-    public Uri Url => new($"{(_certificates is null ? "http" : "https")}://{Endpoint}");
+    public Uri Url => Urls[0];
+
+    /// <summary>All URLs at which clients are served, with their real ports. The first is <see cref="Url"/>.</summary>
+    public IReadOnlyList<Uri> Urls { get; }
+
+    /// <summary>The URLs that serve only metrics and health checks, with their real ports.</summary>
+    public IReadOnlyList<Uri> MetricsUrls { get; }
+
 
     /// <summary>Starts listening.</summary>
     /// <param name="database">What it serves. The session of a <see cref="HarmonyDb"/> is for locks and elections only.</param>
@@ -74,9 +89,9 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         options.ThrowIfOutOfRange();
-        var endpoint = new IPEndPoint(await ResolveAsync(options.Host, cancellationToken), options.Port);
-        var isOpen = !options.Insecure && !IPAddress.IsLoopback(endpoint.Address);
-        if (isOpen && options.Tls is null)
+        var listeners = await ResolveListenersAsync(options, cancellationToken);
+        var open = Array.FindAll(listeners, l => !options.Insecure && !IPAddress.IsLoopback(l.Endpoint.Address));
+        if (Array.Find(open, listener => !listener.UsesTls) is { Endpoint: var endpoint })
         {
             // S19: nothing insecure starts silently.
             throw new ListenException(
@@ -86,29 +101,32 @@ public sealed partial class HarmonyServer : IAsyncDisposable
 
         var loggers = new QuietLoggerFactory(options.LoggerFactory ?? NullLoggerFactory.Instance);
         var certificates = options.Tls is { } tls ? new ServerCertificates(tls, options.Time, loggers.CreateLogger<HarmonyServer>()) : null;
-        if (isOpen && options.Tls is { TrustedCaFile: null })
+        if (options.Tls is { TrustedCaFile: null } && Array.Find(open, l => !l.IsForMetrics) is { } exposed)
         {
-            LogOpen(loggers.CreateLogger<HarmonyServer>(), endpoint);
+            LogOpen(loggers.CreateLogger<HarmonyServer>(), exposed.Endpoint);
         }
 
-        options = WithinOpenFileLimit(options, loggers.CreateLogger<HarmonyServer>());
+        options = WithinOpenFileLimit(options, listeners, loggers.CreateLogger<HarmonyServer>());
         var pacer = new RequestPacer(options.MaxUnpacedCalls, TimeProvider.System, () => ThreadPool.PendingWorkItemCount);
-        var services = new KestrelSetup(endpoint, options, pacer, certificates, loggers).CreateServices();
+        var services = new KestrelSetup(listeners, options, pacer, certificates, loggers).CreateServices();
         var kestrel = services.GetRequiredService<IServer>();
         var stopping = new CancellationTokenSource();
         try
         {
             await kestrel.StartAsync(CreateApplication(database, methods, options, pacer, loggers, stopping.Token), cancellationToken);
-            return new HarmonyServer(services, kestrel, pacer, certificates, stopping, BoundEndpoint(kestrel), options.StopTimeout);
+            Listener[] bound = [.. listeners.Zip(BoundEndpoints(kestrel), (l, real) => l with { Endpoint = real })];
+            return new HarmonyServer(services, kestrel, pacer, certificates, stopping, bound, options.StopTimeout);
         }
         catch (Exception exception)
         {
+            // Kestrel binds them in order.
+            var failed = listeners[Math.Min(BoundEndpoints(kestrel).Count(), listeners.Length - 1)];
             await stopping.CancelAsync();
             await services.DisposeAsync();
             stopping.Dispose();
             pacer.Dispose();
             certificates?.Dispose();
-            if (ToListenException(endpoint, exception) is { } refused)
+            if (ToListenException(failed.Endpoint, exception) is { } refused)
             {
                 throw refused;
             }
@@ -140,9 +158,44 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         _certificates?.Dispose();
     }
 
-    private static HarmonyServerOptions WithinOpenFileLimit(HarmonyServerOptions options, ILogger logger)
+    private static async Task<Listener[]> ResolveListenersAsync(
+        HarmonyServerOptions options, CancellationToken cancellationToken)
     {
-        if (OpenFileLimit.Read() is not { } limit || (OpenFileLimit.ConnectionsWithin(limit, options.Tls is not null) is var room && room >= options.MaxConnections))
+        var listeners = new List<Listener>();
+        if (options.ListenUrls.Count == 0)
+        {
+            var endpoint = new IPEndPoint(await ResolveAsync(options.Host, cancellationToken), options.Port);
+            listeners.Add(new Listener(endpoint, options.Tls is not null, IsForMetrics: false));
+        }
+
+        foreach (var (index, url) in options.ListenUrls.Concat(options.MetricsUrls).Index())
+        {
+            var endpoint = new IPEndPoint(await ResolveAsync(url.DnsSafeHost, cancellationToken), url.Port);
+            var listener = new Listener(endpoint, url.Scheme == Uri.UriSchemeHttps, index >= options.ListenUrls.Count);
+
+            // Deployments name localhost beside 127.0.0.1.
+            if (url.Port == 0 || !listeners.Contains(listener))
+            {
+                listeners.Add(listener);
+            }
+        }
+
+        return [.. listeners];
+    }
+
+    private static HarmonyServerOptions WithinOpenFileLimit(
+        HarmonyServerOptions options, Listener[] listeners, ILogger logger)
+    {
+        if (OpenFileLimit.Read() is not { } limit)
+        {
+            return options;
+        }
+
+        // Clear-text connections are counted apart from those with TLS, which are counted twice.
+        bool[] kinds = [.. listeners.Where(l => !l.IsForMetrics).Select(l => l.UsesTls).Distinct()];
+        var room = OpenFileLimit.ConnectionsWithin(limit, kinds.Contains(true));
+        room = kinds.Length > 1 ? room * 2 / 3 : room;
+        if (room >= options.MaxConnections)
         {
             return options;
         }
@@ -205,12 +258,11 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         return new RequestApplication(invoker, endpoints, browsers);
     }
 
-    private static IPEndPoint BoundEndpoint(IServer kestrel)
-    {
-        // The authority would lack a port that is the scheme's own.
-        var address = new Uri(kestrel.Features.Get<IServerAddressesFeature>()!.Addresses.Single());
-        return IPEndPoint.Parse($"{address.Host}:{address.Port}");
-    }
+    // The authority would lack a port that is the scheme's own.
+    private static IEnumerable<IPEndPoint> BoundEndpoints(IServer kestrel) =>
+        from text in kestrel.Features.Get<IServerAddressesFeature>()!.Addresses
+        let address = new Uri(text)
+        select IPEndPoint.Parse($"{address.Host}:{address.Port}");
 
     private static ListenException? ToListenException(IPEndPoint endpoint, Exception exception)
     {

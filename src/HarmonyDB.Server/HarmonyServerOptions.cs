@@ -19,6 +19,18 @@ public sealed record HarmonyServerOptions
     /// <summary>0 to 65535; 0 takes any free port. Default: 2379.</summary>
     public int Port { get; init; } = 2379;
 
+    /// <summary>
+    /// Where clients are served, in place of <see cref="Host"/> and <see cref="Port"/>. An <c>http</c> URL is clear
+    /// text, and an <c>https</c> URL uses <see cref="Tls"/>. Port 0 takes any free port. Default: empty.
+    /// </summary>
+    public IReadOnlyList<Uri> ListenUrls { get; init; } = [];
+
+    /// <summary>
+    /// Further URLs that serve only <c>/metrics</c>, <c>/health</c>, <c>/livez</c>, <c>/readyz</c> and
+    /// <c>/version</c>, to 64 connections each. Default: empty.
+    /// </summary>
+    public IReadOnlyList<Uri> MetricsUrls { get; init; } = [];
+
     /// <summary>Allows an address other than loopback without TLS. Danger: anyone who reaches the port reads and writes everything.</summary>
     public bool Insecure { get; init; }
 
@@ -135,6 +147,8 @@ public sealed record HarmonyServerOptions
         {
             Host = listen.Host,
             Port = listen.Port,
+            ListenUrls = settings.Server.ListenUrls,
+            MetricsUrls = settings.Server.MetricsUrls,
             Insecure = settings.Server.Insecure,
             Tls = settings.Server.Tls,
             ServesConsole = settings.Server.ServesConsole,
@@ -168,6 +182,8 @@ public sealed record HarmonyServerOptions
             IsWithin(Auth.TokenTimeToLive, TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
             nameof(Auth.TokenTimeToLive),
             "1 s to 365 days");
+        ThrowUnless(ListenUrls.All(CanListenAt), nameof(ListenUrls), "http URLs, or https URLs with Tls");
+        ThrowUnless(MetricsUrls.All(CanListenAt), nameof(MetricsUrls), "http URLs, or https URLs with Tls");
         ThrowUnless(MaxRequestBytes is >= 1024 and <= 16 * 1024 * 1024, nameof(MaxRequestBytes), "1 KiB to 16 MiB");
         ThrowUnless(MaxPendingRequests is >= 1 and <= 1_000_000, nameof(MaxPendingRequests), "1 to 1,000,000");
         ThrowUnless(MaxPendingBytes is >= 1L << 20 and <= 16L << 30, nameof(MaxPendingBytes), "1 MiB to 16 GiB");
@@ -182,6 +198,9 @@ public sealed record HarmonyServerOptions
         ThrowUnless(IsWithin(NoLeaderTimeout, TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)), nameof(NoLeaderTimeout), "100 ms to 10 min");
         ThrowUnless(IsWithin(StopTimeout, TimeSpan.Zero, TimeSpan.FromMinutes(1)), nameof(StopTimeout), "0 to 1 min");
     }
+
+    private bool CanListenAt(Uri url) =>
+        url.IsAbsoluteUri && (url.Scheme == Uri.UriSchemeHttp || (url.Scheme == Uri.UriSchemeHttps && Tls is not null));
 
     private static bool IsWithin(TimeSpan value, TimeSpan least, TimeSpan most) => value >= least && value <= most;
 

@@ -13,8 +13,14 @@ namespace HarmonyDB.Server;
 
 /// <summary>Sets up Kestrel: its limits, and what a connection goes through before its requests are read.</summary>
 internal sealed class KestrelSetup(
-    IPEndPoint endpoint, HarmonyServerOptions options, RequestPacer pacer, ServerCertificates? certificates, ILoggerFactory loggers)
+    IReadOnlyList<Listener> listeners,
+    HarmonyServerOptions options,
+    RequestPacer pacer,
+    ServerCertificates? certificates,
+    ILoggerFactory loggers)
 {
+    private const int MaxMetricsConnections = 64;
+
     // How long a connection may be silent before its peer is asked whether it is there; then every few seconds, until so many were not answered.
     private const int KeepAliveDelaySeconds = 30;
     private const int KeepAliveIntervalSeconds = 5;
@@ -46,7 +52,6 @@ internal sealed class KestrelSetup(
         // HttpVersionDetector makes Kestrel expect the scheme https, and clients without TLS name http.
         kestrel.AllowAlternateSchemes = true;
         kestrel.RequestHeaderEncodingSelector = UnreadText.ForHeader;
-        kestrel.Limits.MaxConcurrentConnections = certificates is null ? options.MaxConnections + ProbeConnectionReserve.Count : null;
         kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.MaxRequestBodySize = options.MaxMessageBytes;
         kestrel.Limits.RequestHeadersTimeout = options.RequestHeadersTimeout;
@@ -61,28 +66,56 @@ internal sealed class KestrelSetup(
         // A peer that vanished without a word gives its connection back within a minute.
         kestrel.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(KeepAliveDelaySeconds);
         kestrel.Limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(20);
-        kestrel.Listen(endpoint, listen =>
-        {
-            listen.Protocols = HttpProtocols.Http1AndHttp2;
-            if (certificates is not null)
-            {
-                var limit = new TlsConnectionLimit(options.MaxConnections, loggers.CreateLogger<HarmonyServer>());
-                listen.Use(limit.AdmitStranger);
-                listen.Use(next => new ClearTextRefusal(next, options.RequestHeadersTimeout).OnConnectionAsync);
-                listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = certificates.OnConnection, HandshakeTimeout = options.RequestHeadersTimeout });
-                listen.Use(limit.AdmitClient);
-            }
 
+        ILogger logger = loggers.CreateLogger<HarmonyServer>();
+        var clients = new Limits(options.MaxConnections, logger);
+        foreach (Listener listener in listeners)
+        {
+            Limits limits = listener.IsForMetrics ? new Limits(MaxMetricsConnections, logger) : clients;
+            kestrel.Listen(listener.Endpoint, listen => Configure(listen, listener, limits));
+        }
+    }
+
+    private void Configure(ListenOptions listen, Listener listener, Limits limits)
+    {
+        listen.Protocols = HttpProtocols.Http1AndHttp2;
+        if (listener.UsesTls)
+        {
+            listen.Use(limits.Tls.AdmitStranger);
+            listen.Use(next => new ClearTextRefusal(next, options.RequestHeadersTimeout).OnConnectionAsync);
+            listen.UseHttps(new TlsHandshakeCallbackOptions
+            {
+                OnConnection = certificates!.OnConnection,
+                HandshakeTimeout = options.RequestHeadersTimeout,
+            });
+            listen.Use(limits.Tls.AdmitClient);
+        }
+        else
+        {
+            listen.Use(limits.ClearText.Admit);
+        }
+
+        if (listener.IsForMetrics)
+        {
+            listen.Use(next => connection =>
+            {
+                connection.Features.Set(listener);
+                return next(connection);
+            });
+        }
+        else
+        {
             // Behind TLS, so that handshakes need not take turns.
             listen.Use(pacer.Pace);
-            listen.Use(next => new HttpVersionDetector(next, options.RequestHeadersTimeout).OnConnectionAsync);
-            if (certificates is null)
-            {
-                listen.Use(new ProbeConnectionReserve(options.MaxConnections, loggers.CreateLogger<HarmonyServer>()).Keep);
-            }
+        }
 
-            listen.Use(OrderlyClose.Wrap);
-        });
+        listen.Use(next => new HttpVersionDetector(next, options.RequestHeadersTimeout).OnConnectionAsync);
+        if (!listener.UsesTls)
+        {
+            listen.Use(limits.Probes.Keep);
+        }
+
+        listen.Use(OrderlyClose.Wrap);
     }
 
     // HTTP/1.1 has no pings: the system finds out whether a silent peer is still there, which a watch without events would not. Connections inherit this.
@@ -94,5 +127,14 @@ internal sealed class KestrelSetup(
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveIntervalSeconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes);
         return socket;
+    }
+
+    private sealed class Limits(int maxConnections, ILogger logger)
+    {
+        public TlsConnectionLimit Tls { get; } = new(maxConnections, logger);
+
+        public ConnectionLimit ClearText { get; } = new(maxConnections + ProbeConnectionReserve.Count, logger);
+
+        public ProbeConnectionReserve Probes { get; } = new(maxConnections, logger);
     }
 }

@@ -68,7 +68,10 @@ internal sealed class CommandRun
             () => ByteInput ?? new MemoryStream(Encoding.UTF8.GetBytes(Input)),
             () => ByteOutput ?? Bytes,
             Time,
-            () => OutputReaderGone);
+            () => OutputReaderGone)
+        {
+            EnvironmentVariableNames = () => Environment.Keys,
+        };
         ExitCode = await new HarmonyCommandLine(host).InvokeAsync(arguments, Stopping);
     }
 

@@ -74,7 +74,7 @@ internal sealed class FakeCluster : HttpMessageHandler
 
     private ResponseHeader Header => new(1, 0xa1, _revision, 3);
 
-    private IEnumerable<Etcd.Member> WireMembers => Members.Select(EtcdConversions.ToWire);
+    private IEnumerable<Etcd.Member> WireMembers => Members.Select(member => member.ToWire("tcp"));
 
     public HarmonyDbClient Connect() => new(new EtcdClient(new() { RequestTimeout = TimeSpan.FromMinutes(1) }, this));
 
@@ -258,7 +258,7 @@ internal sealed class FakeCluster : HttpMessageHandler
     {
         var address = request.PeerURLs[0]["tcp://".Length..];
         Members.Add(new Member(Members.Max(m => m.Id) + 1, "", address, [], request.IsLearner || !PromotesAtOnce));
-        return new() { Member = Members[^1].ToWire(), Members = { WireMembers } };
+        return new() { Member = Members[^1].ToWire("tcp"), Members = { WireMembers } };
     }
 
     private Etcd.MemberPromoteResponse Promote(Etcd.MemberPromoteRequest request)

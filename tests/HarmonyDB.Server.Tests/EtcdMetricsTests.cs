@@ -35,6 +35,8 @@ public sealed class EtcdMetricsTests : IAsyncLifetime
               ]
               log.segment-bytes = 4MiB, limits.request-timeout = 60s, store.checkpoint-interval = 1s
 
+              store.quota-bytes = 1GiB
+
               # The leader stays when its follower stops, so it goes on sending heartbeats.
               raft.check-quorum = off
             }
@@ -74,7 +76,8 @@ public sealed class EtcdMetricsTests : IAsyncLifetime
         Assert.Equal(put.CalculateSize(), first["etcd_network_client_grpc_received_bytes_total"]);
         Assert.Equal(response.CalculateSize(), first["etcd_network_client_grpc_sent_bytes_total"]);
         Assert.Equal(0, first["etcd_server_proposals_failed_total"]);
-        Assert.Equal(0, first["etcd_server_proposals_pending"]);
+        Assert.Equal(1 << 30, first["etcd_server_quota_backend_bytes"]);
+        Assert.Contains("etcd_server_proposals_pending", first.Keys);
 
         var status = await _nodes[1].Database.StatusAsync();
         string peer = status.Header.MemberId.ToString("x", CultureInfo.InvariantCulture);

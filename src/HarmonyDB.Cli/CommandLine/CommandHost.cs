@@ -21,6 +21,9 @@ internal sealed record CommandHost(
     TimeProvider Time,
     Func<CancellationToken> OutputReaderGone)
 {
+    /// <summary>Lists the names of the environment variables.</summary>
+    public Func<IEnumerable<string>> EnvironmentVariableNames { get; init; } = () => [];
+
     /// <summary>The real world.</summary>
     public static CommandHost System() => new(
         Terminal.System(),
@@ -29,7 +32,10 @@ internal sealed record CommandHost(
         Console.OpenStandardInput,
         StandardOutputStream.Open,
         TimeProvider.System,
-        OutputReader.Gone);
+        OutputReader.Gone)
+    {
+        EnvironmentVariableNames = () => Environment.GetEnvironmentVariables().Keys.Cast<string>(),
+    };
 
     /// <summary>Opens standard output for binary data.</summary>
     /// <exception cref="CommandException">It is a terminal.</exception>

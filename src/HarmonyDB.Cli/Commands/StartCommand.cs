@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Akka.Configuration;
 using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands.Settings;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
@@ -20,39 +21,42 @@ internal sealed class StartCommand : ICommand
 
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
-    private readonly Option<string> _config = new("--config", "-c") { Description = "The node's HOCON file.", HelpName = "FILE", Required = true };
-    private readonly Option<string[]> _set = new("--set")
-    {
-        Description = "A setting that overrides the file, such as harmony.name=n2. May be given several times.",
-        HelpName = "PATH=VALUE",
-    };
-
+    private readonly NodeArguments _node;
     private readonly Option<bool> _stopOnStdinClose = new(StopOnStdinClose) { Hidden = true };
+    private string _source = "";
 
     public StartCommand(CommandHost host, GlobalOptions globals)
     {
         _host = host;
         _globals = globals;
+        _node = new NodeArguments(host);
     }
 
     /// <inheritdoc/>
     public string[] Examples =>
     [
-        "harmony start --config hocon/node.conf",
-        "harmony start --config hocon/node.conf --set harmony.name=n2 --set harmony.data-dir=/var/lib/harmony/n2",
+        "harmony start",
+        "harmony start --config node.conf --set harmony.name=n2",
+        "harmony start --name n1 --listen-client-urls http://127.0.0.1:12379",
     ];
 
     /// <inheritdoc/>
-    public string Notes =>
-        "Exit code 0 after Ctrl+C or SIGTERM, 1 when the node stopped for a failure or did not stop in time, 2 when the configuration is wrong; then all that is wrong is told.";
+    public string Notes => $"""
+        Without arguments or {NodeArguments.DefaultFile} it runs one node on loopback, with its
+        data in ./default.harmony.
+        {NodeArguments.FlagsHelp}
+        Exit code 0 after Ctrl+C or SIGTERM, 1 if the node failed or did not stop in
+        time, 2 if the configuration is wrong.
+        """;
 
     /// <inheritdoc/>
     public Command Describe()
     {
         var command = new Command("start", "Runs one node in the foreground until Ctrl+C or SIGTERM.")
         {
-            _config, _set, _stopOnStdinClose,
+            _stopOnStdinClose,
         };
+        _node.AddTo(command);
         _globals.RefuseIn(command);
         return command;
     }
@@ -72,6 +76,7 @@ internal sealed class StartCommand : ICommand
         {
             await using var node = await StartUnlessStoppedAsync(arguments, stopping.Token);
             Announce(node);
+            ServiceManager.NotifyReady(_host);
             return await RunUntilStoppedAsync(node, stopping.Token);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
@@ -90,7 +95,7 @@ internal sealed class StartCommand : ICommand
     private async Task<HarmonyNode> StartUnlessStoppedAsync(ParseResult arguments, CancellationToken stopping)
     {
         Task<HarmonyNode> starting = Task.Factory.StartNew(
-            () => StartAsync(Load(arguments.GetRequiredValue(_config), arguments.GetValue(_set) ?? []), stopping),
+            () => StartAsync(Load(arguments), stopping),
             stopping,
             TaskCreationOptions.LongRunning,
             TaskScheduler.Default).Unwrap();
@@ -120,19 +125,14 @@ internal sealed class StartCommand : ICommand
             ExitCode.Failed, $"the node stopped: {reason.Reason}", "the log above tells more; the other nodes go on while they are a majority");
     }
 
-    private Config Load(string file, IReadOnlyList<string> settings)
+    private Config Load(ParseResult arguments)
     {
-        try
-        {
-            // This command stops the node; Akka.NET must not wait for it once more when the process ends.
-            return HarmonyConfig.Parse("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off").WithFallback(
-                HarmonyConfig.LoadForNode(file, settings, text => _host.Terminal.WriteRemark($"warning: {text}")))
-                .WithFallback(HarmonyConfig.Parse("harmony.min-pool-threads = off"));
-        }
-        catch (ConfigurationProblemException exception)
-        {
-            throw Misconfigured(exception);
-        }
+        (Config config, _, _source) = _node.Load(arguments);
+
+        // This command stops the node; Akka.NET must not wait for it once more when the process ends.
+        return HarmonyConfig.Parse("akka.coordinated-shutdown.run-by-clr-shutdown-hook = off")
+            .WithFallback(config)
+            .WithFallback(NodeArguments.ProcessDefaults);
     }
 
     private static async Task<HarmonyNode> StartAsync(Config config, CancellationToken cancellationToken)
@@ -143,7 +143,7 @@ internal sealed class StartCommand : ICommand
         }
         catch (ConfigurationProblemException exception)
         {
-            throw Misconfigured(exception);
+            throw NodeArguments.Misconfigured(exception);
         }
         catch (FileLockedException exception)
         {
@@ -160,9 +160,6 @@ internal sealed class StartCommand : ICommand
                 ExitCode.Failed, exception.Message, "a data folder that this user may write to, and ports that are free", exception);
         }
     }
-
-    private static CommandException Misconfigured(ConfigurationProblemException exception) =>
-        new(ExitCode.Usage, exception.Message, "harmony start --help; hocon/reference.conf explains every setting", exception);
 
     /// <summary>The parent holds the other end of the pipe; the system closes it when the parent dies, however it dies.</summary>
     private void CancelWhenInputCloses(CancellationTokenSource inputClosed)
@@ -188,7 +185,17 @@ internal sealed class StartCommand : ICommand
     {
         var terminal = _host.Terminal;
         terminal.WriteNotice($"HarmonyDB {ProductVersion.Text}, node {node.Settings.Name}");
-        terminal.WriteNotice($"  clients  {node.ClientEndpoint.GetLeftPart(UriPartial.Authority)}");
+        terminal.WriteNotice($"  config   {_source}");
+        foreach (Uri url in node.ClientUrls)
+        {
+            terminal.WriteNotice($"  clients  {url.GetLeftPart(UriPartial.Authority)}");
+        }
+
+        foreach (Uri url in node.MetricsUrls)
+        {
+            terminal.WriteNotice($"  metrics  {url.GetLeftPart(UriPartial.Authority)}");
+        }
+
         terminal.WriteNotice($"  raft     {node.Settings.Self.RaftAddress}");
         terminal.WriteNotice($"  data     {node.Settings.DataDirectory}");
         terminal.WriteNotice($"  process  {Environment.ProcessId}");

@@ -43,6 +43,13 @@ internal sealed class HttpEndpoints
         return endpoint(http);
     }
 
+    /// <summary>Serves a request to a metrics listener, where no other endpoint must be reachable.</summary>
+    public Task HandleMonitoringAsync(HttpContext http) =>
+        (http.Request.Path.Value ?? "") is var path
+        && (path is "/metrics" or "/health" or "/version" || HealthChecks.Of(path).Count > 0)
+            ? HandleAsync(http)
+            : WriteAsync(http, StatusCodes.Status404NotFound, new JsonObject { ["error"] = "not found" });
+
     /// <summary>A request for gRPC that came in a way gRPC cannot be answered.</summary>
     public static Task RefuseGrpcAsync(HttpContext http, int statusCode, string reason)
         => WriteAsync(http, statusCode, new JsonObject { ["error"] = reason });

@@ -1,3 +1,4 @@
+using HarmonyDB.Server.Connections;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Json;
 using HarmonyDB.Server.Rpc;
@@ -47,6 +48,11 @@ internal sealed class RequestApplication : IHttpApplication<HttpContext>
 
     public Task ProcessRequestAsync(HttpContext context)
     {
+        if (context.Features.Get<Listener>() is { IsForMetrics: true })
+        {
+            return _endpoints.HandleMonitoringAsync(context);
+        }
+
         var isGrpc = GrpcDispatcher.IsGrpc(context.Request.ContentType);
         if (!isGrpc && JsonGateway.IsUnderPrefix(context.Request.Path.Value ?? ""))
         {

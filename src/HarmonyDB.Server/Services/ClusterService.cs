@@ -10,10 +10,12 @@ internal sealed class ClusterService
     private static readonly byte[] BarrierKey = [0];
 
     private readonly Db.IHarmonyDb _database;
+    private readonly string _peerScheme;
 
-    public ClusterService(Db.IHarmonyDb database)
+    public ClusterService(Db.IHarmonyDb database, string peerScheme)
     {
         _database = database;
+        _peerScheme = peerScheme;
     }
 
     public async Task<MemberListResponse> MemberListAsync(MemberListRequest request, CancellationToken cancellationToken)
@@ -28,7 +30,7 @@ internal sealed class ClusterService
         var response = new MemberListResponse { Header = WithoutRevision(status.Header) };
         foreach (var member in status.Members)
         {
-            response.Members.Add(member.ToWire());
+            response.Members.Add(ToWire(member));
         }
 
         return response;
@@ -37,8 +39,8 @@ internal sealed class ClusterService
     public async Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request, CancellationToken cancellationToken)
     {
         var result = await _database.AddMemberAsync(new Db.AddMemberRequest(RaftAddress(request.PeerURLs)) { IsLearner = request.IsLearner }, cancellationToken);
-        var response = new MemberAddResponse { Header = WithoutRevision(result.Header), Member = result.Members.Single(m => m.Id == result.MemberId).ToWire() };
-        response.Members.AddRange(result.Members.Select(EtcdConversions.ToWire));
+        var response = new MemberAddResponse { Header = WithoutRevision(result.Header), Member = ToWire(result.Members.Single(m => m.Id == result.MemberId)) };
+        response.Members.AddRange(result.Members.Select(ToWire));
         return response;
     }
 
@@ -46,7 +48,7 @@ internal sealed class ClusterService
     {
         var result = await _database.RemoveMemberAsync(request.ID, cancellationToken);
         var response = new MemberRemoveResponse { Header = WithoutRevision(result.Header) };
-        response.Members.AddRange(result.Members.Select(EtcdConversions.ToWire));
+        response.Members.AddRange(result.Members.Select(ToWire));
         return response;
     }
 
@@ -54,7 +56,7 @@ internal sealed class ClusterService
     {
         var result = await _database.UpdateMemberAsync(request.ID, RaftAddress(request.PeerURLs), cancellationToken);
         var response = new MemberUpdateResponse { Header = WithoutRevision(result.Header) };
-        response.Members.AddRange(result.Members.Select(EtcdConversions.ToWire));
+        response.Members.AddRange(result.Members.Select(ToWire));
         return response;
     }
 
@@ -64,14 +66,22 @@ internal sealed class ClusterService
             ? await _database.PromoteMemberAsync(request.ID, cancellationToken)
             : await _database.ReplaceMemberAsync(request.Replaces, request.ID, cancellationToken);
         var response = new MemberPromoteResponse { Header = WithoutRevision(result.Header) };
-        response.Members.AddRange(result.Members.Select(EtcdConversions.ToWire));
+        response.Members.AddRange(result.Members.Select(ToWire));
         return response;
     }
 
     // A member has one address here. Whatever the scheme, it is Akka.Remote that listens there.
     private static string RaftAddress(IReadOnlyList<string> peerUrls) => peerUrls.Count == 1 && Uri.TryCreate(peerUrls[0], UriKind.Absolute, out var url)
-        ? url.Authority
+        ? AsWritten(url)
         : throw new Db.MembershipException(Db.MembershipRefusal.BadAddress, "A member has exactly one peer URL, such as tcp://10.0.0.4:4053.");
+
+    // Uri lowers the host's case and drops the scheme's default port, and callers compare the URL as text.
+    private static string AsWritten(Uri url) =>
+        url.OriginalString.IndexOf($"{url.Host}:{url.Port}", StringComparison.OrdinalIgnoreCase) is >= 0 and var start
+            ? $"{url.OriginalString.AsSpan(start, url.Host.Length)}:{url.Port}"
+            : url.Authority;
+
+    private Member ToWire(Db.Member member) => member.ToWire(_peerScheme);
 
     // The members are no state of the keyspace; etcd leaves the revision out, too.
     private static ResponseHeader WithoutRevision(Db.ResponseHeader header)

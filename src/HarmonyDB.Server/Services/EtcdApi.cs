@@ -30,6 +30,7 @@ internal static class EtcdApi
         // The node repeats what is written to the queue when a leader falls. All else is its caller's to repeat: an unlock that comes late would take the lock from whoever has it by then.
         var turns = new WaiterQueue(database);
         var journal = new JournalService(database, sendTimeout);
+        var peerScheme = (database as HarmonyDb)?.Settings.Peer.UrlScheme ?? "tcp";
         database = database is HarmonyDb node ? node.WithoutSession : database;
 
         var locks = new LockService(database, turns);
@@ -37,7 +38,7 @@ internal static class EtcdApi
         var kv = new KvService(database, answers, sendTimeout);
         var lease = new LeaseService(database);
         var watch = new WatchService(database, sendTimeout, maxWatches);
-        var cluster = new ClusterService(database);
+        var cluster = new ClusterService(database, peerScheme);
         var maintenance = new MaintenanceService(database, sendTimeout);
         return new RpcMethodTable(
             [

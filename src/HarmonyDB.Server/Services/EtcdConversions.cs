@@ -33,10 +33,10 @@ internal static class EtcdConversions
         PrevKv = @event.Previous?.ToWire(),
     };
 
-    public static Member ToWire(this Db.Member member)
+    public static Member ToWire(this Db.Member member, string peerScheme)
     {
         var wire = new Member { ID = member.Id, Name = member.Name, IsLearner = member.IsLearner };
-        wire.PeerURLs.Add($"tcp://{member.RaftAddress}");
+        wire.PeerURLs.Add($"{peerScheme}://{member.RaftAddress}");
         wire.ClientURLs.AddRange(member.ClientUrls);
         return wire;
     }

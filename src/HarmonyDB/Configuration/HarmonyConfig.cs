@@ -125,14 +125,37 @@ public static class HarmonyConfig
         ArgumentNullException.ThrowIfNull(warn);
         void Warn(string warning) => warn(ConfigurationProblemException.Printable(warning));
 
-        (string Given, string Hocon)[] settings = [.. overrides.Select(s => (s, SettingOverride.ToHocon(s)))];
+        (string Given, string Hocon)[] settings = ParseOverrides(overrides);
         var problems = new List<string>();
         (Config config, HoconDocument document) = ReadFile(path, Warn);
         SettingNames.CheckOutside(config, document.SubstitutedPaths, problems, Warn);
+        return Override(config, settings, problems, Warn);
+    }
+
+    /// <summary>Applies settings of the form <c>path=value</c>, as <see cref="LoadForNode"/> does.</summary>
+    /// <param name="config">The configuration that they override.</param>
+    /// <param name="overrides">The settings; a later one wins.</param>
+    /// <param name="warn">Receives a sentence for each key that nothing reads.</param>
+    /// <exception cref="ConfigurationProblemException">A setting is malformed or misplaced.</exception>
+    public static Config WithOverrides(Config config, IEnumerable<string> overrides, Action<string> warn)
+    {
+        ArgumentNullException.ThrowIfNull(config);
+        ArgumentNullException.ThrowIfNull(overrides);
+        ArgumentNullException.ThrowIfNull(warn);
+        return Override(
+            config, ParseOverrides(overrides), [], warning => warn(ConfigurationProblemException.Printable(warning)));
+    }
+
+    private static (string Given, string Hocon)[] ParseOverrides(IEnumerable<string> overrides) =>
+        [.. overrides.Select(setting => (setting, SettingOverride.ToHocon(setting)))];
+
+    private static Config Override(
+        Config config, (string Given, string Hocon)[] settings, List<string> problems, Action<string> warn)
+    {
         foreach ((string given, string hocon) in settings)
         {
             Config overriding = Read($"The setting '{given}'", () => new HoconDocument().Read(new HoconSource(hocon)));
-            SettingNames.CheckOutside(overriding, new HashSet<string>(), problems, Warn);
+            SettingNames.CheckOutside(overriding, new HashSet<string>(), problems, warn);
             config = overriding.WithFallback(config);
         }
 

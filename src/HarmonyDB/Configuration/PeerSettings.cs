@@ -12,6 +12,9 @@ public sealed record PeerSettings
     /// <summary>TLS from PEM files; null if there is none, or it is configured in the <c>akka</c> section.</summary>
     public PeerTlsSettings? Tls { get; init; }
 
+    /// <summary>The scheme of the peer URLs that etcd's clients are shown: tcp, http or https.</summary>
+    public string UrlScheme { get; init; } = "tcp";
+
     internal static PeerSettings From(SettingsReader reader, MemberSettings self, bool isInsecure)
     {
         const string ListenPath = "harmony.peer.listen";
@@ -21,7 +24,12 @@ public sealed record PeerSettings
         {
             Listen = listen.Length > 0 ? reader.Endpoint(ListenPath, listen) : null,
             Tls = PeerTlsSettings.From(reader),
+            UrlScheme = reader.Text("harmony.peer.url-scheme"),
         };
+        if (settings.UrlScheme is not ("tcp" or "http" or "https"))
+        {
+            reader.Problems.Add($"harmony.peer.url-scheme is \"{settings.UrlScheme}\"; it must be tcp, http or https.");
+        }
 
         (string Setting, string? Host)[] hosts =
         [

@@ -224,6 +224,12 @@ public sealed record ServerSettings
     /// <summary>Where clients are served; null when neither <c>listen</c> nor a client URL names a place.</summary>
     public required DnsEndPoint? Listen { get; init; }
 
+    /// <summary>All places where clients are served; empty if there is only <see cref="Listen"/>.</summary>
+    public IReadOnlyList<Uri> ListenUrls { get; init; } = [];
+
+    /// <summary>Further places that serve only metrics and health checks.</summary>
+    public IReadOnlyList<Uri> MetricsUrls { get; init; } = [];
+
     /// <summary>Whether clear text beyond loopback is allowed.</summary>
     public required bool Insecure { get; init; }
 
@@ -260,8 +266,16 @@ public sealed record ServerSettings
     internal static ServerSettings From(SettingsReader reader, MemberSettings self)
     {
         string listen = reader.Text("harmony.server.listen");
+        bool isInsecure = reader.Switch("harmony.server.insecure");
+        var tls = ServerTlsSettings.From(reader);
+        Uri[] urls = ListenUrlReader.Read(reader, "harmony.server.listen-urls", tls is not null, isInsecure);
+        Uri[] metricsUrls = ListenUrlReader.Read(reader, "harmony.server.metrics-urls", tls is not null, isInsecure);
         DnsEndPoint? endpoint = null;
-        if (listen.Length > 0)
+        if (urls.Length > 0)
+        {
+            endpoint = new DnsEndPoint(urls[0].DnsSafeHost, urls[0].Port);
+        }
+        else if (listen.Length > 0)
         {
             endpoint = reader.Endpoint("harmony.server.listen", listen);
         }
@@ -273,15 +287,18 @@ public sealed record ServerSettings
         var settings = new ServerSettings
         {
             Listen = endpoint,
-            Insecure = reader.Switch("harmony.server.insecure"),
             ServesConsole = reader.Switch("harmony.server.console.enabled"),
             ConsoleHosts =
             [
                 .. reader.Texts("harmony.server.console.hosts"),
+                .. urls.Select(url => url.Host),
                 .. self.ClientUrls.Select(u => Uri.TryCreate(u, UriKind.Absolute, out Uri? url) ? url.Host : "localhost"),
             ],
-            Tls = ServerTlsSettings.From(reader),
             Auth = ServerAuthSettings.From(reader),
+            ListenUrls = urls,
+            MetricsUrls = metricsUrls,
+            Insecure = isInsecure,
+            Tls = tls,
             ConnectionsMaximum = reader.Number("harmony.server.max-connections", 1, 100_000),
             StreamsMaximum = reader.Number("harmony.server.max-streams", 1, 1_000_000),
             AnswerBytesMaximum = reader.Bytes("harmony.server.max-answer-bytes", 1 << 20, 1L << 40),
@@ -289,6 +306,21 @@ public sealed record ServerSettings
             MaxWatches = reader.Number("harmony.server.max-watches", 1, 10_000_000),
             UnpacedCallsMaximum = reader.Number("harmony.server.max-unpaced-calls", 1, 1_000_000),
         };
+        if (urls.Length > 0)
+        {
+            if (listen.Length > 0)
+            {
+                reader.Problems.Add("harmony.server.listen and harmony.server.listen-urls are both set; remove one.");
+            }
+
+            if (tls is not null && urls.All(url => url.Scheme == Uri.UriSchemeHttp))
+            {
+                reader.Problems.Add("harmony.server.tls is set, but harmony.server.listen-urls has no https URL.");
+            }
+
+            return settings;
+        }
+
         if (endpoint is not null && settings.Tls is null && !settings.Insecure && !HarmonySettings.IsLoopback(endpoint.Host))
         {
             reader.Problems.Add(

@@ -60,6 +60,7 @@ internal sealed class LocalNode
         _view = ViewOf(restore);
         _gauges = new NodeGauges(
             settings.Name, () => View, () => Incarnation.OpenFiles, () => Gateway.FailedWrites, log.Metrics);
+        _gauges.ReportQuota(settings.Store.QuotaBytes);
     }
 
     /// <summary>Raised on RaftActor's thread when the node learns of another leader, or loses its leader.</summary>

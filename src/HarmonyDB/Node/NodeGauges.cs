@@ -60,6 +60,15 @@ internal sealed class NodeGauges : IDisposable
         }
     }
 
+    /// <summary>Reports the store's quota. Without one there is no series, so no alert divides by zero.</summary>
+    public void ReportQuota(long bytes)
+    {
+        if (bytes > 0)
+        {
+            Gauge("harmonydb.store.quota", () => bytes, "By", "The size of the store's file that raises NOSPACE.");
+        }
+    }
+
     /// <inheritdoc/>
     public void Dispose() => _meter.Dispose();
 

@@ -47,11 +47,11 @@ internal sealed class DiskStallMeter : IDisposable
     {
         string? what = _underWay;
         long rested = _time.GetTimestamp();
-        EndStep();
+        EndStep(rested);
         Watch(null, _began);
         Thread.Sleep(duration);
         _stepBegan = _time.GetTimestamp();
-        Watch(what, _began + _time.GetTimestamp() - rested);
+        Watch(what, _began + _stepBegan - rested);
     }
 
     /// <inheritdoc/>
@@ -69,8 +69,9 @@ internal sealed class DiskStallMeter : IDisposable
             Watch(null, _began);
         }
 
-        EndStep();
-        TimeSpan took = _time.GetElapsedTime(_began);
+        long ended = _time.GetTimestamp();
+        EndStep(ended);
+        TimeSpan took = _time.GetElapsedTime(_began, ended);
         if (took >= _threshold)
         {
             _log.Metrics.Stalled(_part, took);
@@ -81,11 +82,11 @@ internal sealed class DiskStallMeter : IDisposable
         return took;
     }
 
-    private void EndStep()
+    private void EndStep(long now)
     {
         if (_part == DiskPart.Store)
         {
-            _log.Metrics.StoreFlushed(_time.GetElapsedTime(_stepBegan));
+            _log.Metrics.StoreFlushed(_time.GetElapsedTime(_stepBegan, now));
         }
     }
 

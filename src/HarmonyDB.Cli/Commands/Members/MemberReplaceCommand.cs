@@ -55,7 +55,9 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
             throw new CommandException(ExitCode.NotFound, $"there is no member {MemberId.Text(old)}", "harmony member list");
         }
 
-        Member? replacement = members.FirstOrDefault(m => m.RaftAddress.Equals(address, StringComparison.OrdinalIgnoreCase) && m.Id != old);
+        // A member's address has the scheme of its peer URL, unless that is tcp.
+        Member? replacement = members.FirstOrDefault(
+            m => m.RaftAddress.Split("://")[^1].Equals(address, StringComparison.OrdinalIgnoreCase) && m.Id != old);
         if (replacement is { IsLearner: false })
         {
             throw new CommandException(

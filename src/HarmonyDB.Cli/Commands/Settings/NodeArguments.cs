@@ -1,0 +1,147 @@
+using System.CommandLine;
+using Akka.Configuration;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands.Flags;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Configuration;
+using HarmonyDB.Server;
+
+namespace HarmonyDB.Cli.Commands.Settings;
+
+/// <summary>The options with which <c>start</c> and <c>config</c> find a node's configuration.</summary>
+internal sealed class NodeArguments(CommandHost host)
+{
+    /// <summary>The file in the current directory that is read if nothing else configures the node.</summary>
+    public const string DefaultFile = "harmony.conf";
+
+    /// <summary>What the help of these commands says about etcd's flags.</summary>
+    public const string FlagsHelp = """
+        In place of a HOCON file, etcd's flags, ETCD_* variables or --config-file
+        configure the node. The most common flags, some with their defaults:
+          --name default             --data-dir NAME.harmony
+          --listen-client-urls http://localhost:2379   --advertise-client-urls
+          --listen-peer-urls http://localhost:2380     --initial-advertise-peer-urls
+          --initial-cluster NAME=URL,...               --initial-cluster-state new
+          --cert-file  --key-file  --trusted-ca-file   --listen-metrics-urls
+          --peer-cert-file  --peer-key-file  --peer-trusted-ca-file
+        docs/etcd-flags.md has the rest.
+        """;
+
+    private const string Insecure = "harmony.server.insecure";
+    private const string InsecureVariable = "HARMONY_INSECURE";
+
+    private readonly Option<string> _config = new("--config", "-c")
+    {
+        Description = $"The node's HOCON file. [default: {DefaultFile}, if it exists]",
+        HelpName = "FILE",
+    };
+
+    private readonly Option<string[]> _set = new("--set")
+    {
+        Description = "Overrides a setting, such as harmony.name=n2. May be repeated.",
+        HelpName = "PATH=VALUE",
+    };
+
+    private readonly Option<bool> _insecure = new("--insecure")
+    {
+        Description = $"Allows clear text beyond loopback. [env, without a HOCON file: {InsecureVariable}=on]",
+    };
+
+    private readonly Option<string[]> _flags = new(EtcdCommandLine.FlagOption) { Hidden = true };
+    private readonly Option<bool> _asEtcd = new(EtcdCommandLine.AsEtcdOption) { Hidden = true };
+
+    /// <summary>What differs from the reference in a node that has the process to itself.</summary>
+    public static Config ProcessDefaults => HarmonyConfig.Parse("harmony.min-pool-threads = off");
+
+    public static CommandException Misconfigured(ConfigurationProblemException exception) => new(
+        ExitCode.Usage,
+        exception.Message,
+        "harmony start --help; harmony config show --reference explains every setting",
+        exception);
+
+    public void AddTo(Command command)
+    {
+        foreach (Option option in (Option[])[_config, _set, _insecure, _flags, _asEtcd])
+        {
+            command.Add(option);
+        }
+    }
+
+    /// <summary>Reads and checks the configuration. Warnings go to standard error.</summary>
+    /// <param name="arguments">The command line.</param>
+    /// <param name="readsDefaultFile">Whether <see cref="DefaultFile"/> counts.</param>
+    /// <exception cref="CommandException">The configuration is wrong.</exception>
+    public LoadedConfig Load(ParseResult arguments, bool readsDefaultFile = true)
+    {
+        string[] flags = arguments.GetValue(_flags) ?? [];
+        string[] overrides = arguments.GetValue(_set) ?? [];
+        overrides = arguments.GetValue(_insecure) ? [.. overrides, $"{Insecure}=on"] : overrides;
+        try
+        {
+            if (arguments.GetValue(_config) is { } file)
+            {
+                return flags is [string flag, ..]
+                    ? throw new ConfigurationProblemException(
+                        $"--config and etcd's flag --{flag.Split('=')[0]} exclude each other; use --set instead.")
+                    : FromFile(file, overrides);
+            }
+
+            var values = EtcdFlagValues.Read(flags, host);
+            bool isEtcd = arguments.GetValue(_asEtcd);
+            if (readsDefaultFile && !isEtcd && Path.Exists(DefaultFile))
+            {
+                if (values.Problems.Count == 0 && !values.Given.Any())
+                {
+                    return FromFile(DefaultFile, overrides);
+                }
+
+                Warn($"{DefaultFile} is not read, because etcd's flags or variables configure this node.");
+            }
+
+            return FromFlags(EtcdTranslation.Of(values, isEtcd ? ".etcd" : ".harmony"), overrides);
+        }
+        catch (ConfigurationProblemException exception)
+        {
+            throw Misconfigured(exception);
+        }
+    }
+
+    private LoadedConfig FromFile(string file, string[] overrides)
+    {
+        Config config = file.Length > 0
+            ? HarmonyConfig.LoadForNode(file, overrides, Warn)
+            : throw new ConfigurationProblemException("--config needs the name of a file.");
+        return new LoadedConfig(config, HarmonyNode.Check(config), Path.GetFullPath(file));
+    }
+
+    private LoadedConfig FromFlags(EtcdTranslation translation, string[] overrides)
+    {
+        EtcdFlagValues flags = translation.Flags;
+        flags.Notes.ForEach(Warn);
+        if (host.EnvironmentVariable(InsecureVariable) is { Length: > 0 } insecure)
+        {
+            overrides = [$"{Insecure}={insecure}", .. overrides];
+        }
+
+        try
+        {
+            Config config = HarmonyConfig.WithOverrides(translation.Config, overrides, Warn);
+            string source = flags["config-file"] ?? (flags.Given.Any() ? "etcd's flags" : "defaults");
+            return new LoadedConfig(config, HarmonyNode.Check(config), source);
+        }
+        catch (ConfigurationProblemException exception)
+        {
+            throw new ConfigurationProblemException([.. exception.Problems.Select(problem => translation
+                .Explain(problem)
+                .Replace($"{Insecure} = on", $"--insecure or {InsecureVariable}=on", StringComparison.Ordinal))]);
+        }
+    }
+
+    private void Warn(string text) => host.Terminal.WriteRemark($"warning: {text}");
+}
+
+/// <summary>A node's configuration that has passed its checks.</summary>
+/// <param name="Config">What was given, without defaults.</param>
+/// <param name="Settings">What the node makes of it.</param>
+/// <param name="Source">The file that it came from, or words for another source.</param>
+internal sealed record LoadedConfig(Config Config, HarmonySettings Settings, string Source);
