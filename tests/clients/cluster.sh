@@ -97,7 +97,7 @@ use_tls() {
   etcd_tls=(--cert-file "$work/server.pem" --key-file "$work/server.key")
   curl_tls=(--cacert "$work/ca.pem")
   if [ $# -gt 0 ]; then
-    server_tls+=", trusted-ca-file = \"$work/ca.pem\""
+    server_tls+=", client-cert-auth = on, trusted-ca-file = \"$work/ca.pem\""
     etcd_tls+=(--trusted-ca-file "$work/ca.pem" --client-cert-auth)
     client_flags=(--cert "$work/root.pem" --key "$work/root.key")
     curl_tls+=("${client_flags[@]}")

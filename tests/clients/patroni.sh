@@ -20,12 +20,13 @@ sql() { psql -XAtq -h 127.0.0.1 -p "$(pg_port "$1")" -U postgres -c "$2"; }
 stop_postgres() { (cd / && "${as_owner[@]}" pg_ctl stop -D "$work/pg/$1" -m immediate) >/dev/null 2>&1 || true; }
 before_cleanup() { stop_postgres 1 && stop_postgres 2; }
 
+# Without use_proxies, Patroni 3.0 lists the members before it logs in, which is denied.
 start_patroni() {
   cat >"$work/pg/$1.yml" <<YAML
 scope: test
 name: pg$1
 restapi: { listen: "$(rest "$1")", connect_address: "$(rest "$1")" }
-etcd3: { hosts: "$(urls | sed 's#http://##g')", username: patroni, password: patroni-secret }
+etcd3: { hosts: "$(urls | sed 's#http://##g')", username: patroni, password: patroni-secret, use_proxies: true }
 bootstrap:
   dcs: { ttl: 20, loop_wait: 2, retry_timeout: 9 }
   initdb: [no-sync]
