@@ -1,6 +1,8 @@
 namespace HarmonyDB.Persistence;
 
-/// <summary>Orders the calls for each persistence id. It holds only ids that have a call in progress. Thread-safe.</summary>
+/// <summary>
+/// Orders the calls for each persistence id. It holds only ids that have a call in progress. Thread-safe.
+/// </summary>
 internal sealed class CallOrder
 {
     private readonly Dictionary<string, Task> _last = new(StringComparer.Ordinal);

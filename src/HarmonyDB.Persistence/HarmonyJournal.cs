@@ -24,7 +24,8 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) => _store.CallAsync(
         "read_highest",
         persistenceId,
-        async streams => (await streams.GetAsync(persistenceId, cancellationToken).ConfigureAwait(false)).HighestSequenceNumber,
+        async streams =>
+            (await streams.GetAsync(persistenceId, cancellationToken).ConfigureAwait(false)).HighestSequenceNumber,
         cancellationToken);
 
     /// <inheritdoc/>
@@ -62,8 +63,11 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         }
     }
 
-    /// <summary>Healthy if a linearizable read succeeds, degraded without a quorum, unhealthy if the node has stopped.</summary>
-    public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
+    /// <summary>
+    /// Healthy if a linearizable read succeeds, degraded without a quorum, unhealthy if the node has stopped.
+    /// </summary>
+    public override Task<PersistenceHealthCheckResult> CheckHealthAsync(
+        CancellationToken cancellationToken = default) =>
         _store.CheckHealthAsync(base.CheckHealthAsync(cancellationToken), cancellationToken);
 
     /// <inheritdoc/>
@@ -85,7 +89,8 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     }
 
     /// <inheritdoc/>
-    protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
+    protected override Task DeleteMessagesToAsync(
+        string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         _store.CallAsync(
             "delete",
             persistenceId,

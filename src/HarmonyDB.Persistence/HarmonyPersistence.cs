@@ -31,7 +31,9 @@ public sealed class HarmonyPersistence : IExtension
         }
     }
 
-    /// <summary>The sections of the default journal, snapshot store and read journal, to be used as a fallback.</summary>
+    /// <summary>
+    /// The sections of the default journal, snapshot store and read journal, to be used as a fallback.
+    /// </summary>
     public static Config DefaultConfiguration() => PluginSettings.Defaults;
 
     /// <summary>
@@ -67,10 +69,13 @@ public sealed class HarmonyPersistence : IExtension
 
     private PluginStore StoreOf(string? pluginId) => new(
         _system,
-        PluginSettings.From(_system, pluginId ?? _system.Settings.Config.GetString("akka.persistence.journal.plugin", JournalId)));
+        PluginSettings.From(
+            _system, pluginId ?? _system.Settings.Config.GetString("akka.persistence.journal.plugin", JournalId)));
 }
 
-/// <summary>Starts <see cref="HarmonyPersistence"/> with the ActorSystem, if it is listed in <c>akka.extensions</c>.</summary>
+/// <summary>
+/// Starts <see cref="HarmonyPersistence"/> with the ActorSystem, if it is listed in <c>akka.extensions</c>.
+/// </summary>
 public sealed class HarmonyPersistenceProvider : ExtensionIdProvider<HarmonyPersistence>
 {
     /// <inheritdoc/>

@@ -18,7 +18,9 @@ public static class HarmonyPersistenceHostingExtensions
     /// <param name="journalBuilder">Adds event adapters and further health checks.</param>
     /// <param name="snapshotBuilder">Adds further health checks.</param>
     /// <param name="pluginIdentifier">The name of the plugins' sections. Each identifier has its own data.</param>
-    /// <param name="isDefaultPlugin">Whether actors that name no plugin use these. Default: only the first call's.</param>
+    /// <param name="isDefaultPlugin">
+    /// Whether actors that name no plugin use these. Default: only the first call's.
+    /// </param>
     /// <param name="database">The database's name; null for the unnamed one.</param>
     /// <returns>The same builder.</returns>
     public static AkkaConfigurationBuilder WithHarmonyPersistence(
@@ -35,8 +37,12 @@ public static class HarmonyPersistenceHostingExtensions
         bool IsDefault(string kind) =>
             isDefaultPlugin ?? !PluginSettings.IsOurs(given, given.GetString($"akka.persistence.{kind}.plugin"));
         return builder.WithHarmonyPersistence(
-            mode == PersistenceMode.SnapshotStore ? null : new(IsDefault("journal"), pluginIdentifier) { Database = database },
-            mode == PersistenceMode.Journal ? null : new(IsDefault("snapshot-store"), pluginIdentifier) { Database = database },
+            mode == PersistenceMode.SnapshotStore
+                ? null
+                : new(IsDefault("journal"), pluginIdentifier) { Database = database },
+            mode == PersistenceMode.Journal
+                ? null
+                : new(IsDefault("snapshot-store"), pluginIdentifier) { Database = database },
             journalBuilder,
             snapshotBuilder);
     }
@@ -79,6 +85,8 @@ public static class HarmonyPersistenceHostingExtensions
         return builder;
     }
 
-    private static void RequireDatabase(AkkaConfigurationBuilder builder, string pluginId) => HostedDatabases.Of(builder).Require(
-        PluginSettings.From(pluginId, builder.Configuration.Value.GetConfig(pluginId)).Database, nameof(WithHarmonyPersistence));
+    private static void RequireDatabase(AkkaConfigurationBuilder builder, string pluginId) =>
+        HostedDatabases.Of(builder).Require(
+            PluginSettings.From(pluginId, builder.Configuration.Value.GetConfig(pluginId)).Database,
+            nameof(WithHarmonyPersistence));
 }

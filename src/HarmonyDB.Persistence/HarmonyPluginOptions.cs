@@ -5,10 +5,13 @@ using HarmonyDB.Hosting;
 
 namespace HarmonyDB.Persistence;
 
-/// <summary>A journal, for Akka.Hosting. It brings the read journal <c>akka.persistence.query.journal.IDENTIFIER</c>.</summary>
+/// <summary>
+/// A journal, for Akka.Hosting. It brings the read journal <c>akka.persistence.query.journal.IDENTIFIER</c>.
+/// </summary>
 /// <param name="isDefaultPlugin">Whether actors that name no journal use it.</param>
 /// <param name="identifier">The name of its section under <c>akka.persistence.journal</c>.</param>
-public sealed class HarmonyJournalOptions(bool isDefaultPlugin = true, string identifier = PluginSettings.DefaultIdentifier)
+public sealed class HarmonyJournalOptions(
+    bool isDefaultPlugin = true, string identifier = PluginSettings.DefaultIdentifier)
     : JournalOptions(isDefaultPlugin)
 {
     /// <inheritdoc/>
@@ -50,7 +53,8 @@ public sealed class HarmonyJournalOptions(bool isDefaultPlugin = true, string id
 /// <summary>A snapshot store, for Akka.Hosting.</summary>
 /// <param name="isDefaultPlugin">Whether actors that name no snapshot store use it.</param>
 /// <param name="identifier">The name of its section under <c>akka.persistence.snapshot-store</c>.</param>
-public sealed class HarmonySnapshotOptions(bool isDefaultPlugin = true, string identifier = PluginSettings.DefaultIdentifier)
+public sealed class HarmonySnapshotOptions(
+    bool isDefaultPlugin = true, string identifier = PluginSettings.DefaultIdentifier)
     : SnapshotOptions(isDefaultPlugin)
 {
     /// <inheritdoc/>
@@ -63,7 +67,8 @@ public sealed class HarmonySnapshotOptions(bool isDefaultPlugin = true, string i
     public string? JournalName { get; set; }
 
     /// <inheritdoc/>
-    protected override Config InternalDefaultConfig => PluginSettings.Defaults.GetConfig(HarmonyPersistence.SnapshotStoreId);
+    protected override Config InternalDefaultConfig =>
+        PluginSettings.Defaults.GetConfig(HarmonyPersistence.SnapshotStoreId);
 
     /// <inheritdoc/>
     protected override StringBuilder Build(StringBuilder sb) =>

@@ -19,7 +19,8 @@ namespace HarmonyDB.Persistence;
 /// Thread-safe. An event's offset is a <see cref="Sequence"/> that is the same on every node, for ever; a query that
 /// starts after it misses and repeats nothing. A query sees every write that was acknowledged before it started, and no
 /// deleted event. Live queries are pushed, and wait out any outage. A current query ends with what existed when it
-/// started, and fails with a <see cref="HarmonyException"/> if there is no quorum for the journal's <c>call-timeout</c>.
+/// started, and fails with a <see cref="HarmonyException"/> if there is no quorum for the journal's
+/// <c>call-timeout</c>.
 /// </remarks>
 public sealed class HarmonyReadJournal :
     IEventsByPersistenceIdQuery,
@@ -46,8 +47,11 @@ public sealed class HarmonyReadJournal :
     /// <inheritdoc cref="HarmonyPersistence.DefaultConfiguration"/>
     public static Config DefaultConfiguration() => PluginSettings.Defaults;
 
-    /// <summary>An actor's events between two sequence numbers, inclusive. It waits for those that are to come.</summary>
-    public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+    /// <summary>
+    /// An actor's events between two sequence numbers, inclusive. It waits for those that are to come.
+    /// </summary>
+    public Source<EventEnvelope, NotUsed> EventsByPersistenceId(
+        string persistenceId, long fromSequenceNr, long toSequenceNr) =>
         Events(Between(persistenceId, fromSequenceNr, toSequenceNr) with { Follow = true });
 
     /// <summary>An actor's existing events between two sequence numbers, inclusive.</summary>
@@ -62,11 +66,13 @@ public sealed class HarmonyReadJournal :
 
     /// <summary>The existing events with a tag, after an offset, in the order of their commits.</summary>
     /// <inheritdoc cref="EventsByTag" path="/exception"/>
-    public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset = null) => Events(WithTag(tag, offset));
+    public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset = null) =>
+        Events(WithTag(tag, offset));
 
     /// <summary>All existing and future events after an offset, in the order of their commits.</summary>
     /// <inheritdoc cref="EventsByTag" path="/exception"/>
-    public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset = null) => Events(After(offset) with { Follow = true });
+    public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset = null) =>
+        Events(After(offset) with { Follow = true });
 
     /// <summary>All existing events after an offset, in the order of their commits.</summary>
     /// <inheritdoc cref="EventsByTag" path="/exception"/>
@@ -96,7 +102,8 @@ public sealed class HarmonyReadJournal :
         Sequence sequence => new EventQuery { After = Math.Max(0, sequence.Value) },
         FromEnd fromEnd => new EventQuery { Last = fromEnd.Count },
         _ => throw new ArgumentException(
-            $"HarmonyDB has no offsets of type {offset.GetType().Name}. Use NoOffset, Sequence or FromEnd.", nameof(offset)),
+            $"HarmonyDB has no offsets of type {offset.GetType().Name}. Use NoOffset, Sequence or FromEnd.",
+            nameof(offset)),
     };
 
     // The buffer reads one element ahead, so that a query completes with its last one, without further demand.
@@ -137,7 +144,8 @@ public sealed class HarmonyReadJournal :
         var offset = new Sequence(stored.Position);
         string[] tags = [.. stored.Tags];
         return _adapters.Get(message.Payload.GetType()).FromJournal(message.Payload, message.Manifest).Events
-            .Select(adapted => new EventEnvelope(offset, stored.Stream, stored.SequenceNumber, adapted, stored.Timestamp, tags));
+            .Select(adapted =>
+                new EventEnvelope(offset, stored.Stream, stored.SequenceNumber, adapted, stored.Timestamp, tags));
     }
 }
 

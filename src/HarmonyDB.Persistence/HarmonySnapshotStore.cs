@@ -19,7 +19,8 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     }
 
     /// <inheritdoc cref="HarmonyJournal.CheckHealthAsync"/>
-    public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
+    public override Task<PersistenceHealthCheckResult> CheckHealthAsync(
+        CancellationToken cancellationToken = default) =>
         _store.CheckHealthAsync(base.CheckHealthAsync(cancellationToken), cancellationToken);
 
     /// <inheritdoc/>
@@ -33,13 +34,15 @@ public sealed class HarmonySnapshotStore : SnapshotStore
             // Off this actor: a large snapshot would hold up all others.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             StreamSnapshot? found =
-                await streams.LoadSnapshotAsync(persistenceId, Convert(criteria), cancellationToken).ConfigureAwait(false);
+                await streams.LoadSnapshotAsync(persistenceId, Convert(criteria), cancellationToken)
+                    .ConfigureAwait(false);
             return found is null ? null : _store.Serializer.FromSnapshot(persistenceId, found);
         }
     }
 
     /// <inheritdoc/>
-    protected override async Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
+    protected override async Task SaveAsync(
+        SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
         // Before the first await: the state may be mutable.
         StreamSnapshot stored = _store.Serializer.ToSnapshot(metadata, snapshot);
@@ -67,11 +70,12 @@ public sealed class HarmonySnapshotStore : SnapshotStore
 
     /// <inheritdoc/>
     protected override Task DeleteAsync(
-        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) => _store.CallAsync(
-        "delete_snapshots",
-        persistenceId,
-        streams => streams.DeleteSnapshotsAsync(persistenceId, Convert(criteria), cancellationToken),
-        cancellationToken);
+        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
+        _store.CallAsync(
+            "delete_snapshots",
+            persistenceId,
+            streams => streams.DeleteSnapshotsAsync(persistenceId, Convert(criteria), cancellationToken),
+            cancellationToken);
 
     /// <inheritdoc/>
     protected override bool ReceivePluginInternal(object message)

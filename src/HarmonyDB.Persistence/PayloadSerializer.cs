@@ -57,7 +57,8 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
         system,
         (Serializer: system.Serialization.FindSerializerFor(value, defaultSerializer), Value: value),
         static s => new StoredPayload(
-            s.Serializer.Identifier, Serialization.ManifestFor(s.Serializer, s.Value) ?? "", s.Serializer.ToBinary(s.Value)));
+            s.Serializer.Identifier, Serialization.ManifestFor(s.Serializer, s.Value) ?? "",
+            s.Serializer.ToBinary(s.Value)));
 
     private object Deserialize(StoredPayload payload) =>
         system.Serialization.Deserialize(payload.Bytes.ToArray(), payload.SerializerId, payload.SerializerManifest);

@@ -41,5 +41,6 @@ internal sealed record PluginSettings(
 
     /// <summary>Whether a path names one of HarmonyDB's plugins.</summary>
     public static bool IsOurs(Config config, string? pluginId) => !string.IsNullOrEmpty(pluginId)
-        && config.GetString($"{pluginId}.class")?.StartsWith("HarmonyDB.Persistence.", StringComparison.Ordinal) == true;
+        && config.GetString($"{pluginId}.class")?.StartsWith(
+            "HarmonyDB.Persistence.", StringComparison.Ordinal) == true;
 }

@@ -31,7 +31,8 @@ internal sealed class PluginStore
     public PluginStore(ActorSystem system, PluginSettings settings, Func<TimeSpan, IEventStreams>? open = null)
     {
         _settings = settings;
-        open ??= timeout => HarmonyDb.Connect(system, settings.Database).WithTimeout(timeout).Streams(settings.JournalName);
+        open ??= timeout =>
+            HarmonyDb.Connect(system, settings.Database).WithTimeout(timeout).Streams(settings.JournalName);
         _streams = new(() => (open(settings.CallTimeout), open(HealthTimeout)));
         Serializer = new PayloadSerializer((ExtendedActorSystem)system, settings.Serializer);
         Telemetry = new PluginTelemetry(settings.PluginId);

@@ -3,7 +3,9 @@ using System.Diagnostics.Metrics;
 
 namespace HarmonyDB.Persistence;
 
-/// <summary>One plugin's instruments and spans, under the name <c>HarmonyDB</c>. docs/persistence.md lists them.</summary>
+/// <summary>
+/// One plugin's instruments and spans, under the name <c>HarmonyDB</c>. docs/persistence.md lists them.
+/// </summary>
 internal sealed class PluginTelemetry(string pluginId)
 {
     private static readonly ActivitySource Source = new("HarmonyDB");

@@ -10,7 +10,8 @@ namespace HarmonyDB.Persistence;
 /// <param name="Manifest">The event adapter's manifest; empty for a snapshot.</param>
 /// <param name="WriterGuid">The incarnation of the actor that wrote the event; empty for a snapshot.</param>
 internal readonly record struct StoredPayload(
-    int SerializerId, string SerializerManifest, ReadOnlyMemory<byte> Bytes, string Manifest = "", string WriterGuid = "")
+    int SerializerId, string SerializerManifest, ReadOnlyMemory<byte> Bytes, string Manifest = "",
+    string WriterGuid = "")
 {
     private const byte WriterIsText = 1;
     private const byte WriterIsGuid = 2;
@@ -46,7 +47,8 @@ internal readonly record struct StoredPayload(
         bool isGuid = Guid.TryParseExact(WriterGuid, "D", out Guid writer)
             && writer.TryFormat(canonical, out _)
             && canonical.SequenceEqual(WriterGuid);
-        int header = FixedBytes + SizeOf(SerializerManifest) + SizeOf(Manifest) + (isGuid ? GuidBytes : SizeOf(WriterGuid));
+        int header =
+            FixedBytes + SizeOf(SerializerManifest) + SizeOf(Manifest) + (isGuid ? GuidBytes : SizeOf(WriterGuid));
         byte[] data = GC.AllocateUninitializedArray<byte>(header + Bytes.Length);
         data[0] = isGuid ? WriterIsGuid : WriterIsText;
         BinaryPrimitives.WriteInt32LittleEndian(data.AsSpan(1), SerializerId);

@@ -14,7 +14,9 @@ internal sealed class WriteCall
     private bool _isSplit;
     private bool _mayHaveHappened;
 
-    /// <summary>Serializes the writes, and rejects those that cannot be. An event adapter's exception comes out.</summary>
+    /// <summary>
+    /// Serializes the writes, and rejects those that cannot be. An event adapter's exception comes out.
+    /// </summary>
     public WriteCall(IEnumerable<AtomicWrite> writes, PluginStore store)
     {
         _telemetry = store.Telemetry;
@@ -40,7 +42,8 @@ internal sealed class WriteCall
     }
 
     /// <summary>The persistence id; null if there are no writes.</summary>
-    public string? PersistenceId => _writes.Count == 0 ? null : _writes[0].Stream;
+    public string? PersistenceId => _writes.Count == 0 ? null
+            : _writes[0].Stream;
 
     /// <summary>
     /// Stores the writes: in one append, or one by one to find those that break a limit. After an exception, the next
@@ -48,7 +51,8 @@ internal sealed class WriteCall
     /// </summary>
     /// <returns>Null, or for each write null or why it was rejected.</returns>
     /// <exception cref="WriterConflictException">Another writer has used a sequence number.</exception>
-    public async Task<IImmutableList<Exception?>?> StoreAsync(IEventStreams streams, CancellationToken cancellationToken)
+    public async Task<IImmutableList<Exception?>?> StoreAsync(
+        IEventStreams streams, CancellationToken cancellationToken)
     {
         while (_stored < _writes.Count)
         {
@@ -58,7 +62,8 @@ internal sealed class WriteCall
             {
                 AppendResult result = await streams.AppendAsync(request, cancellationToken).ConfigureAwait(false);
                 if (!result.Succeeded
-                    && !(_mayHaveHappened && await IsStoredAsync(streams, request, cancellationToken).ConfigureAwait(false)))
+                    && !(_mayHaveHappened
+                        && await IsStoredAsync(streams, request, cancellationToken).ConfigureAwait(false)))
                 {
                     _telemetry.CountConflict();
                     throw new WriterConflictException(
@@ -83,7 +88,9 @@ internal sealed class WriteCall
             }
         }
 
-        return _rejections is null ? null : _writes.Select((_, i) => _rejections.GetValueOrDefault(i)).ToImmutableList();
+        return _rejections is null
+            ? null
+            : _writes.Select((_, i) => _rejections.GetValueOrDefault(i)).ToImmutableList();
     }
 
     private static AppendRequest Request(string stream, IReadOnlyList<StreamEvent> events, long? first, long? last) =>
@@ -96,7 +103,8 @@ internal sealed class WriteCall
         if (request.Events is [.., var last])
         {
             var query = new EventQuery { Stream = request.Stream, After = last.SequenceNumber - 1, Limit = 1 };
-            await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken).ConfigureAwait(false))
+            await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken)
+                .ConfigureAwait(false))
             {
                 return page[0].SequenceNumber == last.SequenceNumber && page[0].Data.Span.SequenceEqual(last.Data.Span);
             }

@@ -8,6 +8,7 @@ using HarmonyDB.Faults.FlushOrder;
 using HarmonyDB.Faults.Histories;
 using HarmonyDB.Faults.InjectedErrors;
 using HarmonyDB.Faults.IoErrors;
+using HarmonyDB.Faults.Journal;
 using HarmonyDB.Faults.KillLeader;
 using HarmonyDB.Faults.Kills;
 using HarmonyDB.Faults.Membership;
@@ -57,6 +58,8 @@ const string Usage = """
                     --rounds N (10)  --writers N (8)
       dataless      a node without data works on while the leader is killed or stopped; no caller may see an error
                     --rounds N (50)
+      journal       sharded persistent actors under kills, pauses and partitions; no event may be lost, repeated or skipped
+                    --rounds N (30)  --seed N (random)
       clock-steps   wall clocks step back and forward during an outage; a leader must emerge within 5 s (needs root and cc)
                     --rounds N (4)
       upgrade       replaces three nodes of release 0.1.0 one by one under clients, with leader kills and a rollback
@@ -131,6 +134,15 @@ try
             return await MembershipProgram.RunAsync(arguments.Number("--rounds", 10, 1, 100), arguments.Number("--writers", 8, 1, 1_000), stopping.Token);
         case "dataless":
             return await DatalessRun.RunAsync(arguments.Number("--rounds", 50, 1, 10_000), stopping.Token);
+        case "journal":
+            return await JournalRun.RunAsync(arguments.Number("--rounds", 30, 1, 1_000), seed, stopping.Token);
+        case JournalNode.Verb:
+            return await JournalNode.RunAsync(
+                arguments.Text("--members", "").Split(','),
+                arguments.Number("--nodes", 0, 0, JournalNode.Members),
+                arguments.Text("--case", "") == "founder",
+                arguments.Text("--folder", ""),
+                seed);
         case "clock-steps":
             return await ClockStepsProgram.RunAsync(arguments.Number("--rounds", 4, 1, 1_000), stopping.Token);
         case "upgrade":

@@ -19,10 +19,12 @@ public sealed class FailoverTests
         await using var nodes = new TestNodes();
         ActorSystem[] early = await Task.WhenAll(nodes.StartNodeAsync(0), nodes.StartNodeAsync(3));
         var dataless = new Plugins(early[1]);
-        Task<long>[] firstWrites = [.. early.Select((node, i) => new Plugins(node).Start($"early{i}").PersistAsync("first"))];
+        Task<long>[] firstWrites =
+            [.. early.Select((node, i) => new Plugins(node).Start($"early{i}").PersistAsync("first"))];
         using Probe<EventEnvelope> earlyQuery = dataless.Run(dataless.Queries.AllEvents());
         Assert.All(
-            await Task.WhenAll(early.Select(node => Akka.Persistence.Persistence.Instance.Apply(node).CheckJournalHealthAsync(""))),
+            await Task.WhenAll(
+                early.Select(node => Akka.Persistence.Persistence.Instance.Apply(node).CheckJournalHealthAsync(""))),
             health => Assert.Equal(PersistenceHealthStatus.Degraded, health.Status));
 
         ActorSystem[] members = [early[0], .. await Task.WhenAll(nodes.StartNodeAsync(1), nodes.StartNodeAsync(2))];
@@ -31,7 +33,8 @@ public sealed class FailoverTests
         Assert.Equal(["early0", "early1"], (await earlyQuery.TakeAsync(2)).Select(e => e.PersistenceId).Order());
 
         ActorSystem leader = members[await TestNodes.LeaderAsync(members)];
-        Plugins[] survivors = [.. members.Where(member => member != leader).Select(member => new Plugins(member)), dataless];
+        Plugins[] survivors =
+            [.. members.Where(member => member != leader).Select(member => new Plugins(member)), dataless];
         using var stop = new CancellationTokenSource();
         long acknowledged = 0;
         Task<long>[] writers = [.. Enumerable.Range(0, Writers).Select(WriteAsync)];
@@ -50,14 +53,16 @@ public sealed class FailoverTests
         List<EventEnvelope>[] read = await Task.WhenAll(readers);
         Assert.All(read, events => Assert.Equal(read[0].Select(Key), events.Select(Key)));
         ILookup<string, long> numbers = read[0].ToLookup(e => e.PersistenceId, e => e.SequenceNr);
-        Assert.All(counts, (count, i) => Assert.Equal(Enumerable.Range(1, (int)count).Select(n => (long)n), numbers[$"w{i}"]));
+        Assert.All(
+            counts, (count, i) => Assert.Equal(Enumerable.Range(1, (int)count).Select(n => (long)n), numbers[$"w{i}"]));
 
         static (Offset, string, long) Key(EventEnvelope e) => (e.Offset, e.PersistenceId, e.SequenceNr);
 
         Task ProgressAsync()
         {
             long goal = Volatile.Read(ref acknowledged) + (3 * Writers);
-            return Poll.UntilAsync("writes go on", () => Volatile.Read(ref acknowledged) >= goal || writers.Any(w => w.IsFaulted));
+            return Poll.UntilAsync(
+                "writes go on", () => Volatile.Read(ref acknowledged) >= goal || writers.Any(w => w.IsFaulted));
         }
 
         async Task<long> WriteAsync(int writer)
@@ -77,7 +82,8 @@ public sealed class FailoverTests
         {
             for (int round = 0; !stop.IsCancellationRequested; round++)
             {
-                await Task.WhenAll(Enumerable.Range(1, 4).Select(i => plugins.SaveAsync($"s{node}", 1, $"{round}/{i}")));
+                await Task.WhenAll(
+                    Enumerable.Range(1, 4).Select(i => plugins.SaveAsync($"s{node}", 1, $"{round}/{i}")));
                 Assert.Equal($"{round}/4", (await plugins.LoadAsync($"s{node}"))?.Snapshot);
             }
         }
@@ -112,7 +118,8 @@ public sealed class FailoverTests
         await Poll.UntilAsync("the node has rejected a request", async () =>
         {
             round++;
-            Assert.All(await Task.WhenAll(actors.Select(actor => actor.PersistAsync("x"))), number => Assert.Equal(round, number));
+            Assert.All(await Task.WhenAll(actors.Select(actor => actor.PersistAsync("x"))),
+                number => Assert.Equal(round, number));
             return retries["retries"] > 0;
         });
     }

@@ -8,7 +8,6 @@ using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Hosting;
 using Akka.Remote.Hosting;
-using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Hosting;
 using HarmonyDB.Testing;
@@ -31,12 +30,14 @@ public sealed class HostingTests
     {
         await using var nodes = new TestNodes();
         ActorSystem system = await nodes.StartAsync(akka => akka
-            .WithHarmonyPersistence(journalBuilder: j => j.WithHealthCheck().AddEventAdapter<WordsAdapter>("words", [typeof(string)]))
+            .WithHarmonyPersistence(
+                journalBuilder: j => j.WithHealthCheck().AddEventAdapter<WordsAdapter>("words", [typeof(string)]))
             .WithHarmonyDb(nodes.In("a"))
             .WithHarmonyDb(nodes.In("b", name: "archive"))
             .WithHarmonyPersistence(PersistenceMode.Journal, pluginIdentifier: "audit")
             .WithHarmonyPersistence(pluginIdentifier: "old", database: "archive")
-            .WithHarmonyPersistence(new HarmonyJournalOptions(false, "alias") { JournalName = "", Serializer = "named" }, null));
+            .WithHarmonyPersistence(
+                new HarmonyJournalOptions(false, "alias") { JournalName = "", Serializer = "named" }, null));
         (Plugins audit, Plugins old) = (new(system, "audit"), new(system, "old"));
 
         await system.ActorOf(Props.Create(() => new Recorder("a", "", ""))).PersistAsync("x y");
@@ -51,7 +52,8 @@ public sealed class HostingTests
         Assert.Null(await new Plugins(system).LoadAsync("a"));
         Assert.Equal(1, (await HarmonyDb.Connect(system, "archive").Streams("old").StatisticsAsync()).Snapshots);
         Assert.False(system.Settings.Config.HasPath(audit.SnapshotStoreId));
-        object[] ofTheNamedSerializer = await new Plugins(system, "alias").SendAsync(Plugins.Atomic("b", 1, new Version()));
+        object[] ofTheNamedSerializer =
+            await new Plugins(system, "alias").SendAsync(Plugins.Atomic("b", 1, new Version()));
         Assert.IsType<FormatException>(Assert.IsType<WriteMessageRejected>(ofTheNamedSerializer[0]).Cause);
     }
 
@@ -81,7 +83,8 @@ public sealed class HostingTests
         var failure = await Assert.ThrowsAsync<ConfigurationProblemException>(
             () => nodes.StartAsync(akka => akka.WithHarmonyPersistence(database: "absent")));
 
-        Assert.Equal("WithHarmonyPersistence needs the database \"absent\". Add it with WithHarmonyDb.", Assert.Single(failure.Problems));
+        Assert.Equal("WithHarmonyPersistence needs the database \"absent\". Add it with WithHarmonyDb.",
+            Assert.Single(failure.Problems));
     }
 
     [Fact]
@@ -118,7 +121,8 @@ public sealed class HostingTests
 
         await Assert.ThrowsAsync<ConfigurationProblemException>(() => new Plugins(system).ReplayAsync("a"));
 
-        PersistenceHealthCheckResult health = await Akka.Persistence.Persistence.Instance.Apply(system).CheckJournalHealthAsync("");
+        PersistenceHealthCheckResult health =
+            await Akka.Persistence.Persistence.Instance.Apply(system).CheckJournalHealthAsync("");
         Assert.Equal(PersistenceHealthStatus.Unhealthy, health.Status);
         Assert.Contains("data-dir", health.Description, StringComparison.Ordinal);
     }
@@ -145,12 +149,14 @@ public sealed class HostingTests
 
         string[] keys =
         [
-            "events written", "events rejected", "events replayed", "events queried", "conflicts", "operation.duration write",
+            "events written", "events rejected", "events replayed", "events queried", "conflicts",
+            "operation.duration write",
             $"operation.duration write {typeof(WriterConflictException)}", "operation.duration replay",
         ];
         Assert.Equal([2, 1, 2, 2, 1, 1, 1, 1], keys.Select(key => measured[key]));
         Assert.Equal(
-            ["persistence.write a Unset", "persistence.write a Error", "persistence.read_highest a Unset", "persistence.replay a Unset"],
+            ["persistence.write a Unset", "persistence.write a Error", "persistence.read_highest a Unset",
+                "persistence.replay a Unset"],
             from span in spans
             where plugins.JournalId.Equals(span.GetTagItem("akka.persistence.plugin"))
             select $"{span.OperationName} {span.GetTagItem("akka.persistence.id")} {span.Status}");
@@ -175,12 +181,13 @@ public sealed class HostingTests
 
         region = ClusterSharding.Get(second).ShardRegion("recorders");
         await Poll.UntilAsync("all entities run and have recovered", async () => measured["events replayed"] >= count
-            && (await region.Ask<ShardRegionStats>(GetShardRegionStats.Instance, Plugins.Timeout)).Stats.Values.Sum() == count);
+            && (await region.Ask<ShardRegionStats>(GetShardRegionStats.Instance, Plugins.Timeout))
+                .Stats.Values.Sum() == count);
         Assert.Equal(2, await region.PersistAsync(new ShardingEnvelope("e0", "y")));
 
         Task<ActorSystem> StartAsync() => nodes.StartAsync(akka => akka
             .AddHocon(
-                "akka.cluster { leader-actions-interval = 50ms, gossip-interval = 50ms, sharding.retry-interval = 100ms }",
+                "akka.cluster { leader-actions-interval = 50ms, sharding.retry-interval = 100ms }",
                 HoconAddMode.Prepend)
             .WithRemoting("127.0.0.1", port)
             .WithClustering(new() { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{port}"], Roles = ["harmony"] })

@@ -66,7 +66,8 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
     public async Task Append_WithAnUnknownOutcome_DoesNotTakeAnotherWritersEventForItsOwn()
     {
         int steps = 0;
-        PluginStore store = Store(_plugins, write => ++steps > 1 ? write() : throw new OutcomeUnknownException("Lost.", null));
+        PluginStore store =
+            Store(_plugins, write => ++steps > 1 ? write() : throw new OutcomeUnknownException("Lost.", null));
         await _plugins.SendAsync(new AtomicWrite(new Persistent("1", 1, "a", writerGuid: "another")));
 
         await Assert.ThrowsAsync<WriterConflictException>(() => WriteAsync(store, Atomic("a", 1, "1")));
@@ -75,7 +76,8 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
     [Fact]
     public async Task Outage_LongerThanTheCallTimeout_IsAFailure_NotARejection()
     {
-        PluginStore store = Store(_plugins, _ => throw new TooManyRequestsException("Busy."), TimeSpan.FromMilliseconds(50));
+        PluginStore store =
+            Store(_plugins, _ => throw new TooManyRequestsException("Busy."), TimeSpan.FromMilliseconds(50));
 
         await Assert.ThrowsAsync<TooManyRequestsException>(() => WriteAsync(store, Atomic("a", 1, "1")));
     }
@@ -89,9 +91,11 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
         JournalStatistics before = await plugins.Streams.StatisticsAsync();
         int steps = 0;
         PluginStore store = Store(
-            plugins, write => Interlocked.Increment(ref steps) <= 6 ? write() : throw new NodeStoppedException("Killed.", null));
+            plugins,
+            write => Interlocked.Increment(ref steps) <= 6 ? write() : throw new NodeStoppedException("Killed.", null));
 
-        await Assert.ThrowsAsync<NodeStoppedException>(() => store.Streams.SaveSnapshotAsync("a", new(1, 0, new byte[4 << 20])));
+        await Assert.ThrowsAsync<NodeStoppedException>(
+            () => store.Streams.SaveSnapshotAsync("a", new(1, 0, new byte[4 << 20])));
 
         Assert.Equal("old", (await plugins.LoadAsync("a"))?.Snapshot);
         await Poll.UntilAsync("the chunks are gone", async () => await plugins.Streams.StatisticsAsync() == before);
@@ -101,8 +105,10 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
         Plugins plugins, Func<Func<Task<StreamResult>>, Task<StreamResult>> intercept, TimeSpan? timeout = null)
     {
         ActorSystem system = plugins.System;
-        PluginSettings settings = PluginSettings.From(system, plugins.JournalId) with { CallTimeout = timeout ?? Plugins.Timeout };
-        StreamTransport real = ((IMemberDatabase)HarmonyDb.Connect(system).WithTimeout(Plugins.Timeout)).StreamTransport;
+        PluginSettings settings =
+            PluginSettings.From(system, plugins.JournalId) with { CallTimeout = timeout ?? Plugins.Timeout };
+        StreamTransport real =
+            ((IMemberDatabase)HarmonyDb.Connect(system).WithTimeout(Plugins.Timeout)).StreamTransport;
         StreamTransport faulty = real with { Write = (command, token) => intercept(() => real.Write(command, token)) };
         return new PluginStore(system, settings, _ => new EventStreams(faulty, settings.JournalName));
     }
@@ -110,6 +116,7 @@ public sealed class InterruptedWriteTests(SharedNodes nodes)
     private static async Task WriteAsync(PluginStore store, AtomicWrite write)
     {
         var call = new WriteCall([write], store);
-        Assert.Null(await store.CallAsync("write", write.PersistenceId, streams => call.StoreAsync(streams, default), default));
+        Assert.Null(
+            await store.CallAsync("write", write.PersistenceId, streams => call.StoreAsync(streams, default), default));
     }
 }

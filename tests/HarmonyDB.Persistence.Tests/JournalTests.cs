@@ -21,7 +21,8 @@ public abstract class JournalTests(ActorSystem system)
         await WriteFiveAsync();
         (long From, long To, long Max, string Expected)[] cases =
         [
-            (1, Max, Max, "12345"), (0, Max, Max, "12345"), (3, Max, Max, "345"), (1, 3, Max, "123"), (1, Max, 3, "123"),
+            (1, Max, Max, "12345"), (0, Max, Max, "12345"), (3, Max, Max, "345"), (1, 3, Max, "123"),
+            (1, Max, 3, "123"),
             (2, 3, Max, "23"), (2, 5, 2, "23"), (2, 2, Max, "2"), (2, 4, 1, "2"), (2, 4, 0, ""), (3, 2, Max, ""),
         ];
         foreach ((long from, long to, long max, string expected) in cases)
@@ -91,8 +92,10 @@ public abstract class JournalTests(ActorSystem system)
             Atomic("a", 7, "7"));
 
         Assert.Equal(
-            [null, typeof(FormatException), typeof(FormatException), null, typeof(InvalidRequestException), typeof(InvalidRequestException), null],
-            responses.Select(response => response is WriteMessageSuccess ? null : ((WriteMessageRejected)response).Cause.GetType()));
+            [null, typeof(FormatException), typeof(FormatException), null, typeof(InvalidRequestException),
+                typeof(InvalidRequestException), null],
+            responses.Select(
+                response => response is WriteMessageSuccess ? null : ((WriteMessageRejected)response).Cause.GetType()));
         Assert.Equal(("147", 7), await NumbersAsync("a"));
     }
 
@@ -152,11 +155,15 @@ public abstract class JournalTests(ActorSystem system)
     public async Task ConflictsAndAdapterFailures_DoNotOpenABreakerThatIsOn()
     {
         Plugins plugins = Add(
-            system, $"circuit-breaker {{ max-failures = 2, reset-timeout = 1h }}\nreplay-filter.mode = fail\n{WordsAdapter.Settings}");
+            system,
+            "circuit-breaker { max-failures = 2, reset-timeout = 1h }\nreplay-filter.mode = fail\n"
+            + WordsAdapter.Settings);
         await plugins.WriteAsync("a", 1, "first");
 
-        object[][] conflicts = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => plugins.SendAsync(Atomic("a", 1, "x"))));
-        object[][] failures = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => plugins.SendAsync(Atomic("b", 1, "throw"))));
+        object[][] conflicts =
+            await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => plugins.SendAsync(Atomic("a", 1, "x"))));
+        object[][] failures =
+            await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => plugins.SendAsync(Atomic("b", 1, "throw"))));
 
         Assert.All(conflicts, r => Assert.IsType<WriterConflictException>(((WriteMessageFailure)r[0]).Cause));
         Assert.All(failures, r => Assert.IsType<FormatException>(((WriteMessageFailure)r[0]).Cause));
@@ -171,13 +178,15 @@ public abstract class JournalTests(ActorSystem system)
 
         await _plugins.WriteAsync("a", 1, events);
 
-        Assert.True(events.Zip(await _plugins.PayloadsAsync("a")).Count(e => e.First.SequenceEqual((byte[])e.Second)) == 1000);
+        Assert.True(
+            events.Zip(await _plugins.PayloadsAsync("a")).Count(e => e.First.SequenceEqual((byte[])e.Second)) == 1000);
     }
 
     private Task<object[]> WriteFiveAsync() =>
         _plugins.SendAsync(Atomic("a", 1, "1"), Atomic("a", 2, "2"), Atomic("a", 3, "3"), Atomic("a", 4, "4", "5"));
 
-    private async Task<(string Numbers, long Highest)> NumbersAsync(string id, long from = 1, long to = Max, long max = Max)
+    private async Task<(string Numbers, long Highest)> NumbersAsync(
+        string id, long from = 1, long to = Max, long max = Max)
     {
         (List<IPersistentRepresentation> events, long highest) = await _plugins.ReplayAsync(id, from, to, max);
         Assert.All(events.Where(e => e.Payload is string), e => Assert.Equal($"{e.SequenceNr}", e.Payload));

@@ -22,7 +22,8 @@ internal sealed class Measurements : IDisposable
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Add(instrument, value, tags.ToArray()));
+        _listener.SetMeasurementEventCallback<long>(
+            (instrument, value, tags, _) => Add(instrument, value, tags.ToArray()));
         _listener.SetMeasurementEventCallback<double>((instrument, _, tags, _) => Add(instrument, 1, tags.ToArray()));
         _listener.Start();
     }
@@ -35,7 +36,8 @@ internal sealed class Measurements : IDisposable
     {
         if (_plugin.Equals(tags[0].Value))
         {
-            string key = string.Join(' ', [instrument.Name[Prefix.Length..], .. tags[1..].Select(tag => $"{tag.Value}")]);
+            string key =
+                string.Join(' ', [instrument.Name[Prefix.Length..], .. tags[1..].Select(tag => $"{tag.Value}")]);
             _sums.AddOrUpdate(key, value, (_, sum) => sum + value);
         }
     }

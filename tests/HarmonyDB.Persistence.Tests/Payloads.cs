@@ -22,7 +22,8 @@ public sealed class TypeManifestSerializer(ExtendedActorSystem system) : Seriali
 
     public override byte[] ToBinary(object obj) => Encoding.UTF8.GetBytes(((Typed)obj).Text);
 
-    public override object FromBinary(byte[] bytes, Type type) => new Typed($"{Encoding.UTF8.GetString(bytes)} as {type.Name}");
+    public override object FromBinary(byte[] bytes, Type type) =>
+        new Typed($"{Encoding.UTF8.GetString(bytes)} as {type.Name}");
 }
 
 /// <summary>Needs its own manifests, and the transport information in both directions.</summary>
@@ -47,7 +48,8 @@ public sealed class StringManifestSerializer(ExtendedActorSystem system) : Seria
     {
         _ = Serialization.GetCurrentTransportInformation();
         string text = Encoding.UTF8.GetString(bytes);
-        return manifest == "ref" ? new WithRef(system.Provider.ResolveActorRef(text)) : new Named($"{text} as {manifest}");
+        return manifest == "ref"
+            ? new WithRef(system.Provider.ResolveActorRef(text)) : new Named($"{text} as {manifest}");
     }
 }
 

@@ -60,7 +60,8 @@ public sealed class Plugins(ActorSystem system, string identifier = "harmony")
     public static Tagged Tag(object payload, params string[] tags) => new(payload, tags);
 
     public static AtomicWrite Atomic(string id, long first, params IEnumerable<object> events) => new(
-        events.Select(IPersistentRepresentation (e, i) => new Persistent(e, first + i, id, writerGuid: Writer)).ToImmutableList());
+        events.Select(IPersistentRepresentation (e, i) => new Persistent(e, first + i, id, writerGuid: Writer))
+            .ToImmutableList());
 
     /// <summary>One call of the journal. Gives the response for each event.</summary>
     public async Task<object[]> SendAsync(params AtomicWrite[] writes)
@@ -116,8 +117,10 @@ public sealed class Plugins(ActorSystem system, string identifier = "harmony")
     public Task<SaveSnapshotSuccess> SaveAsync(string id, long sequenceNr, object state, DateTime? time = null) =>
         AskSnapshotsAsync<SaveSnapshotSuccess>(new SaveSnapshot(new(id, sequenceNr, time ?? DateTime.UtcNow), state));
 
-    public async Task<SelectedSnapshot?> LoadAsync(string id, SnapshotSelectionCriteria? criteria = null, long to = long.MaxValue) =>
-        (await AskSnapshotsAsync<LoadSnapshotResult>(new LoadSnapshot(id, criteria ?? SnapshotSelectionCriteria.Latest, to))).Snapshot;
+    public async Task<SelectedSnapshot?> LoadAsync(
+        string id, SnapshotSelectionCriteria? criteria = null, long to = long.MaxValue) =>
+        (await AskSnapshotsAsync<LoadSnapshotResult>(
+            new LoadSnapshot(id, criteria ?? SnapshotSelectionCriteria.Latest, to))).Snapshot;
 
     public Task<IImmutableList<T>> AllAsync<T>(Source<T, NotUsed> query) =>
         query.RunWith(Sink.Seq<T>(), system.Materializer()).WaitAsync(Timeout);
@@ -129,7 +132,8 @@ public sealed class Plugins(ActorSystem system, string identifier = "harmony")
         return probe;
     }
 
-    public IActorRef Start(string id) => system.ActorOf(Props.Create(() => new Recorder(id, JournalId, SnapshotStoreId)));
+    public IActorRef Start(string id) =>
+        system.ActorOf(Props.Create(() => new Recorder(id, JournalId, SnapshotStoreId)));
 
     private sealed class Mailbox : IDisposable
     {

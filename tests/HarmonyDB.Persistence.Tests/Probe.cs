@@ -7,7 +7,8 @@ namespace HarmonyDB.Persistence.Tests;
 /// <summary>A subscriber that signals only the demand that a test asks for, and fails if it gets more.</summary>
 public sealed class Probe<T> : ISubscriber<T>, IDisposable
 {
-    private readonly TaskCompletionSource<ISubscription> _subscription = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<ISubscription> _subscription =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<T> _elements = Channel.CreateUnbounded<T>();
     private long _demand;
 
@@ -36,7 +37,8 @@ public sealed class Probe<T> : ISubscriber<T>, IDisposable
     }
 
     /// <summary>Waits for the stream to complete, without any demand.</summary>
-    public async Task CompletedAsync() => Assert.False(await _elements.Reader.WaitToReadAsync().AsTask().WaitAsync(Plugins.Timeout));
+    public async Task CompletedAsync() =>
+        Assert.False(await _elements.Reader.WaitToReadAsync().AsTask().WaitAsync(Plugins.Timeout));
 
     public void Dispose() => _subscription.Task.ContinueWith(s => s.Result.Cancel(), TaskScheduler.Default);
 }

@@ -28,7 +28,8 @@ public abstract class QueryTests(ActorSystem system)
         await _plugins.WriteAsync("a", 4, "4", "5", "6");
 
         EventEnvelope[] rest = await events.TakeAsync(3);
-        Assert.Equal([("a", 3, "3"), ("a", 4, "4"), ("a", 5, "5")], rest.Select(e => (e.PersistenceId, (int)e.SequenceNr, $"{e.Event}")));
+        Assert.Equal([("a", 3, "3"), ("a", 4, "4"), ("a", 5, "5")],
+            rest.Select(e => (e.PersistenceId, (int)e.SequenceNr, $"{e.Event}")));
         Assert.All(rest, e => Assert.True(e.Timestamp > 0));
         await events.CompletedAsync();
     }

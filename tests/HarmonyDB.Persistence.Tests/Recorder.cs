@@ -3,7 +3,9 @@ using Akka.Persistence;
 
 namespace HarmonyDB.Persistence.Tests;
 
-/// <summary>A persistent actor whose state is the list of its events. It persists any message but its two commands.</summary>
+/// <summary>
+/// A persistent actor whose state is the list of its events. It persists any message but its two commands.
+/// </summary>
 public sealed class Recorder : UntypedPersistentActor
 {
     private readonly List<object> _state = [];
@@ -60,7 +62,8 @@ public sealed class Recorder : UntypedPersistentActor
 
 internal static class RecorderCalls
 {
-    public static Task<long> PersistAsync(this IActorRef recorder, object message) => recorder.Ask<long>(message, Plugins.Timeout);
+    public static Task<long> PersistAsync(this IActorRef recorder, object message) =>
+        recorder.Ask<long>(message, Plugins.Timeout);
 
     public static Task<object[]> StateAsync(this IActorRef recorder) =>
         recorder.Ask<object[]>(new Recorder.GetState(), Plugins.Timeout);

@@ -30,9 +30,11 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
         new Random(1).NextBytes(mebibyte);
 
         await _plugins.WriteAsync("a", 1, Enumerable.Repeat(mebibyte, 64));
-        object[] responses = await _plugins.SendAsync(Atomic("a", 65, Enumerable.Repeat(mebibyte, 128)), Atomic("a", 193, mebibyte));
+        object[] responses =
+            await _plugins.SendAsync(Atomic("a", 65, Enumerable.Repeat(mebibyte, 128)), Atomic("a", 193, mebibyte));
 
-        Assert.All(responses[..^1], r => Assert.Contains("128 MiB", ((WriteMessageRejected)r).Cause.Message, StringComparison.Ordinal));
+        Assert.All(responses[..^1],
+            r => Assert.Contains("128 MiB", ((WriteMessageRejected)r).Cause.Message, StringComparison.Ordinal));
         Assert.Equal(65, (await _plugins.PayloadsAsync("a")).Count(read => mebibyte.SequenceEqual((byte[])read)));
     }
 
@@ -87,7 +89,8 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
         using Probe<EventEnvelope> busy = _plugins.Run(_plugins.Queries.EventsByTag("busy"));
         await _plugins.WriteAsync("idle", 1, Enumerable.Range(0, count).Select(object (i) => Tag("x", $"t{i}")));
         long alone = await AllocatedForPushesAsync();
-        Probe<EventEnvelope>[] idle = [.. Enumerable.Range(0, count).Select(i => _plugins.Run(_plugins.Queries.EventsByTag($"t{i}")))];
+        Probe<EventEnvelope>[] idle =
+            [.. Enumerable.Range(0, count).Select(i => _plugins.Run(_plugins.Queries.EventsByTag($"t{i}")))];
         await Task.WhenAll(idle.Select(query => query.TakeAsync(1)));
 
         // Reading a page, even an empty one, allocates several hundred bytes.
@@ -157,7 +160,8 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
         }
 
         await swept;
-        output.WriteLine($"the slowest write beside the delete of {batches * Batch} events: {slowest.TotalMilliseconds:F1} ms");
+        output.WriteLine(
+            $"the slowest write beside the delete of {batches * Batch} events: {slowest.TotalMilliseconds:F1} ms");
         Assert.True((await database.StatusAsync()).AppliedIndex - full.AppliedIndex > (ulong)(batches * Batch / 1024));
         await Poll.UntilAsync("the pages are free", async () =>
         {
@@ -176,7 +180,8 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
         await _plugins.AllAsync(_plugins.Queries.CurrentPersistenceIds().Take(1));
         Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, 2 << 20);
         Assert.Equal(
-            count, await _plugins.Queries.CurrentPersistenceIds().RunAggregate(0, (n, _) => n + 1, _plugins.System.Materializer()));
+            count, await _plugins.Queries.CurrentPersistenceIds()
+                .RunAggregate(0, (n, _) => n + 1, _plugins.System.Materializer()));
         JournalStatistics others = await _plugins.Streams.StatisticsAsync();
         await _plugins.WriteAsync("purged", 1, Tag("x", "red"), "y");
         await _plugins.SaveAsync("purged", 2, new byte[1 << 20]);
@@ -195,7 +200,8 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
     {
         for (int i = 0; i < batches; i++)
         {
-            StreamEvent[] events = [.. Enumerable.Range((i * Batch) + 1, Batch).Select(n => new StreamEvent(n, Event) { Tags = ["common"] })];
+            StreamEvent[] events = [.. Enumerable.Range((i * Batch) + 1, Batch)
+                .Select(n => new StreamEvent(n, Event) { Tags = ["common"] })];
             await _plugins.Streams.AppendAsync(new(id, events));
         }
     }
@@ -231,7 +237,7 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
 
     private void AssertSimilar(string what, TimeSpan small, TimeSpan large)
     {
-        output.WriteLine($"{what}: {small.TotalMilliseconds:F2} ms in the small journal, {large.TotalMilliseconds:F2} ms in the large one");
+        output.WriteLine($"{what}: {small.TotalMilliseconds:F2} ms before, {large.TotalMilliseconds:F2} ms now");
         Assert.InRange(large, TimeSpan.Zero, (3 * small) + TimeSpan.FromMilliseconds(10));
     }
 }

@@ -49,9 +49,11 @@ public abstract class SnapshotStoreTests(ActorSystem system)
         await SaveFiveAsync();
 
         foreach (SnapshotMetadata metadata in (SnapshotMetadata[])
-            [Metadata(12), new("a", 13, DateTime.MinValue), new("a", 14, Time(14).AddSeconds(-2)), new("none", 1, Time(1))])
+            [Metadata(12), new("a", 13, DateTime.MinValue), new("a", 14, Time(14).AddSeconds(-2)),
+                new("none", 1, Time(1))])
         {
-            Assert.Equal(metadata, (await _plugins.AskSnapshotsAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(metadata))).Metadata);
+            Assert.Equal(metadata,
+                (await _plugins.AskSnapshotsAsync<DeleteSnapshotSuccess>(new DeleteSnapshot(metadata))).Metadata);
         }
 
         Assert.Equal([15, 14, 11], await StoredAsync());
@@ -64,7 +66,8 @@ public abstract class SnapshotStoreTests(ActorSystem system)
     {
         await SaveFiveAsync();
 
-        await _plugins.AskSnapshotsAsync<DeleteSnapshotsSuccess>(new DeleteSnapshots("a", new(13, Time(13).AddTicks(ticks))));
+        await _plugins.AskSnapshotsAsync<DeleteSnapshotsSuccess>(
+            new DeleteSnapshots("a", new(13, Time(13).AddTicks(ticks))));
 
         Assert.Equal(left, await StoredAsync());
     }
@@ -94,7 +97,8 @@ public abstract class SnapshotStoreTests(ActorSystem system)
 
             // A first save of several chunks would be overtaken.
             string[] first = [new string('x', round == 0 ? 1 << 20 : 1)];
-            await Task.WhenAll(((string[][])[first, ["2"], ["3"], ["4"]]).Select(s => _plugins.SaveAsync(id, withEvents ? 1 : 0, s)));
+            await Task.WhenAll(
+                ((string[][])[first, ["2"], ["3"], ["4"]]).Select(s => _plugins.SaveAsync(id, withEvents ? 1 : 0, s)));
 
             IActorRef recovered = _plugins.Start(id);
             Assert.Equal(["4"], await recovered.StateAsync());
@@ -155,7 +159,8 @@ public abstract class SnapshotStoreTests(ActorSystem system)
         Assert.Equal(["1", "2"], await _plugins.Start("a").StateAsync());
     }
 
-    private static DateTime Time(long n) => new DateTime(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc).AddMinutes(n).AddTicks(7);
+    private static DateTime Time(long n) =>
+        new DateTime(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc).AddMinutes(n).AddTicks(7);
 
     private static SnapshotMetadata Metadata(long n) => new("a", n, Time(n));
 

@@ -51,7 +51,8 @@ internal sealed class TestNodes : IAsyncDisposable
         return leader;
     }
 
-    public IHost HostOf(ActorSystem system) => _hosts.Single(host => host.Services.GetRequiredService<ActorSystem>() == system);
+    public IHost HostOf(ActorSystem system) =>
+        _hosts.Single(host => host.Services.GetRequiredService<ActorSystem>() == system);
 
     public async Task<ActorSystem> StartAsync(Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> configure)
     {
@@ -88,7 +89,8 @@ internal sealed class TestNodes : IAsyncDisposable
         IReadOnlyList<int> ports = _ports ??= FreePorts.Take(4);
         return Task.Run(() => StartAsync(akka => akka
             .WithRemoting("127.0.0.1", ports[node])
-            .WithHarmonyDb(In($"{node}", hocon) + (db => db.Members = [.. ports.Take(3).Select(port => $"127.0.0.1:{port}")]))
+            .WithHarmonyDb(
+                In($"{node}", hocon) + (db => db.Members = [.. ports.Take(3).Select(port => $"127.0.0.1:{port}")]))
             .WithHarmonyPersistence()));
     }
 

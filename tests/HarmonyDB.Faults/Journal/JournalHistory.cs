@@ -1,0 +1,67 @@
+namespace HarmonyDB.Faults.Journal;
+
+/// <summary>
+/// What the nodes have reported, and the check of it against the entities' last recovery. Thread-safe.
+/// </summary>
+internal sealed class JournalHistory
+{
+    private readonly List<string[]> _reports = [];
+
+    public void Record(string[] report)
+    {
+        lock (_reports)
+        {
+            _reports.Add(report);
+        }
+    }
+
+    /// <summary>The reports of a kind, without that word.</summary>
+    public string[][] Of(string kind)
+    {
+        lock (_reports)
+        {
+            return [.. _reports.Where(report => report[0] == kind).Select(report => report[1..])];
+        }
+    }
+
+    /// <summary>Forgets the reports of some kinds.</summary>
+    public void Forget(params string[] kinds)
+    {
+        lock (_reports)
+        {
+            _reports.RemoveAll(report => kinds.Contains(report[0]));
+        }
+    }
+
+    /// <summary>What is wrong, given one complete dump.</summary>
+    public IEnumerable<string> Violations()
+    {
+        Dictionary<string, string[]> states = Of("state").ToDictionary(state => state[0], state => state[1..]);
+        string[][] tag = Of("event");
+        long[] offsets = [.. tag.Select(e => Number(e[0]))];
+        ILookup<string, string> tagged = tag.ToLookup(e => e[1], e => e[3]);
+        return
+        [
+            .. Of("error").Select(words => string.Join(' ', words)),
+            .. from ack in Of("ack")
+               where states[ack[0]].ElementAtOrDefault((int)Number(ack[1]) - 1) != ack[2]
+               select $"Event {ack[2]} was acknowledged as number {ack[1]} of {ack[0]}, and was not recovered as that.",
+            .. from name in states.Values.SelectMany(names => names).CountBy(name => name)
+               where name.Value > 1
+               select $"Event {name.Key} was recovered {name.Value} times.",
+            .. from state in states
+               where !state.Value.SequenceEqual(tagged[state.Key])
+               select $"The tag has other events of {state.Key} than it recovered.",
+            .. from pair in offsets.Zip(offsets.Skip(1))
+               where pair.First >= pair.Second
+               select $"Offset {pair.Second} follows {pair.First}.",
+            .. from read in Of("read")
+               let found = Array.BinarySearch(offsets, Number(read[0]))
+               let next = tag.ElementAtOrDefault(found < 0 ? ~found : found + 1)
+               where next is null || next[0] != read[1] || next[3] != read[2]
+               select $"After offset {read[0]} a reader got {read[2]} at {read[1]}; not {next?[3]} at {next?[0]}.",
+        ];
+    }
+
+    private static long Number(string text) => long.Parse(text, provider: null);
+}

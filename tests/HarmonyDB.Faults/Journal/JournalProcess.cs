@@ -1,0 +1,87 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using HarmonyDB.Testing;
+
+namespace HarmonyDB.Faults.Journal;
+
+/// <summary>One start of a <see cref="JournalNode"/>, with counts of what it has reported.</summary>
+internal sealed class JournalProcess : IDisposable
+{
+    private readonly Process _process;
+    private readonly ConcurrentDictionary<string, int> _counts = new();
+    private readonly ConcurrentQueue<string> _log = [];
+
+    public JournalProcess(IReadOnlyList<string> command, Action<string[]> record)
+    {
+        var start = new ProcessStartInfo(command[0], command.Skip(1))
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+
+            // Four nodes share the CPUs, and none lives long.
+            Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0", ["DOTNET_TieredPGO"] = "0" },
+        };
+        _process = Process.Start(start)!;
+        _process.OutputDataReceived += (_, line) => Receive(line.Data);
+        _process.ErrorDataReceived += (_, line) => Receive(line.Data);
+        _process.BeginOutputReadLine();
+        _process.BeginErrorReadLine();
+
+        void Receive(string? line)
+        {
+            // A kill can cut a report short; it then lacks its end.
+            if (line is ['@', .. string report, ' ', '.'])
+            {
+                string[] words = report.Split(' ');
+                record(words);
+                _counts.AddOrUpdate(words[0], 1, (_, count) => count + 1);
+            }
+            else if (line is ['[', ..] or ['U', ..])
+            {
+                _log.Enqueue(line[..Math.Min(line.Length, 300)]);
+                _ = _log.Count > 15 && _log.TryDequeue(out _);
+            }
+        }
+    }
+
+    public bool IsRunning => !_process.HasExited;
+
+    /// <summary>Its last log lines.</summary>
+    public string Log => string.Join('\n', _log);
+
+    /// <summary>How many reports of a kind it has made.</summary>
+    public int this[string kind] => _counts.GetValueOrDefault(kind);
+
+    public void Send(string command)
+    {
+        try
+        {
+            _process.StandardInput.WriteLine(command);
+        }
+        catch (IOException)
+        {
+            // It has ended, which the run notices.
+        }
+    }
+
+    /// <summary>SIGSTOP for a time. A shell sends the SIGCONT, so that it comes even if this process ends.</summary>
+    public void Pause(int seconds) => SystemCommand.TryRun(
+        "/bin/sh",
+        ["-c", "trap '' INT TERM HUP; kill -STOP \"$0\" && sleep \"$1\"; kill -CONT \"$0\"", $"{_process.Id}",
+            $"{seconds}"],
+        out _);
+
+    /// <summary>SIGKILL. Returns once all its reports are recorded.</summary>
+    public void Kill()
+    {
+        _process.Kill();
+        _process.WaitForExit();
+    }
+
+    public void Dispose()
+    {
+        Kill();
+        _process.Dispose();
+    }
+}

@@ -1,0 +1,187 @@
+using System.Diagnostics;
+using HarmonyDB.Testing;
+
+namespace HarmonyDB.Faults.Journal;
+
+/// <summary>
+/// <c>journal</c>: 1,000 sharded, remembered persistent actors on three members and a node without data, under kills,
+/// pauses and partitions. At the end all nodes are killed, and the entities must come back without a message.
+/// </summary>
+internal sealed class JournalRun(NetworkNamespaces? network, int seed, CancellationToken stopping) : IDisposable
+{
+    private const int Nodes = JournalNode.Nodes;
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
+
+    private readonly string _root = Directory.CreateTempSubdirectory("harmony-journal-").FullName;
+    private readonly JournalHistory _history = new();
+    private readonly JournalProcess?[] _nodes = new JournalProcess?[Nodes];
+    private readonly Random _random = new(seed);
+    private readonly Stopwatch _time = Stopwatch.StartNew();
+
+    private readonly string[] _addresses = network is null
+        ? [.. FreePorts.Take(Nodes).Select(port => $"127.0.0.1:{port}")]
+        : [.. Enumerable.Range(0, Nodes).Select(node => $"{network!.PeerAddress(node)}:2552")];
+
+    private JournalProcess? _founder;
+    private int _starts;
+    private bool _isWriting = true;
+
+    public static async Task<int> RunAsync(int rounds, int seed, CancellationToken cancellationToken)
+    {
+        Console.WriteLine(
+            $"journal: {JournalNode.Entities} sharded actors on {Nodes} nodes, {rounds} faults, seed {seed}");
+        string? obstacle = NetworkNamespaces.Obstacle();
+        if (obstacle is not null)
+        {
+            Console.WriteLine($"  no partitions, which need network namespaces: {obstacle}");
+        }
+
+        using NetworkNamespaces? network = obstacle is null ? NetworkNamespaces.Create(Nodes) : null;
+        using var run = new JournalRun(network, seed, cancellationToken);
+        await run.InjectAsync(rounds);
+        return await run.CheckAsync();
+    }
+
+    public void Dispose()
+    {
+        Array.ForEach(_nodes, node => node?.Dispose());
+        Directory.Delete(_root, recursive: true);
+    }
+
+    private async Task InjectAsync(int rounds)
+    {
+        await UntilAsync(
+            "every entity has an event",
+            () => _history.Of("ack").DistinctBy(ack => ack[0]).Count() == JournalNode.Entities);
+        for (int round = 0; round < rounds; round++)
+        {
+            // The founder has the shard coordinator at first.
+            int victim = round == 0 ? 0 : _random.Next(Nodes);
+            int seconds = _random.Next(2, 9);
+            string fault = $"paused for {seconds} s";
+            if (round % 3 == 1 && network is not null)
+            {
+                network.Isolate(victim);
+                await Task.Delay(TimeSpan.FromSeconds(seconds), stopping);
+                network.Heal();
+                fault = $"partitioned for {seconds} s";
+            }
+            else if (round % 3 == 2)
+            {
+                _nodes[victim]!.Pause(seconds);
+            }
+            else
+            {
+                _nodes[victim]!.Kill();
+                fault = "killed";
+            }
+
+            await ProgressAsync();
+            Console.WriteLine(
+                $"  {_time.Elapsed.TotalSeconds:F0} s: node {victim} was {fault}; {_history.Of("ack").Length} events");
+        }
+    }
+
+    private async Task<int> CheckAsync()
+    {
+        Array.ForEach(_nodes, node => node!.Kill());
+        _isWriting = false;
+        _history.Forget("recovered");
+        HashSet<string> written = [.. _history.Of("ack").Select(ack => ack[0])];
+        await UntilAsync(
+            "the remembered entities are back", () => written.IsSubsetOf(_history.Of("recovered").Select(r => r[0])));
+        Console.WriteLine(
+            $"  {_time.Elapsed.TotalSeconds:F0} s: all nodes were killed; {written.Count} entities came back");
+
+        JournalProcess? asked = null;
+        await UntilAsync("a node has printed all states", () =>
+        {
+            if (asked != _nodes[^1])
+            {
+                _history.Forget("state", "event");
+                (asked = _nodes[^1]!).Send(JournalNode.Dump);
+            }
+
+            return asked!["dumped"] > 0;
+        });
+
+        var figures = new Figures();
+        figures.Add("events-acknowledged", _history.Of("ack").Length, "events");
+        figures.Add("events-recovered", _history.Of("event").Length, "events");
+        figures.Add("events-read-by-tag", _history.Of("read").Length, "events");
+        figures.Add("writers-fenced", _history.Of("fenced").Length, "actors");
+        figures.Add("node-starts", _starts, "starts");
+        figures.Print(Console.Out);
+        string[] violations = [.. _history.Violations().Take(20)];
+        Array.ForEach(violations, violation => Console.WriteLine($"VIOLATION: {violation}"));
+        Console.WriteLine(violations is []
+            ? "ok: every acknowledged event was recovered once and in order; no reader missed one" : "FAILED");
+        return violations is [] ? 0 : 1;
+    }
+
+    // Until every node has had writes acknowledged and has read events since now.
+    private Task ProgressAsync()
+    {
+        var before = _nodes.OfType<JournalProcess>()
+            .ToDictionary(node => node, node => (Acks: node["ack"], Reads: node["read"]));
+        return UntilAsync("every node writes and reads", () => _nodes.All(node =>
+            before.GetValueOrDefault(node!) is var (acks, reads) && node!["ack"] > acks + 200
+                && node["read"] > reads + 200));
+    }
+
+    // Meanwhile it restarts the nodes that have ended, as a supervisor would.
+    private async Task UntilAsync(string what, Func<bool> condition)
+    {
+        for (var waited = Stopwatch.StartNew(); ; await Task.Delay(100, stopping))
+        {
+            // Without a member of Akka.Cluster, nodes that wait to join it would wait for ever.
+            if (!_nodes.Any(node => node is { IsRunning: true } && (node == _founder || node["up"] > 0)))
+            {
+                Array.ForEach(_nodes, node => node?.Kill());
+                _founder = Start(0, isFounder: true);
+            }
+
+            for (int node = 0; node < Nodes; node++)
+            {
+                _ = _nodes[node] is { IsRunning: true } ? null : Start(node, isFounder: false);
+            }
+
+            if (condition())
+            {
+                return;
+            }
+
+            if (waited.Elapsed > Limit)
+            {
+                IEnumerable<string> logs =
+                    _nodes.Select((node, i) => $"\nnode {i}, {node!["ack"]} acks, {node["read"]} reads:\n{node.Log}");
+                IEnumerable<string> errors =
+                    _history.Of("error").Take(3).Select(words => $"\n{string.Join(' ', words)}");
+                throw new TimeoutException(
+                    $"Waited {Limit} in vain until {what}.{string.Concat([.. errors, .. logs])}");
+            }
+        }
+    }
+
+    private JournalProcess Start(int index, bool isFounder)
+    {
+        _nodes[index]?.Dispose();
+        string[] command =
+        [
+            .. network?.Wrapper(index) ?? [],
+            "dotnet", typeof(JournalRun).Assembly.Location, JournalNode.Verb,
+            "--members", string.Join(',', _addresses),
+            "--nodes", $"{index}",
+            "--case", isFounder ? "founder" : "joiner",
+            "--folder", Path.Combine(_root, $"{index}"),
+            "--seed", $"{(seed % 100_000 * 10_000) + ++_starts}",
+        ];
+        JournalProcess started = _nodes[index] = new JournalProcess(command, _history.Record);
+        if (_isWriting)
+        {
+            started.Send("write");
+        }
+
+        return started;
+    }
+}
