@@ -52,7 +52,7 @@ internal sealed class StartCommand : ICommand
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("start", "Runs one node in the foreground until Ctrl+C or SIGTERM.")
+        var command = new Command("start", "Run one node in the foreground until Ctrl+C or SIGTERM.")
         {
             _stopOnStdinClose,
         };
@@ -122,7 +122,7 @@ internal sealed class StartCommand : ICommand
         }
 
         throw new CommandException(
-            ExitCode.Failed, $"the node stopped: {reason.Reason}", "the log above tells more; the other nodes go on while they are a majority");
+            ExitCode.Failed, $"the node stopped: {reason.Reason}", "see the log above; the other nodes continue if they are a majority");
     }
 
     private Config Load(ParseResult arguments)
@@ -148,7 +148,7 @@ internal sealed class StartCommand : ICommand
         catch (FileLockedException exception)
         {
             throw new CommandException(
-                ExitCode.Failed, exception.Message, "stopping the process that uses the folder, or another harmony.data-dir", exception);
+                ExitCode.Failed, exception.Message, "stop the process that uses the directory, or set another harmony.data-dir", exception);
         }
         catch (Exception exception) when (exception is DataFolderException or ListenException or DeviceFailedException or DiskFullException)
         {
@@ -157,7 +157,7 @@ internal sealed class StartCommand : ICommand
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new CommandException(
-                ExitCode.Failed, exception.Message, "a data folder that this user may write to, and ports that are free", exception);
+                ExitCode.Failed, exception.Message, "a data directory that this user may write to, and ports that are free", exception);
         }
     }
 
