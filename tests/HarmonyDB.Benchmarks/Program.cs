@@ -1,6 +1,7 @@
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Cluster.Bare;
+using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Keyspace;
 using HarmonyDB.Benchmarks.Log;
 using HarmonyDB.Benchmarks.Raft;
@@ -37,6 +38,10 @@ const string Usage = """
       bulk-elections
                 elections during a bulk load, while a fourth node joins and gets a snapshot
                 --mib N (5120)  --check
+      journal   persistent actors on HarmonyDB against Akka.Persistence.Sql on PostgreSQL (Debian's postgresql)
+                --seconds N (3) per measurement  --rounds N (3)  --events N (100000) for recovery and bytes
+                --scale-events N (10000000)  --only FIGURE,... such as 1n,recovery,scale
+                --peer postgres|none (postgres)  --dir DIR (temporary)  --check
       store     the embedded store against LMDB and SQLite called from C (needs gcc, liblmdb-dev and libsqlite3-dev)
                 --keys N (1000000)  --rounds N (5)  --only FIGURE,...  --dir DIR (temporary)
                 --open-mib N (1024) file size for open-ms  --check
@@ -64,7 +69,7 @@ try
     var arguments = new Arguments(
         [.. args.Where(argument => argument is not (Check or CheckAllocation))],
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib", "--entries", "--peer",
-        "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports");
+        "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events", "--scale-events");
     string[] only = arguments.Text("--only", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     switch (arguments.Verb)
     {
@@ -129,6 +134,9 @@ try
                 stopping.Token);
         case "bulk-elections":
             return await BulkElections.RunAsync(arguments.Number("--mib", 5 << 10, 64, 1 << 20), args.Contains(Check), stopping.Token);
+        case "journal":
+            StopInGoodOrder();
+            return await new JournalBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
         case "store":
             return StoreBenchmark.Run(new StoreBenchmarkOptions(
                 arguments.Number("--keys", 1_000_000, 1_000, 20_000_000),

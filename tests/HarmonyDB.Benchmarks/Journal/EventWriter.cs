@@ -1,0 +1,91 @@
+using System.Diagnostics;
+using Akka.Actor;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
+
+namespace HarmonyDB.Benchmarks.Journal;
+
+/// <summary>A persistent actor that writes events of 200 bytes. Each begins with the time at which it was persisted.</summary>
+internal sealed class EventWriter(string id, string? tag) : UntypedPersistentActor
+{
+    private const int EventBytes = 200;
+
+    private readonly Random _random = new(1);
+    private long _recovered;
+
+    public override string PersistenceId => id;
+
+    protected override void OnRecover(object message) => _recovered += message is byte[] { Length: EventBytes } ? 1 : 0;
+
+    protected override void OnCommand(object message)
+    {
+        switch (message)
+        {
+            case GetRecovered:
+                Sender.Tell(_recovered);
+                break;
+            case Write { Events: > 0 } write when !write.Stop.IsCancellationRequested:
+                int left = (int)Math.Min(write.Events, write.AtOnce);
+                Write rest = write with { Events = write.Events - left };
+                if (left == 1)
+                {
+                    Persist(NextEvent(), _ => Self.Forward(rest));
+                    break;
+                }
+
+                PersistAll(Enumerable.Range(0, left).Select(_ => NextEvent()), _ =>
+                {
+                    if (--left == 0)
+                    {
+                        Self.Forward(rest);
+                    }
+                });
+                break;
+            case Write:
+                Sender.Tell(LastSequenceNr);
+                break;
+        }
+    }
+
+    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => Sender.Tell(new Status.Failure(cause));
+
+    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) => Sender.Tell(new Status.Failure(cause));
+
+    private object NextEvent()
+    {
+        byte[] data = new byte[EventBytes];
+        _random.NextBytes(data);
+        BitConverter.TryWriteBytes(data, Stopwatch.GetTimestamp());
+        return tag is null ? data : new Tagged(data, [tag]);
+    }
+
+    /// <summary>Writes events, each call after the last has completed. The response is the last sequence number.</summary>
+    public sealed record Write(long Events, int AtOnce = 1, CancellationToken Stop = default);
+
+    /// <summary>The response is the number of events that were recovered.</summary>
+    public sealed record GetRecovered;
+}
+
+/// <summary>New writers that have recovered, spread evenly over the nodes.</summary>
+internal sealed class EventWriters(IActorRef[] actors) : IDisposable
+{
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(30);
+
+    /// <summary>How many events they had recovered together.</summary>
+    public long Recovered { get; private init; }
+
+    public static async Task<EventWriters> StartAsync(JournalSystems journal, int count, string? tag = null, string? name = null)
+    {
+        name ??= Guid.NewGuid().ToString("N")[..8];
+        IActorRef[] actors = [.. Enumerable.Range(0, count).Select(i =>
+            journal.Systems[i % journal.Systems.Count].ActorOf(Props.Create(() => new EventWriter($"{name}-{i}", tag))))];
+        long[] recovered = await Task.WhenAll(actors.Select(a => a.Ask<long>(new EventWriter.GetRecovered(), TimeSpan.FromMinutes(2))));
+        return new EventWriters(actors) { Recovered = recovered.Sum() };
+    }
+
+    /// <returns>How many events they have written since they were created.</returns>
+    public async Task<long> WriteAsync(EventWriter.Write each, CancellationToken cancellationToken) =>
+        (await Task.WhenAll(actors.Select(actor => actor.Ask<long>(each, Timeout, cancellationToken)))).Sum();
+
+    public void Dispose() => Array.ForEach(actors, actor => actor.Tell(PoisonPill.Instance));
+}
