@@ -47,6 +47,22 @@ public sealed class SimulationTests
         Assert.True(missed.Length <= 2, $"never struck: {string.Join(", ", missed)}");
     }
 
+    [Fact]
+    public void EventStreams_SurviveCrashesAndRaftSnapshots()
+    {
+        SeedResult[] results = [.. Enumerable.Range(1, 200)
+            .Select(seed => SeedSettings.Draw((ulong)seed, 3, 3 * Duration, Canary.None) with { HasStreams = true })
+            .Where(settings => settings.Faults.Contains(FaultKind.Snapshot))
+            .Take(6)
+            .Select(settings => SeedRun.Run(settings) is var (result, failure) && result is not null
+                ? result
+                : throw new SimulationFailedException($"seed {settings.Seed}: {failure}"))];
+
+        Assert.InRange(results.Sum(result => result.StreamResults), 1000, int.MaxValue);
+        Assert.InRange(results.Sum(result => result.Crashes), 1, long.MaxValue);
+        Assert.InRange(results.Sum(result => result.Faults[FaultKind.Snapshot]), 1, long.MaxValue);
+    }
+
     [Theory]
     [MemberData(nameof(Canaries))]
     public void M2_DeliberateDefect_IsFound(string canary)

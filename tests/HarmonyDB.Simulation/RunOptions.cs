@@ -15,6 +15,7 @@ internal sealed record RunOptions
           --seconds N        simulated seconds with faults in each (30)
           --jobs N           threads, each with seeds of its own (as many as processors)
           --canary NAME      runs with a deliberate defect and expects it to be found
+          --streams          adds a command for the event streams to every batch
           --trace            prints all events of a seed that fails, or of the last one
         """;
 
@@ -39,6 +40,9 @@ internal sealed record RunOptions
     /// <summary>Whether to print all events of a seed that fails, or of the last one.</summary>
     public bool Traces { get; init; }
 
+    /// <summary>Whether the seeds also write to the event streams.</summary>
+    public bool HasStreams { get; init; }
+
     /// <summary>Takes the command line apart.</summary>
     /// <exception cref="FormatException">It asks for something that there is not.</exception>
     public static RunOptions Parse(IReadOnlyList<string> arguments)
@@ -47,9 +51,9 @@ internal sealed record RunOptions
         for (int i = 0; i < arguments.Count; i++)
         {
             string name = arguments[i];
-            if (name == "--trace")
+            if (name is "--trace" or "--streams")
             {
-                options = options with { Traces = true };
+                options = name == "--trace" ? options with { Traces = true } : options with { HasStreams = true };
                 continue;
             }
 

@@ -109,8 +109,12 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         return count >= floor;
     }
 
-    private SeedSettings SettingsOf(int number) => SeedSettings.Draw(
-        options.From + (ulong)number, options.Nodes[(int)((options.From + (ulong)number) % (ulong)options.Nodes.Count)], options.Duration, options.Canary);
+    private SeedSettings SettingsOf(int number)
+    {
+        ulong seed = options.From + (ulong)number;
+        var settings = SeedSettings.Draw(seed, options.Nodes[(int)(seed % (ulong)options.Nodes.Count)], options.Duration, options.Canary);
+        return options.HasStreams ? settings with { HasStreams = true } : settings;
+    }
 
     private void Work()
     {
@@ -164,7 +168,8 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         if (options.Canary == Canary.None)
         {
             output.WriteLine($"  faults: {string.Join(' ', settings.Faults.Order())}");
-            output.WriteLine($"  again: --seeds 1 --from {settings.Seed} --nodes {settings.Nodes} --seconds {settings.DurationTicks / TimeSpan.TicksPerSecond}");
+            output.WriteLine($"  again: --seeds 1 --from {settings.Seed} --nodes {settings.Nodes} --seconds {settings.DurationTicks / TimeSpan.TicksPerSecond}"
+                + (settings.HasStreams ? " --streams" : ""));
             SeedRun.Explain(settings, options.Traces ? int.MaxValue : SeedRun.LastEvents, output);
         }
     }

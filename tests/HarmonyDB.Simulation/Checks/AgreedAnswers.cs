@@ -64,7 +64,7 @@ internal sealed class AgreedAnswers
         uint registered = 0;
         foreach (Command command in CommandBatch.Parser.ParseFrom(entry.Payload.Span).Commands)
         {
-            if (command.Compact is not null)
+            if (command.Compact is not null || command.Stream is not null)
             {
                 // Last in its batch, and no client's: it changes neither a key nor the revision.
                 continue;

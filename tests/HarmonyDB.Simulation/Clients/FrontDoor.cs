@@ -30,6 +30,7 @@ internal sealed class FrontDoor
     private readonly List<ClientOperation> _writes = [];
     private readonly Dictionary<ulong, ClientOperation[]> _proposed = [];
     private readonly Dictionary<ulong, List<ClientOperation>> _asked = [];
+    private readonly Dictionary<ulong, (LogIndex Index, StreamCommand Command)> _streamCommands = [];
     private List<ClientOperation> _reads = [];
     private ulong _lastId;
     private bool _scheduled;
@@ -68,7 +69,8 @@ internal sealed class FrontDoor
 
         // No batch becomes an entry larger than the log takes.
         LoadSettings load = _simulation.Settings.Load;
-        int maximum = Math.Min(load.BatchCommandsMaximum, NodeSettings.EntryBytesMaximum / (load.ValueBytesMaximum + CommandOverheadBytes));
+        int entryBytes = NodeSettings.EntryBytesMaximum - (_simulation.Streams is null ? 0 : StreamLoad.MaxCommandBytes);
+        int maximum = Math.Min(load.BatchCommandsMaximum, entryBytes / (load.ValueBytesMaximum + CommandOverheadBytes));
         _writes.RemoveAll(static o => o.Outcome != OperationOutcome.Pending);
         ClientOperation[] waiting = [.. _writes];
         _writes.Clear();
@@ -101,10 +103,11 @@ internal sealed class FrontDoor
             throw new SimulationFailedException($"n{_node.Number + 1} answers batch {answer.BatchId}, which it was not asked or has answered.");
         }
 
+        bool hasStream = _streamCommands.Remove(answer.BatchId, out (LogIndex Index, StreamCommand Command) stream);
         switch (answer.Outcome)
         {
             case BatchOutcome.Applied:
-                int commands = batch.Length + (Compacts(answer.BatchId) ? 1 : 0);
+                int commands = batch.Length + (hasStream ? 1 : 0) + (Compacts(answer.BatchId) ? 1 : 0);
                 if (answer.Results.Count != commands)
                 {
                     throw new SimulationFailedException($"n{_node.Number + 1} gives {answer.Results.Count} results for {commands} commands.");
@@ -113,6 +116,11 @@ internal sealed class FrontDoor
                 for (int i = 0; i < batch.Length; i++)
                 {
                     Complete(batch[i], answer.Results[i]);
+                }
+
+                if (hasStream)
+                {
+                    _simulation.Streams!.Done(stream.Index, stream.Command, answer.Results[batch.Length].Stream);
                 }
 
                 break;
@@ -169,7 +177,7 @@ internal sealed class FrontDoor
     private static bool Compacts(ulong batchId) => batchId % BatchesBetweenCompactions == 0;
 
     // A node that does not lead refuses a batch without looking at it. Most of those that clients try in vain are for such, and need no content.
-    private byte[] Payload(ClientOperation[] batch, bool isRead, bool compacts)
+    private byte[] Payload(ClientOperation[] batch, bool isRead, bool compacts, StreamCommand? stream)
     {
         int valueBytesMaximum = _simulation.Settings.Load.ValueBytesMaximum;
         CommandBatch? message = isRead ? new CommandBatch() : null;
@@ -207,6 +215,11 @@ internal sealed class FrontDoor
             });
         }
 
+        if (stream is not null)
+        {
+            message?.Commands.Add(new Command { Stream = stream });
+        }
+
         if (compacts)
         {
             message?.Commands.Add(new Command { Compact = new CompactCommand { Revision = Math.Max(1, _node.Files!.Keyspace.Revision - RevisionsKept) } });
@@ -230,7 +243,14 @@ internal sealed class FrontDoor
         ulong id = ++_lastId;
         _proposed.Add(id, batch);
         LogIndex before = replica.Node?.LastIndex ?? default;
-        replica.Propose(id, Payload(batch, isRead: replica.Node is { Role: Role.Leader }, Compacts(id)));
+        bool leads = replica.Node is { Role: Role.Leader };
+        StreamCommand? stream = leads ? _simulation.Streams?.Next() : null;
+        if (stream is not null)
+        {
+            _streamCommands.Add(id, (new LogIndex(before.Value + 1), stream));
+        }
+
+        replica.Propose(id, Payload(batch, isRead: leads, Compacts(id), stream));
         LogIndex index = replica.Node?.LastIndex ?? default;
         bool isTaken = index > before;
         for (int i = 0; i < batch.Length && isTaken; i++)

@@ -26,4 +26,7 @@ internal enum Canary
 
     /// <summary>Nodes carry out a request of a session as often as it is in the log.</summary>
     RepeatedRequest,
+
+    /// <summary>All nodes ignore the deletes of events.</summary>
+    LostDelete,
 }

@@ -1,6 +1,7 @@
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Storage.Files;
+using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Simulation;
 
@@ -36,6 +37,7 @@ internal sealed class ClusterSimulation : IDisposable
         Operators = new Operators(this);
         Network = new SimulatedNetwork(this, settings.Network, random.Fork(), settings.Nodes + settings.Spares);
         Load = new ClientLoad(this, random.Fork());
+        Streams = settings.HasStreams ? new StreamLoad(new SimulatedRandom(~settings.Seed)) : null;
         _faultSchedule = new FaultSchedule(this, random.Fork());
         _nodes = new SimulatedNode[settings.Nodes + settings.Spares];
         for (int i = 0; i < _nodes.Length; i++)
@@ -64,6 +66,9 @@ internal sealed class ClusterSimulation : IDisposable
 
     /// <summary>The clients.</summary>
     public ClientLoad Load { get; }
+
+    /// <summary>The commands for the event streams; null if the seed has none.</summary>
+    public StreamLoad? Streams { get; }
 
     /// <summary>What the cluster can do without.</summary>
     public Quorums Quorums { get; }
@@ -149,6 +154,7 @@ internal sealed class ClusterSimulation : IDisposable
         AwaitLeader();
         AwaitEqualReplicas();
         HistoryChecks.Check(Load.History, Checks.CommittedLog);
+        CheckStreams();
         Operators.CheckAnswers();
         Finish();
         return new SeedResult(
@@ -156,6 +162,7 @@ internal sealed class ClusterSimulation : IDisposable
         {
             DamageFound = DamageFoundCount,
             BeganAnew = BeganAnewCount,
+            StreamResults = Streams?.Acknowledged.Count ?? 0,
         };
     }
 
@@ -315,6 +322,25 @@ internal sealed class ClusterSimulation : IDisposable
             }
 
             node.StopAndReopen();
+        }
+    }
+
+    private void CheckStreams()
+    {
+        if (Streams is null)
+        {
+            return;
+        }
+
+        new AgreedStreams(Checks.CommittedLog.Entries).CheckResults(Streams);
+        foreach (var nodes in Nodes.Where(n => n.Files is not null && !n.Disk.IsDamaged).GroupBy(n => n.Files!.Keyspace.AppliedIndex))
+        {
+            var agreed = new AgreedStreams(Checks.CommittedLog.Entries.Take((int)nodes.Key));
+            foreach (SimulatedNode node in nodes)
+            {
+                using ReadTransaction read = node.Files!.Store.BeginRead();
+                agreed.CheckQueries(node, read);
+            }
         }
     }
 }

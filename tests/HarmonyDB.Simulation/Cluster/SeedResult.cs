@@ -20,4 +20,7 @@ internal sealed record SeedResult(
 
     /// <summary>How many folders were set aside as damaged and began anew.</summary>
     public required int BeganAnew { get; init; }
+
+    /// <summary>How many commands for the event streams had a result.</summary>
+    public required int StreamResults { get; init; }
 }

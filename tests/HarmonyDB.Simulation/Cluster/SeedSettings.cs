@@ -66,6 +66,9 @@ internal sealed record SeedSettings
     /// <summary>The deliberate defect, if any.</summary>
     public required Canary Canary { get; init; }
 
+    /// <summary>Whether each batch also has a command for the event streams.</summary>
+    public bool HasStreams { get; init; }
+
     /// <summary>Draws the settings of a seed.</summary>
     /// <param name="seed">The seed.</param>
     /// <param name="nodes">How many nodes.</param>
@@ -96,6 +99,7 @@ internal sealed record SeedSettings
             Raft = DrawRaft(random, faults),
             UsesWireForm = random.Chance(100),
             Canary = canary,
+            HasStreams = canary == Canary.LostDelete,
         };
     }
 

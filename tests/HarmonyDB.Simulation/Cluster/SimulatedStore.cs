@@ -76,7 +76,8 @@ internal sealed class SimulatedStore : IDisposable
         _applier.Add(_simulation.Settings.Canary switch
         {
             Canary.DivergentApply when _node.Number == 0 => Diverge(apply),
-            Canary.RepeatedRequest => ForgetSessions(apply),
+            Canary.RepeatedRequest => Change(apply, command => command.Session = null),
+            Canary.LostDelete => Change(apply, IgnoreDelete),
             _ => apply,
         });
         ScheduleApply();
@@ -197,20 +198,28 @@ internal sealed class SimulatedStore : IDisposable
         Entries = [.. apply.Entries.Select(e => e.Kind == EntryKind.Command && e.Index.Value % 50 == 0 ? e with { Payload = ReadOnlyMemory<byte>.Empty } : e)],
     };
 
-    private static ApplyEffect ForgetSessions(ApplyEffect apply) => apply with
+    private static ApplyEffect Change(ApplyEffect apply, Action<Command> change) => apply with
     {
-        Entries = [.. apply.Entries.Select(e => e.Kind == EntryKind.Command ? e with { Payload = ForgetSessions(e.Payload) } : e)],
+        Entries = [.. apply.Entries.Select(e => e.Kind == EntryKind.Command ? e with { Payload = Change(e.Payload, change) } : e)],
     };
 
-    private static ReadOnlyMemory<byte> ForgetSessions(ReadOnlyMemory<byte> payload)
+    private static ReadOnlyMemory<byte> Change(ReadOnlyMemory<byte> payload, Action<Command> change)
     {
         CommandBatch batch = CommandBatch.Parser.ParseFrom(payload.Span);
         foreach (Command command in batch.Commands)
         {
-            command.Session = null;
+            change(command);
         }
 
         return batch.ToByteArray();
+    }
+
+    private static void IgnoreDelete(Command command)
+    {
+        if (command.Stream is { HasDeleteThrough: true } delete)
+        {
+            delete.DeleteThrough = 0;
+        }
     }
 
     private void ScheduleApply()

@@ -1,0 +1,129 @@
+using Google.Protobuf;
+using HarmonyDB.Client;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+using HarmonyDB.Storage.Tree;
+using HarmonyDB.Streams;
+using static HarmonyDB.Messages.StreamQuery.Types;
+using static HarmonyDB.Messages.StreamResult.Types;
+
+namespace HarmonyDB.Simulation;
+
+/// <summary>A model of the event streams in lists, to which the committed history is applied.</summary>
+internal sealed class AgreedStreams
+{
+    private readonly Dictionary<LogIndex, (StreamCommand Command, Outcome Outcome, long Position)> _results = [];
+    private readonly List<StoredEvent> _events = [];
+    private readonly Dictionary<string, long> _highest = [];
+    private readonly Dictionary<(string Stream, long Sequence), (long Timestamp, long Bytes)> _snapshots = [];
+    private readonly HashSet<long> _uploads = [];
+    private long _position;
+
+    /// <summary>Applies committed entries. Each has at most one stream command.</summary>
+    public AgreedStreams(IEnumerable<Entry> entries)
+    {
+        foreach (Entry entry in entries.Where(entry => entry.Kind == EntryKind.Command))
+        {
+            if (CommandBatch.Parser.ParseFrom(entry.Payload.Span).Commands.SingleOrDefault(c => c.Stream is not null) is { } found)
+            {
+                Outcome outcome = Apply(found.Stream, found.Stream.Stream.ToStringUtf8());
+                _results.Add(entry.Index, (found.Stream, outcome, _position));
+            }
+        }
+    }
+
+    /// <summary>Checks that every acknowledged command is in the history, with the model's result.</summary>
+    /// <exception cref="SimulationFailedException">One is not.</exception>
+    public void CheckResults(StreamLoad load)
+    {
+        foreach ((LogIndex index, StreamCommand command, StreamResult result) in load.Acknowledged)
+        {
+            if (!_results.TryGetValue(index, out var agreed) || !agreed.Equals((command, result.Outcome, result.Position)))
+            {
+                throw new SimulationFailedException($"The stream command of entry {index} had the result {result}, but the history gives {agreed}.");
+            }
+        }
+    }
+
+    /// <summary>Checks that every query of a store that has applied the same entries gives what the model has.</summary>
+    /// <exception cref="SimulationFailedException">One does not.</exception>
+    public void CheckQueries(SimulatedNode node, ReadTransaction read)
+    {
+        Compare(Kind.AllEvents, "", _events);
+        Array.ForEach(StreamLoad.Tags, tag => Compare(Kind.EventsWithTag, tag, _events.Where(e => e.Tags.Contains(tag))));
+        foreach (string name in StreamLoad.Names)
+        {
+            Compare(Kind.EventsOfStream, name, _events.Where(e => e.Stream == name));
+            var snapshots = Pages(Kind.Snapshots, name).SelectMany(page => page.Snapshots).Select(s => (s.Id.Sequence, (s.Id.Timestamp, s.Bytes)));
+            var expected = _snapshots.Where(s => s.Key.Stream == name).Select(s => (s.Key.Sequence, s.Value)).OrderByDescending(s => s.Sequence);
+            ClusterChecks.Require(snapshots.SequenceEqual(expected), node, $"its snapshots of stream {name} are not those of the history");
+        }
+
+        void Compare(Kind kind, string name, IEnumerable<StoredEvent> expected) => ClusterChecks.Require(
+            Pages(kind, name).SelectMany(page => StreamEncoding.Decode(page.Data.Memory)).Select(Text).SequenceEqual(expected.Select(Text)),
+            node,
+            $"its query {kind} {name} does not give the events of the history");
+
+        IEnumerable<StreamPage> Pages(Kind kind, string name)
+        {
+            var query = new StreamQuery
+            {
+                Of = kind,
+                Name = ByteString.CopyFromUtf8(name),
+                After = -1,
+                Through = long.MaxValue,
+                Limit = long.MaxValue,
+                MaxTimestamp = long.MaxValue,
+            };
+            for (StreamPage? page = null; page is not { IsLast: true }; query = query.Continue(page))
+            {
+                yield return page = StreamPageReader.Read(read, query);
+            }
+        }
+    }
+
+    private static string Text(StoredEvent e) =>
+        $"{e.Stream} {e.Position} {e.SequenceNumber} {string.Join(',', e.Tags)} {Convert.ToBase64String(e.Data.Span)}";
+
+    private Outcome Apply(StreamCommand command, string name)
+    {
+        switch (command)
+        {
+            case { Append: { } range } when range.First > _highest.GetValueOrDefault(name):
+                for (ReadOnlySpan<byte> run = command.Data.Span; !run.IsEmpty;)
+                {
+                    var next = new EventCodec(ref run);
+                    string[] tags = next.Tags.IsEmpty ? [] : [System.Text.Encoding.UTF8.GetString(next.Tags[1..])];
+                    _events.Add(new StoredEvent(name, ++_position, next.Sequence, next.Timestamp, tags, next.Data.ToArray()));
+                }
+
+                _highest[name] = range.Last;
+                break;
+            case { Import: { } range } when range.After == _position
+                && StreamEncoding.Decode(command.Data.Memory) is [var e] && e.SequenceNumber > _highest.GetValueOrDefault(e.Stream):
+                _events.Add(e);
+                (_highest[e.Stream], _position) = (e.SequenceNumber, range.Through);
+                break;
+            case { Append: not null } or { Import: not null }:
+                return Outcome.Conflict;
+            case { HasStage: true }:
+                return _uploads.Count < StreamLayout.MaxOpenUploads && _uploads.Add(command.Upload) ? Outcome.Done : Outcome.TooManyUploads;
+            case { SaveSnapshot: not null, Upload: not 0 } when !_uploads.Remove(command.Upload):
+                return Outcome.UploadLost;
+            case { SaveSnapshot: { } id }:
+                _snapshots[(name, id.Sequence)] = (id.Timestamp, command.UploadBytes + command.Data.Length);
+                break;
+            case { Purge: true }:
+                _events.RemoveAll(e => e.Stream == name);
+                _highest.Remove(name);
+                _snapshots.Keys.Where(key => key.Stream == name).ToList().ForEach(key => _snapshots.Remove(key));
+                break;
+            default:
+                _events.RemoveAll(e => e.Stream == name && e.SequenceNumber <= command.DeleteThrough);
+                break;
+        }
+
+        return Outcome.Done;
+    }
+}
