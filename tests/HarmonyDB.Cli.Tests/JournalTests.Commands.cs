@@ -2,7 +2,10 @@ using System.Text;
 using HarmonyDB.Cli.Commands.Journal;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Client;
+using HarmonyDB.Configuration;
 using HarmonyDB.Persistence;
+using HarmonyDB.Server;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
@@ -81,6 +84,39 @@ public sealed partial class JournalTests
 
         Assert.Contains(error, run.Error, StringComparison.Ordinal);
         Assert.Equal((ExitCode.Usage, 0), (run.ExitCode, (await cluster.Database.Streams("bad").StatisticsAsync()).Position));
+    }
+
+    [Fact]
+    public async Task Backup_HasTheStreams_AndStoreCheckCoversThem()
+    {
+        IEventStreams streams = cluster.Database.Streams("backup");
+        byte[] marker = "an event to find in the file"u8.ToArray();
+        await FillAsync(streams);
+        await streams.AppendAsync(new("marked", [new(1, marker)]));
+        (string file, string data) = (Path.Combine(cluster.Root.FullName, "backup"), Path.Combine(cluster.Root.FullName, "restored"));
+        string address = $"127.0.0.1:{FreePorts.Take(1)[0]}";
+        Assert.Equal(0, (await cluster.RunAsync("snapshot", "save", file)).ExitCode);
+        Assert.Equal(0, (await cluster.RunAsync("snapshot", "restore", file, "--data-dir", data, "--name", "r", "--raft-address", address)).ExitCode);
+
+        string store = Path.Combine(data, "store.hdb");
+        CommandRun check = await cluster.RunAsync("store", "check", store);
+        Assert.Equal(0, check.ExitCode);
+        Assert.Contains("stream-events", check.Output, StringComparison.Ordinal);
+        byte[] bytes = await File.ReadAllBytesAsync(store);
+        bytes[bytes.AsSpan().IndexOf(marker)] ^= 1;
+        await File.WriteAllBytesAsync(file + ".hdb", bytes);
+        Assert.Equal(ExitCode.Failed, (await cluster.RunAsync("store", "check", file + ".hdb")).ExitCode);
+
+        await using HarmonyNode node = await HarmonyNode.StartAsync(HarmonyConfig.Parse($$"""
+            akka { loglevel = OFF, stdout-loglevel = OFF }
+            harmony {
+              name = r
+              data-dir = "{{data.Replace('\\', '/')}}"
+              cluster.members = [{ name = r, raft-address = "{{address}}", client-urls = ["http://127.0.0.1:{{FreePorts.Take(1)[0]}}"] }]
+              log.segment-bytes = 16MiB
+            }
+            """));
+        Assert.Equal(await DescribeAsync(streams), await DescribeAsync(node.Database.WithTimeout(RealCluster.Timeout).Streams("backup")));
     }
 
     [Fact]
