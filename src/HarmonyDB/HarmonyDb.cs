@@ -92,7 +92,11 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     StreamTransport IMemberDatabase.StreamTransport => new(
         _limits.RequestBytesMaximum,
         _writes.WriteAsync,
-        (query, cancellationToken) => NodeStreams.ReadAsync(_node, query, _options.Timeout, cancellationToken));
+        (query, cancellationToken) =>
+        {
+            IAsyncEnumerable<StreamPage> pages = NodeStreams.ReadAsync(_node, query, _options.Timeout, cancellationToken);
+            return _guard?.Guard(pages) ?? pages;
+        });
 
     /// <summary>The node of an ActorSystem; the first call starts it.</summary>
     /// <remarks>An ActorSystem remembers a failure: further calls throw it again, whatever was corrected meanwhile. The next attempt needs a new ActorSystem.</remarks>
@@ -133,8 +137,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         DatabaseRegistry.Open(system, database, loggers).Database;
 
     /// <summary>
-    /// The same node for network clients: keys, watches, leases and all writes need the caller's permission. The server
-    /// must guard the rest, such as snapshots and changes of members.
+    /// The same node for network clients: keys, watches, leases, event streams and all writes need the caller's
+    /// permission. The server must guard the rest, such as snapshots.
     /// </summary>
     /// <param name="currentCaller">Returns the client that the current request is for.</param>
     internal HarmonyDb OnBehalfOf(Func<Caller> currentCaller) => new(_node, _options with { Caller = currentCaller }, this);

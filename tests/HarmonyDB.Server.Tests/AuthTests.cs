@@ -94,6 +94,26 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
     }
 
     [Fact]
+    public async Task CodeThatRunsForNoCall_IsAnonymous_AlsoIfItWasAdmittedBeforeAuthWasEnabled()
+    {
+        Db.IHarmonyDb served = AccessControl.For(node.Database, new(), tls: null).Database;
+        byte[] key = [1];
+        Func<Task>[] calls =
+        [
+            () => served.PutAsync(new Db.PutRequest(key, key)),
+            () => served.RangeAsync(new Db.RangeRequest(key)),
+            () => served.CompactAsync(new Db.CompactRequest(1)),
+            () => served.KeepAliveAsync(1),
+            () => served.Streams().GetAsync("s"),
+            () => served.Streams().PurgeAsync("s"),
+        ];
+        foreach (Func<Task> call in calls)
+        {
+            Assert.Equal(Db.AuthRefusal.UserNameEmpty, (await Assert.ThrowsAsync<Db.AuthException>(call)).Reason);
+        }
+    }
+
+    [Fact]
     public async Task Management_OverJson_HasEtcdsPathsFieldsAndTexts()
     {
         string root = await node.LogInAsync("root");

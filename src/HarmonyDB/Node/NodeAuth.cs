@@ -17,6 +17,9 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     /// <summary>The state that this member has applied. Empty while it has no data.</summary>
     public AuthState State => node.Incarnation.OpenFiles?.Keyspace.VisibleAuth ?? AuthState.Empty;
 
+    /// <summary>Whether the member has its data, so that <see cref="State"/> says something about the cluster.</summary>
+    public bool IsKnown => node.Incarnation.IsServing;
+
     /// <summary>The last entry whose logins are in <see cref="Logins"/>.</summary>
     public ulong AppliedIndex => node.Incarnation.OpenFiles?.Keyspace.AppliedIndex ?? 0;
 

@@ -64,6 +64,16 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
         }
     }
 
+    /// <summary>Checks each page of a query of event streams, after it is read. It needs the role root.</summary>
+    public async IAsyncEnumerable<StreamPage> Guard(IAsyncEnumerable<StreamPage> pages)
+    {
+        await foreach (StreamPage page in pages.ConfigureAwait(false))
+        {
+            AuthException.ThrowIf(Rights.CheckRoot);
+            yield return page;
+        }
+    }
+
     /// <summary>Runs a watch for as long as its caller may read the range. No later event is delivered.</summary>
     public async IAsyncEnumerable<WatchResponse> WatchAsync(
         WatchRequest request, NodeWatches watches, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -33,10 +33,11 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
         // Asked first: a token that is not ahead now is known to Identify if it is valid.
         string? token = TokenOf(call);
         bool isAhead = token is not null && tokens.IsAhead(token);
+        bool mustConfirm = access == Access.ConfirmedRoot || (access == Access.Root && !auth.IsKnown);
         CallIdentity? identity = Identify(call, token);
-        return access != Access.ConfirmedRoot && !isAhead && Check(identity, access) is null
+        return !mustConfirm && !isAhead && Check(identity, access) is null
             ? new ValueTask<CallIdentity?>(identity)
-            : CatchUpAndAdmitAsync(call, token, access);
+            : CatchUpAndAdmitAsync(call, token, access, mustConfirm);
     }
 
     public override IDisposable? Follow(RpcMethod method, Action<GrpcStatus> lost)
@@ -85,9 +86,9 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
     }
 
     // This member may lag behind the one that acknowledged the login or the grant.
-    private async ValueTask<CallIdentity?> CatchUpAndAdmitAsync(RpcCall call, string? token, Access access)
+    private async ValueTask<CallIdentity?> CatchUpAndAdmitAsync(RpcCall call, string? token, Access access, bool mustConfirm)
     {
-        await (access == Access.ConfirmedRoot ? auth.ReadAsync(call.Cancellation) : auth.TryCatchUpAsync(call.Cancellation));
+        await (mustConfirm ? auth.ReadAsync(call.Cancellation) : auth.TryCatchUpAsync(call.Cancellation));
         CallIdentity? identity = Identify(call, token);
         AuthException.ThrowIf(Check(identity, access));
         return identity;
