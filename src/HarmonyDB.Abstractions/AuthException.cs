@@ -27,7 +27,9 @@ public sealed class AuthException(AuthRefusal reason, string message, Exception?
     }
 }
 
-/// <summary>Why a request failed with an <see cref="AuthException"/>. The numbers are stored, and never change.</summary>
+/// <summary>
+/// Why a request failed with an <see cref="AuthException"/>. The numbers are stored, and never change.
+/// </summary>
 public enum AuthRefusal
 {
     /// <summary>The user's roles do not allow the request.</summary>

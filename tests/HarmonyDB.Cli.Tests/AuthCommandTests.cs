@@ -8,7 +8,8 @@ public sealed class AuthCommandTests(RealCluster cluster) : IClassFixture<RealCl
     [Fact]
     public async Task UsersRolesAndLogins_FromEnablingToDisabling()
     {
-        Assert.Contains("try: harmony user add root", (await RunAsync("auth enable", ExitCode.Failed)).Error, StringComparison.Ordinal);
+        Assert.Contains("try: harmony user add root", (await RunAsync("auth enable", ExitCode.Failed)).Error,
+            StringComparison.Ordinal);
         await RunAsync("user add root", ExitCode.Usage);
         await RunAsync("user add root", input: "r:t\nignored");
         await RunAsync("user add ann:first");
@@ -23,11 +24,13 @@ public sealed class AuthCommandTests(RealCluster cluster) : IClassFixture<RealCl
         await RunAsync("auth enable");
 
         Assert.Equal("enabled\n", (await RunAsync("auth status")).Output);
-        Assert.Contains("try: --user NAME", (await RunAsync("get app/k", ExitCode.Failed)).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "try: --user NAME", (await RunAsync("get app/k", ExitCode.Failed)).Error, StringComparison.Ordinal);
         await RunAsync("get app/k --user ann", ExitCode.Usage);
         await RunAsync("get app/k --user ann:wrong", ExitCode.Failed);
         await RunAsync("put app/k v --user ann:first");
-        Assert.Contains("permission denied", (await RunAsync("put b v --user ann:first", ExitCode.Failed)).Error, StringComparison.Ordinal);
+        Assert.Contains("permission denied", (await RunAsync("put b v --user ann:first", ExitCode.Failed)).Error,
+            StringComparison.Ordinal);
         Assert.Matches(
             @"readwrite +prefix app/\s+read +\[b, d\)\s+write +from x", (await RunAsync("role get app --user ann:first")).Output);
 

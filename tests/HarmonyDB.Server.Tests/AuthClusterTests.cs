@@ -13,7 +13,8 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
     public async Task MemberThatGotASnapshotOrRestarted_HasTheSameUsersAndVerdicts()
     {
         string user = await first.AddUserAsync(Allow(Permission.Types.Type.Readwrite, "k"));
-        string segment = Directory.GetFiles(Path.Combine(first.DataDirectory, "log")).Order(StringComparer.Ordinal).First();
+        string segment =
+            Directory.GetFiles(Path.Combine(first.DataDirectory, "log")).Order(StringComparer.Ordinal).First();
         var filler = new PutRequest { Key = Bytes("filler"), Value = ByteString.CopyFrom(new byte[200_000]) };
         await UntilAsync(async () => await first.Root.PutAsync(filler) is not null && !File.Exists(segment));
 
@@ -25,7 +26,8 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
             await second.StartAsync();
 
             // Through the learner, which forwards it.
-            await UntilAsync(async () => await Record.ExceptionAsync(() => second.Root.MemberPromoteAsync(new() { ID = id })) is null);
+            await UntilAsync(async () =>
+                await Record.ExceptionAsync(() => second.Root.MemberPromoteAsync(new() { ID = id })) is null);
             EtcdClient client = second.Connect(user);
             await AssertSameAsync(second, client);
 
@@ -42,7 +44,8 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
             Assert.True(await watch.MoveNextAsync());
             Assert.NotEmpty(watch.Current.Events);
 
-            await UntilAsync(async () => await Record.ExceptionAsync(() => first.Root.MoveLeaderAsync(first.Url, new() { TargetID = id })) is null
+            await UntilAsync(async () => await Record.ExceptionAsync(
+                () => first.Root.MoveLeaderAsync(first.Url, new() { TargetID = id })) is null
                 || (await second.Root.StatusAsync()).Leader == id);
             long lease = (await client.LeaseGrantAsync(new() { TTL = 2 })).ID;
             await UntilAsync(async () => (await client.LeaseTimeToLiveAsync(new() { ID = lease })).TTL == -1);
@@ -66,7 +69,8 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
     private async Task AssertSameAsync(AuthNode second, EtcdClient client)
     {
         await client.PutAsync(new() { Key = Bytes("k"), Value = Bytes("v") });
-        var denied = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new() { Key = Bytes("x"), Value = Bytes("v") }));
+        var denied = await Assert.ThrowsAsync<EtcdException>(
+            () => client.PutAsync(new() { Key = Bytes("x"), Value = Bytes("v") }));
         Assert.Equal("etcdserver: permission denied", denied.Detail);
         Assert.Equal(0, (await second.Root.RangeAsync(new() { Key = Bytes("x") })).Count);
         Assert.Equal(
@@ -74,9 +78,11 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
             await second.Root.AuthStatusAsync(new()) is var status ? (status.Enabled, status.AuthRevision) : default);
 
         // A token from one member is good on the other at once.
-        using var http = new HttpClient { DefaultRequestHeaders = { { "Authorization", await first.LogInAsync("root") } } };
+        using var http =
+            new HttpClient { DefaultRequestHeaders = { { "Authorization", await first.LogInAsync("root") } } };
         using HttpResponseMessage users = await http.PostAsync(new Uri(second.Url, "/v3/auth/user/list"), null);
         Assert.Contains("""["root","user1"]""", await users.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-        await UntilAsync(async () => (await first.Database.HashAsync()).Hash == (await second.Database.HashAsync()).Hash);
+        await UntilAsync(
+            async () => (await first.Database.HashAsync()).Hash == (await second.Database.HashAsync()).Hash);
     }
 }

@@ -8,7 +8,9 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>A real node with authentication enabled. Each user's password is <see cref="PasswordOf"/> its name.</summary>
+/// <summary>
+/// A real node with authentication enabled. Each user's password is <see cref="PasswordOf"/> its name.
+/// </summary>
 public sealed class AuthNode : IAsyncLifetime
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -70,7 +72,8 @@ public sealed class AuthNode : IAsyncLifetime
             """);
         ActorSystem system = HarmonyConfig.CreateActorSystem(config);
         var database = HarmonyDb.Get(system, Log);
-        _node = new HarmonyNode(system, database, await HarmonyServer.StartAsync(database, HarmonyServerOptions.From(database)));
+        _node = new HarmonyNode(
+            system, database, await HarmonyServer.StartAsync(database, HarmonyServerOptions.From(database)));
         Root = Connect("root");
     }
 

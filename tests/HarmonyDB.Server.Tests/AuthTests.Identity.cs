@@ -20,7 +20,8 @@ public sealed partial class AuthTests
     public async Task Jwt_OutlivesOtherChanges_ButNotAChangeOfItsPassword(string method)
     {
         using var files = new TestAuthority();
-        using AsymmetricAlgorithm key = method[0] == 'E' ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : RSA.Create(2048);
+        using AsymmetricAlgorithm key =
+            method[0] == 'E' ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : RSA.Create(2048);
         await File.WriteAllTextAsync(files.PathOf("key"), key.ExportPkcs8PrivateKeyPem());
         await File.WriteAllTextAsync(files.PathOf("pub"), key.ExportSubjectPublicKeyInfoPem());
         var jwt = new JwtSettings { SignMethod = method, PrivateKeyFile = files.PathOf("key") };
@@ -36,7 +37,8 @@ public sealed partial class AuthTests
         Assert.Equal(GrpcStatus.Ok, await GrpcAsync(EtcdMethods.Put, token, Put("jwt"), verifier.Url));
 
         await node.Root.UserChangePasswordAsync(new() { Name = user, Password = PasswordOf(user) });
-        Assert.Equal("etcdserver: revision of auth store is old", (await GrpcAsync(EtcdMethods.Put, token, Put("jwt"), verifier.Url)).Message);
+        Assert.Equal("etcdserver: revision of auth store is old",
+            (await GrpcAsync(EtcdMethods.Put, token, Put("jwt"), verifier.Url)).Message);
         await client.PutAsync(Put("jwt"));
     }
 
@@ -70,13 +72,16 @@ public sealed partial class AuthTests
         Assert.Equal(GrpcStatus.Ok, await GrpcAsync(EtcdMethods.UserList, Sign(Good), url: server.Url));
         foreach (string token in bad)
         {
-            Assert.Equal((token, BadToken), (token, (await GrpcAsync(EtcdMethods.UserList, token, url: server.Url)).Message));
+            Assert.Equal(
+                (token, BadToken), (token, (await GrpcAsync(EtcdMethods.UserList, token, url: server.Url)).Message));
         }
 
         var verifiesOnly = await Assert.ThrowsAsync<EtcdException>(() => node.LogInAsync("root", server.Url));
         Assert.Contains("only verifies", verifiesOnly.Detail, StringComparison.Ordinal);
-        await Assert.ThrowsAsync<ConfigurationProblemException>(() => node.ServeAsync(new() { Jwt = jwt with { SignMethod = "EdDSA" } }));
-        await Assert.ThrowsAsync<ConfigurationProblemException>(() => node.ServeAsync(new() { Jwt = jwt with { PrivateKeyFile = files.PathOf("pub") } }));
+        await Assert.ThrowsAsync<ConfigurationProblemException>(
+            () => node.ServeAsync(new() { Jwt = jwt with { SignMethod = "EdDSA" } }));
+        await Assert.ThrowsAsync<ConfigurationProblemException>(
+            () => node.ServeAsync(new() { Jwt = jwt with { PrivateKeyFile = files.PathOf("pub") } }));
     }
 
     [Fact]
@@ -90,24 +95,56 @@ public sealed partial class AuthTests
             authority.Issue(name, TestAuthority.ForClients).Dispose();
         }
 
-        await using HarmonyServer server = await node.ServeAsync(tls: authority.Server() with { ClientCertAuth = true });
+        await using HarmonyServer server =
+            await node.ServeAsync(tls: authority.Server() with { ClientCertAuth = true });
         await using HarmonyServer withoutNames = await node.ServeAsync(tls: authority.Server());
-        EtcdClient Showing(string name, string? login = null) => node.Connect(login, server.Url, authority.Client(name));
+        EtcdClient Showing(string name, string? login = null) =>
+            node.Connect(login, server.Url, authority.Client(name));
 
         await Showing("root").UserListAsync(new());
         await Showing(user).PutAsync(Put("cn"));
         await AssertFailsAsync(Showing(user).PutAsync(Put("other")));
         await AssertFailsAsync(Showing("stranger").PutAsync(Put("cn")));
         await AssertFailsAsync(Showing("stranger").UserListAsync(new()), "etcdserver: user name not found");
-        await AssertFailsAsync(node.Connect(null, withoutNames.Url, authority.Client("root")).UserListAsync(new()), NoIdentity);
+        await AssertFailsAsync(
+            node.Connect(null, withoutNames.Url, authority.Client("root")).UserListAsync(new()), NoIdentity);
         await AssertFailsAsync(Showing("root", login: user).UserListAsync(new()));
 
         using var http = new HttpClient(
             new SocketsHttpHandler { UseProxy = false, ConnectCallback = new TlsConnector(authority.Client("root")).ConnectAsync });
         Assert.Equal(BadToken, (await GrpcAsync(EtcdMethods.UserList, "bad", url: server.Url, http: http)).Message);
-        Assert.Contains(NoIdentity, (await JsonAsync("/v3/auth/user/list", "{}", url: server.Url, http: http)).Body, StringComparison.Ordinal);
+        Assert.Contains(NoIdentity, (await JsonAsync("/v3/auth/user/list", "{}", url: server.Url, http: http)).Body,
+            StringComparison.Ordinal);
         string token = await node.LogInAsync("root");
-        Assert.Contains("users", (await JsonAsync("/v3/auth/user/list", "{}", token, server.Url, http)).Body, StringComparison.Ordinal);
+        Assert.Contains("users", (await JsonAsync("/v3/auth/user/list", "{}", token, server.Url, http)).Body,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Ghsa3wh4_EveryListener_HasTheSameCertificatePolicyAndNeedsALogin()
+    {
+        using var authority = new TestAuthority();
+        authority.Issue("server", TestAuthority.ForServers).Dispose();
+        authority.Issue("root", TestAuthority.ForClients).Dispose();
+        authority.Issue("expired", TestAuthority.ForClients, fromDays: -3, untilDays: -2, subject: "root").Dispose();
+        await using HarmonyServer server = await HarmonyServer.StartAsync(node.Database, new HarmonyServerOptions
+        {
+            ListenUrls = [new("http://127.0.0.1:0"), new("https://127.0.0.1:0"), new("https://127.0.0.1:0")],
+            Tls = authority.Server() with { ClientCertAuth = true },
+        });
+
+        Assert.Equal(3, server.Urls.Count);
+        await AssertFailsAsync(node.Connect(null, server.Urls[0]).UserListAsync(new()), NoIdentity);
+        foreach (Uri url in server.Urls.Skip(1))
+        {
+            await node.Connect(null, url, authority.Client("root")).UserListAsync(new());
+            foreach (string? name in (string?[])[null, "expired"])
+            {
+                EtcdClient client = node.Connect(null, url, authority.Client(name));
+                var rejected = await Assert.ThrowsAsync<EtcdException>(() => client.AuthStatusAsync(new()));
+                Assert.Equal(GrpcStatusCode.Unavailable, rejected.StatusCode);
+            }
+        }
     }
 
     [Fact]
@@ -121,7 +158,8 @@ public sealed partial class AuthTests
         await node.Root.AuthDisableAsync(new());
         EtcdClient during = node.Connect(user);
         await using var watch = during.WatchAsync(new() { Key = Bytes("on") }).GetAsyncEnumerator(_deadline.Token);
-        await using var anonymous = node.Connect(null).WatchAsync(new() { Key = Bytes("on") }).GetAsyncEnumerator(_deadline.Token);
+        await using var anonymous =
+            node.Connect(null).WatchAsync(new() { Key = Bytes("on") }).GetAsyncEnumerator(_deadline.Token);
         try
         {
             await Task.WhenAll(before.PutAsync(Put("off")), during.PutAsync(Put("off")));
@@ -153,9 +191,11 @@ public sealed partial class AuthTests
             () => Task.WhenAll(Enumerable.Range(0, 20).Select(_ => client.PutAsync(Put("again")))),
             async () => Assert.Equal(600, (await client.LeaseKeepAliveAsync(new() { ID = lease })).TTL),
             async () => Assert.NotEmpty(await client.SnapshotAsync(node.Url).ToListAsync()),
-            async () => Assert.False((await client.WatchAsync(new() { Key = Bytes("k") }).FirstAsync(_deadline.Token)).Canceled),
+            async () => Assert.False(
+                (await client.WatchAsync(new() { Key = Bytes("k") }).FirstAsync(_deadline.Token)).Canceled),
             () => streams.SaveSnapshotAsync("s", new Db.StreamSnapshot(1, 1, new byte[600_000])),
-            async () => Assert.Equal(600_000, (await streams.ListSnapshotsAsync("s", new Db.SnapshotCriteria()).FirstAsync()).Bytes),
+            async () => Assert.Equal(
+                600_000, (await streams.ListSnapshotsAsync("s", new Db.SnapshotCriteria()).FirstAsync()).Bytes),
         ];
         foreach (Func<Task> call in calls)
         {

@@ -16,7 +16,9 @@ using Kind = HarmonyDB.Server.Etcd.Permission.Types.Type;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>What each call needs while authentication is enabled. Tests named after an advisory cover a hole that etcd had.</summary>
+/// <summary>
+/// What each call needs while authentication is enabled. Tests named after an advisory cover a hole that etcd had.
+/// </summary>
 [Collection(nameof(TraceTests))]
 public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, IDisposable
 {
@@ -56,7 +58,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         foreach ((string path, string method) in JsonRoute.All.Where(route => paths.Contains(route.Method)))
         {
             (HttpStatusCode status, string body) = await JsonAsync(path, method == EtcdMethods.Watch ? """{"create_request":{"key":"YQ=="}}""" : "{}");
-            Assert.Equal((path, guarded.Contains(method) || method == EtcdMethods.Watch), (path, body.Contains(NoIdentity, StringComparison.Ordinal)));
+            Assert.Equal((path, guarded.Contains(method) || method == EtcdMethods.Watch),
+                (path, body.Contains(NoIdentity, StringComparison.Ordinal)));
             Assert.True(!guarded.Contains(method) || status == HttpStatusCode.BadRequest, path);
         }
 
@@ -75,11 +78,14 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         string token = await node.LogInAsync(user);
         string[] allowed =
         [
-            "/etcdserverpb.KV/", "/etcdserverpb.Lease/", "/etcdserverpb.Watch/", "/v3lockpb.", "/v3electionpb.", "/grpc.health.",
-            EtcdMethods.MemberList, EtcdMethods.Status, EtcdMethods.Alarm, EtcdMethods.Authenticate, EtcdMethods.AuthStatus,
+            "/etcdserverpb.KV/", "/etcdserverpb.Lease/", "/etcdserverpb.Watch/", "/v3lockpb.", "/v3electionpb.",
+            "/grpc.health.",
+            EtcdMethods.MemberList, EtcdMethods.Status, EtcdMethods.Alarm, EtcdMethods.Authenticate,
+            EtcdMethods.AuthStatus,
         ];
         foreach (string path in EtcdApi.CreateMethods(node.Database, new Db.AnswerBudget(1 << 20), Patience).ServedPaths
-            .Where(path => path == EtcdMethods.Compact || !allowed.Any(start => path.StartsWith(start, StringComparison.Ordinal))))
+            .Where(path =>
+                path == EtcdMethods.Compact || !allowed.Any(start => path.StartsWith(start, StringComparison.Ordinal))))
         {
             Assert.Equal((path, Denied), (path, (await GrpcAsync(path, token)).Message));
         }
@@ -88,9 +94,11 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         Assert.NotEmpty((await client.MemberListAsync(new())).Members);
         Assert.NotEqual(0UL, (await client.StatusAsync()).Leader);
         Assert.Empty((await client.AlarmAsync(new AlarmRequest())).Alarms);
-        await AssertFailsAsync(client.AlarmAsync(new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }));
+        await AssertFailsAsync(client.AlarmAsync(
+            new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }));
         Assert.Equal([user], (await client.UserGetAsync(new() { Name = user })).Roles);
-        Assert.Equal(Allow(Kind.Readwrite, "\0", "\0"), Assert.Single((await client.RoleGetAsync(new() { Role = user })).Perm));
+        Assert.Equal(
+            Allow(Kind.Readwrite, "\0", "\0"), Assert.Single((await client.RoleGetAsync(new() { Role = user })).Perm));
     }
 
     [Fact]
@@ -156,7 +164,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         ];
         foreach ((string path, string request, string expected) in steps)
         {
-            Assert.Contains(expected, (await JsonAsync($"/v3/auth/{path}", request, $"Bearer {root}")).Body, StringComparison.Ordinal);
+            Assert.Contains(expected, (await JsonAsync($"/v3/auth/{path}", request, $"Bearer {root}")).Body,
+                StringComparison.Ordinal);
         }
 
         Assert.Equal(HttpStatusCode.Unauthorized, (await JsonAsync("/v3/auth/user/list", "{}", "nonsense")).Status);
@@ -182,7 +191,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
                select txn,
         ];
 
-        foreach (RequestOp nested in Inner("other").Select(inner => new RequestOp { RequestTxn = new() { Success = { new RequestOp { RequestTxn = inner } } } }))
+        foreach (RequestOp nested in Inner("other").Select(
+            inner => new RequestOp { RequestTxn = new() { Success = { new RequestOp { RequestTxn = inner } } } }))
         {
             await AssertFailsAsync(client.TxnAsync(new() { Success = { nested } }));
             await AssertFailsAsync(client.TxnAsync(new() { Success = { own }, Failure = { nested } }));
@@ -191,7 +201,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         Assert.Equal(0, (await client.RangeAsync(new() { Key = Bytes("t/written") })).Count);
         foreach (TxnRequest inner in Inner("t/key"))
         {
-            Assert.True((await client.TxnAsync(new() { Success = { new RequestOp { RequestTxn = inner } } })).Succeeded);
+            Assert.True(
+                (await client.TxnAsync(new() { Success = { new RequestOp { RequestTxn = inner } } })).Succeeded);
         }
     }
 
@@ -200,7 +211,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
     {
         EtcdClient client = node.Connect(await node.AddUserAsync(Allow(Kind.Write, "w/", "w0")));
         long foreign = await LeaseWithAsync("w/a", "z");
-        foreach (PutRequest put in (PutRequest[])[new(Put("w/b")) { PrevKv = true }, new(Put("w/b")) { Lease = foreign }])
+        foreach (PutRequest put in (PutRequest[])[new(Put("w/b")) { PrevKv = true },
+            new(Put("w/b")) { Lease = foreign }])
         {
             await AssertFailsAsync(client.PutAsync(put));
             await AssertFailsAsync(client.TxnAsync(new() { Success = { new RequestOp { RequestPut = put } } }));
@@ -221,7 +233,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
 
         await AssertFailsAsync(client.RangeAsync(new() { Key = key, RangeEnd = end }));
         await AssertFailsAsync(client.DeleteRangeAsync(new() { Key = key, RangeEnd = end }));
-        await AssertFailsAsync(client.TxnAsync(new() { Compare = { new Compare { Key = key, RangeEnd = end, Version = 0 } } }));
+        await AssertFailsAsync(
+            client.TxnAsync(new() { Compare = { new Compare { Key = key, RangeEnd = end, Version = 0 } } }));
         var range = new RangeRequest { Key = key, RangeEnd = end };
         Assert.Equal(Denied, (await GrpcAsync(EtcdMethods.RangeStream, await node.LogInAsync(user), range)).Message);
         WatchResponse watch = await client.WatchAsync(new() { Key = key, RangeEnd = end }).FirstAsync(_deadline.Token);
@@ -255,10 +268,14 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         foreach ((string name, string expected) in new[] { ("mine", ""), ("theirs", Denied) })
         {
             long lease = await LeaseWithAsync();
-            Assert.Equal(expected, (await GrpcAsync(EtcdMethods.Campaign, token, new CampaignRequest { Name = Bytes(name), Lease = lease })).Message);
-            Assert.Equal(expected, (await GrpcAsync(EtcdMethods.Leader, token, new LeaderRequest { Name = Bytes(name) })).Message);
-            Assert.Equal(expected, (await GrpcAsync(EtcdMethods.Lock, token, new LockRequest { Name = Bytes(name), Lease = lease })).Message);
-            Assert.Equal(expected, (await GrpcAsync(EtcdMethods.Unlock, token, new UnlockRequest { Key = Bytes($"{name}/1") })).Message);
+            Assert.Equal(expected, (await GrpcAsync(
+                EtcdMethods.Campaign, token, new CampaignRequest { Name = Bytes(name), Lease = lease })).Message);
+            Assert.Equal(expected,
+                (await GrpcAsync(EtcdMethods.Leader, token, new LeaderRequest { Name = Bytes(name) })).Message);
+            Assert.Equal(expected, (await GrpcAsync(
+                EtcdMethods.Lock, token, new LockRequest { Name = Bytes(name), Lease = lease })).Message);
+            Assert.Equal(expected,
+                (await GrpcAsync(EtcdMethods.Unlock, token, new UnlockRequest { Key = Bytes($"{name}/1") })).Message);
         }
     }
 
@@ -267,8 +284,10 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
     {
         string user = await node.AddUserAsync(Allow(Kind.Read, "lost"), Allow(Kind.Read, "kept"));
         var client = new HarmonyDbClient(node.Connect(user));
-        await using var lost = client.WatchAsync(new Db.WatchRequest("lost"u8.ToArray())).GetAsyncEnumerator(_deadline.Token);
-        await using var kept = client.WatchAsync(new Db.WatchRequest("kept"u8.ToArray())).GetAsyncEnumerator(_deadline.Token);
+        await using var lost =
+            client.WatchAsync(new Db.WatchRequest("lost"u8.ToArray())).GetAsyncEnumerator(_deadline.Token);
+        await using var kept =
+            client.WatchAsync(new Db.WatchRequest("kept"u8.ToArray())).GetAsyncEnumerator(_deadline.Token);
         Assert.True(await lost.MoveNextAsync() && await kept.MoveNextAsync());
 
         await node.Root.RoleRevokePermissionAsync(new() { Role = user, Key = Bytes("lost") });
@@ -322,7 +341,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         await node.Connect("zlong", password: "supplied").StatusAsync();
         foreach (string bad in (string[])["plain", hash.Replace("$04$", "$31$", StringComparison.Ordinal)])
         {
-            await AssertFailsAsync(SupplyAsync(bad), "harmonydb: hashedPassword must be base64 of a bcrypt hash with a cost of at most 14");
+            await AssertFailsAsync(SupplyAsync(bad),
+                "harmonydb: hashedPassword must be base64 of a bcrypt hash with a cost of at most 14");
         }
 
         await SupplyAsync("");
@@ -339,23 +359,28 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
             Sample = (ref options) => options.Parent.TraceId == TraceId
                 ? ActivitySamplingResult.AllData
                 : ActivitySamplingResult.None,
-            ActivityStopped = activity => traced.Enqueue($"{activity.DisplayName} {string.Join(' ', activity.TagObjects)}"),
+            ActivityStopped = activity =>
+                traced.Enqueue($"{activity.DisplayName} {string.Join(' ', activity.TagObjects)}"),
         };
         ActivitySource.AddActivityListener(listener);
         string user = await node.AddUserAsync();
-        string body = (await JsonAsync("/v3/auth/authenticate", JsonSerializer.Serialize(new { name = user, password = PasswordOf(user) }))).Body;
+        string body = (await JsonAsync(
+            "/v3/auth/authenticate", JsonSerializer.Serialize(new { name = user, password = PasswordOf(user) }))).Body;
         string token = JsonElement.Parse(body).GetProperty("token").GetString()!;
-        await GrpcAsync(EtcdMethods.UserChangePassword, token, new AuthUserChangePasswordRequest { Name = user, Password = PasswordOf("next") });
+        await GrpcAsync(EtcdMethods.UserChangePassword, token,
+            new AuthUserChangePasswordRequest { Name = user, Password = PasswordOf("next") });
         await GrpcAsync(EtcdMethods.Status, PasswordOf("a token that does not parse"));
 
         var files = new StringBuilder();
         foreach (string file in Directory.GetFiles(Path.Combine(node.DataDirectory, "log")))
         {
-            using var reader = new StreamReader(new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite), Encoding.Latin1);
+            using var reader = new StreamReader(
+                new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite), Encoding.Latin1);
             files.Append(await reader.ReadToEndAsync());
         }
 
-        string snapshot = string.Concat(await node.Root.SnapshotAsync(node.Url).Select(part => part.Blob.ToString(Encoding.Latin1)).ToListAsync());
+        string snapshot = string.Concat(
+            await node.Root.SnapshotAsync(node.Url).Select(part => part.Blob.ToString(Encoding.Latin1)).ToListAsync());
         Assert.NotEmpty(traced);
         Assert.All([files.ToString(), snapshot], text => Assert.Contains("$2a$04$", text, StringComparison.Ordinal));
         Assert.All([files.ToString(), snapshot, .. node.Log.Lines, .. traced], text =>
@@ -390,7 +415,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         var hasher = new PasswordHasher(threads: 1, maxWaiting: 2);
         using var release = new ManualResetEventSlim();
         using var leaves = new CancellationTokenSource();
-        Task<bool> running = hasher.RunAsync(() => release.Wait(Patience) && !Thread.CurrentThread.IsThreadPoolThread, default);
+        Task<bool> running =
+            hasher.RunAsync(() => release.Wait(Patience) && !Thread.CurrentThread.IsThreadPoolThread, default);
         Task<bool> waiting = hasher.RunAsync(() => release.IsSet, default);
         Task<bool> leaving = hasher.RunAsync(() => true, leaves.Token);
 
@@ -428,7 +454,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         {
             Version = HttpVersion.Version20,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new ByteArrayContent(ServerFixture.Frame(message?.ToByteArray() ?? [])) { Headers = { { "Content-Type", "application/grpc" } } },
+            Content = new ByteArrayContent(ServerFixture.Frame(
+                message?.ToByteArray() ?? [])) { Headers = { { "Content-Type", "application/grpc" } } },
         };
         if (token is not null)
         {

@@ -55,7 +55,8 @@ internal sealed class LoginOptions(CommandHost host)
         password ??= Variable(PasswordVariable) ?? (_typed ??= host.Terminal.IsInputInteractive
             ? host.Terminal.ReadSecret($"Password of {user}: ")
             : throw new CommandException(
-                ExitCode.Usage, $"the password of {user} is missing", $"{PasswordVariable}, --password or --user NAME:PASSWORD"));
+                ExitCode.Usage, $"the password of {user} is missing",
+                $"{PasswordVariable}, --password or --user NAME:PASSWORD"));
         return new UserCredentials(user, password);
     }
 

@@ -52,7 +52,8 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
             var outgoing = new OutgoingMessage(request);
 
             // The library needs a wall-clock time for the grpc-timeout header. The token is monotonic.
-            var options = new CallOptions(Headers(needsLeader, ticket), DateTime.UtcNow + deadline.Remaining, deadline.Token);
+            var options =
+                new CallOptions(Headers(needsLeader, ticket), DateTime.UtcNow + deadline.Remaining, deadline.Token);
             try
             {
                 using var call = Channel(endpoint)
@@ -60,7 +61,8 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
                 return await call.ResponseAsync.ConfigureAwait(false);
             }
             catch (RpcException exception)
-                when (login is not null && retries < LoginSession.MaxRetries && EtcdErrors.AsksForLogin(exception.Status.Detail))
+                when (login is not null && retries < LoginSession.MaxRetries
+                    && EtcdErrors.AsksForLogin(exception.Status.Detail))
             {
                 login.Reject(ticket);
             }

@@ -46,7 +46,8 @@ internal sealed class LoginSession(UserCredentials credentials)
             deadline.ThrowIfCancelledByCaller();
             if (deadline.IsOver)
             {
-                throw new EtcdException(GrpcStatusCode.DeadlineExceeded, "no login before the deadline", endpoint, false);
+                throw new EtcdException(
+                    GrpcStatusCode.DeadlineExceeded, "no login before the deadline", endpoint, false);
             }
         }
 

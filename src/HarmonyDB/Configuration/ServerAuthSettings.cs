@@ -1,6 +1,8 @@
 namespace HarmonyDB.Configuration;
 
-/// <summary><c>harmony.server.auth</c>: how clients log in. Whether they must is replicated state, not a setting.</summary>
+/// <summary>
+/// <c>harmony.server.auth</c>: how clients log in. Whether they must is replicated state, not a setting.
+/// </summary>
 public sealed record ServerAuthSettings
 {
     /// <summary>How JSON Web Tokens are signed; null, the default, for simple tokens.</summary>

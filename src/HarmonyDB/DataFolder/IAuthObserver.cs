@@ -2,7 +2,9 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.DataFolder;
 
-/// <summary>Learns what applying did to logins, users and roles. Called on the applying thread, so it must not block.</summary>
+/// <summary>
+/// Learns what applying did to logins, users and roles. Called on the applying thread, so it must not block.
+/// </summary>
 internal interface IAuthObserver
 {
     /// <summary>Called before the applied index moves, and again if a full disk makes the batch repeat.</summary>

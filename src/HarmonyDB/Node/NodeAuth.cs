@@ -17,7 +17,9 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     /// <summary>The state that this member has applied. Empty while it has no data.</summary>
     public AuthState State => node.Incarnation.OpenFiles?.Keyspace.VisibleAuth ?? AuthState.Empty;
 
-    /// <summary>Whether the member has its data, so that <see cref="State"/> says something about the cluster.</summary>
+    /// <summary>
+    /// Whether the member has its data, so that <see cref="State"/> says something about the cluster.
+    /// </summary>
     public bool IsKnown => node.Incarnation.IsServing;
 
     /// <summary>The last entry whose logins are in <see cref="Logins"/>.</summary>
@@ -33,7 +35,8 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     /// <exception cref="HarmonyException">No leader confirmed the read in time.</exception>
     public async Task<AuthState> ReadAsync(CancellationToken cancellationToken)
     {
-        await node.ConfirmReadAsync(ReadConsistency.Linearizable, node.Settings.Limits.RequestTimeout, cancellationToken)
+        await node.ConfirmReadAsync(
+            ReadConsistency.Linearizable, node.Settings.Limits.RequestTimeout, cancellationToken)
             .ConfigureAwait(false);
         return node.ServingIncarnation.Files.Keyspace.VisibleAuth;
     }
@@ -69,12 +72,15 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     {
         var options = new RequestOptions(node.Settings.Limits.RequestTimeout, UsesSession: false);
         CommandResult result = await node.Gateway
-            .WriteAsync(new Command { Auth = command, Caller = caller }, options, cancellationToken).ConfigureAwait(false);
+            .WriteAsync(new Command { Auth = command, Caller = caller }, options, cancellationToken).ConfigureAwait(
+                false);
         return (node.Header(result.Revision), result.LoginIndex);
     }
 
     /// <summary>Calls back on the thread pool after changes of <see cref="State"/>.</summary>
-    /// <param name="changed">Must neither throw nor block. It may still be called just after the subscription ends.</param>
+    /// <param name="changed">
+    /// Must neither throw nor block. It may still be called just after the subscription ends.
+    /// </param>
     public IDisposable Subscribe(Action changed)
     {
         var subscription = new Subscription(this, changed);

@@ -33,7 +33,9 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
         }
     }
 
-    /// <summary>Checks a request to the leader about a lease. A renewal needs permission to write all its keys.</summary>
+    /// <summary>
+    /// Checks a request to the leader about a lease. A renewal needs permission to write all its keys.
+    /// </summary>
     public async ValueTask CheckLeaseRequestAsync(long lease, bool renews, CancellationToken cancellationToken)
     {
         // A member without data does not know yet whether authentication is enabled.
@@ -98,7 +100,8 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
         });
         AuthException.ThrowIf(Refusal());
 
-        IAsyncEnumerator<WatchResponse> responses = watches.WatchAsync(request, end.Token).GetAsyncEnumerator(end.Token);
+        IAsyncEnumerator<WatchResponse> responses =
+            watches.WatchAsync(request, end.Token).GetAsyncEnumerator(end.Token);
         await using (responses.ConfigureAwait(false))
         {
             while (true)
@@ -110,7 +113,8 @@ internal sealed class ReadGuard(LocalNode node, Func<Caller> currentCaller)
                         yield break;
                     }
                 }
-                catch (OperationCanceledException) when (lost is { } reason && !cancellationToken.IsCancellationRequested)
+                catch (OperationCanceledException) when (lost is { } reason
+                    && !cancellationToken.IsCancellationRequested)
                 {
                     throw new AuthException(reason);
                 }

@@ -4,7 +4,9 @@ using HarmonyDB.Server.Etcd;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary>This build with authentication enabled. The load comes from an ordinary user who may use all keys.</summary>
+/// <summary>
+/// This build with authentication enabled. The load comes from an ordinary user who may use all keys.
+/// </summary>
 internal sealed class AuthServers : IServerCluster
 {
     private const string User = "load";
@@ -66,8 +68,10 @@ internal sealed class AuthServers : IServerCluster
     {
         try
         {
-            Token = (await client.AuthenticateAsync(new() { Name = User, Password = _password }, cancellationToken)).Token;
-            StatusResponse[] all = await Task.WhenAll(client.Endpoints.Select(node => client.StatusAsync(node, cancellationToken)));
+            Token =
+                (await client.AuthenticateAsync(new() { Name = User, Password = _password }, cancellationToken)).Token;
+            StatusResponse[] all =
+                await Task.WhenAll(client.Endpoints.Select(node => client.StatusAsync(node, cancellationToken)));
             int leader = Array.FindIndex(all, node => all.All(other => other.Leader == node.Header.MemberId));
             Endpoint = client.Endpoints[Math.Max(leader, 0)];
             return leader >= 0;

@@ -61,7 +61,8 @@ public sealed class AuthTests : IDisposable
     {
         var put = new PutCommand { Key = Bytes("k"), Value = Bytes("v") };
         Caller[] callers = [new(), new() { User = "ann" }, new() { User = "ann", Revision = 300 }];
-        var batch = new CommandBatch { Commands = { callers.Select(caller => new Command { Put = put, Caller = caller }) } };
+        var batch =
+            new CommandBatch { Commands = { callers.Select(caller => new Command { Put = put, Caller = caller }) } };
 
         Assert.Equal(3, PutFastPath.Count(batch.ToByteArray()));
         Assert.All(batch.Commands, command => Assert.Equal(ClusterVersion.V2, ClusterVersion.RequiredBy(command)));
@@ -85,7 +86,8 @@ public sealed class AuthTests : IDisposable
             var readable = new HashSet<string>();
             for (int i = 0; i < 6; i++)
             {
-                (string role, string start, string end) = ($"{user}-{i % 2}", keys[i * 2], ends[random.Next(ends.Length)]);
+                (string role, string start, string end) =
+                    ($"{user}-{i % 2}", keys[i * 2], ends[random.Next(ends.Length)]);
                 var kind = (Kind)random.Next(3);
                 Manage(AuthAction.RoleAdd, role: role);
                 Manage(AuthAction.UserGrantRole, user, role);
@@ -98,7 +100,8 @@ public sealed class AuthTests : IDisposable
             CallerRights rights = State.RightsOf(new Caller { User = user });
             foreach ((string start, string end) in keys.SelectMany(start => ends.Select(end => (start, end))))
             {
-                bool expected = readable.Contains(start) && keys.Where(key => Has(start, end, key)).All(readable.Contains);
+                bool expected =
+                    readable.Contains(start) && keys.Where(key => Has(start, end, key)).All(readable.Contains);
                 Assert.Equal(expected, rights.CheckRead(Bytes(start).Span, Bytes(end).Span) is null);
             }
         }
@@ -164,7 +167,8 @@ public sealed class AuthTests : IDisposable
         _keyspace.Reopen();
 
         Assert.Equal((before.Status, before.Bytes), (State.Status, State.Bytes));
-        Assert.Equal(before.Users.OrderBy(u => u.Key, StringComparer.Ordinal), State.Users.OrderBy(u => u.Key, StringComparer.Ordinal));
+        Assert.Equal(before.Users.OrderBy(u => u.Key, StringComparer.Ordinal),
+            State.Users.OrderBy(u => u.Key, StringComparer.Ordinal));
         Assert.Equal(before.Roles["app"].Stored, State.Roles["app"].Stored);
         using var read = _keyspace.Store.BeginRead();
         Assert.Equal(KeyspaceReader.ComputeHash(read).Value, KeyspaceReader.Hash(read).Value);
@@ -202,7 +206,8 @@ public sealed class AuthTests : IDisposable
         var table = new LoginTable(time, capacity: 2);
         TimeSpan ttl = TimeSpan.FromSeconds(10);
         long start = time.GetUtcNow().ToUnixTimeMilliseconds();
-        void Add(string digest) => table.Add(new Login { Caller = new Caller(), TokenDigest = Bytes(digest), IssuedAt = start });
+        void Add(string digest) =>
+            table.Add(new Login { Caller = new Caller(), TokenDigest = Bytes(digest), IssuedAt = start });
 
         Add("used");
         for (int i = 0; i < 3; i++)
@@ -223,9 +228,11 @@ public sealed class AuthTests : IDisposable
 
     private AuthRefusal? Run(Command command) => CommandRefusals.ForAuth(_keyspace.Apply(command))?.Reason;
 
-    private AuthRefusal? Manage(AuthAction action, string user = "", string role = "", KeyPermission? permission = null) =>
+    private AuthRefusal? Manage(
+        AuthAction action, string user = "", string role = "", KeyPermission? permission = null) =>
         Run(new Command { Auth = new AuthCommand { Action = action, User = user, Role = role, Permission = permission } });
 
     private AuthRefusal? Grant(string role, Kind kind, string key, string end) => Manage(
-        AuthAction.RoleGrantPermission, "", role, new KeyPermission { Kind = kind, Key = Bytes(key), RangeEnd = Bytes(end) });
+        AuthAction.RoleGrantPermission, "", role,
+        new KeyPermission { Kind = kind, Key = Bytes(key), RangeEnd = Bytes(end) });
 }

@@ -7,7 +7,9 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Auth;
 
-/// <summary>A command of <c>harmony user</c>, <c>role</c> or <c>auth</c>: it calls the Auth service and prints a result.</summary>
+/// <summary>
+/// A command of <c>harmony user</c>, <c>role</c> or <c>auth</c>: it calls the Auth service and prints a result.
+/// </summary>
 /// <param name="host">Where it prints.</param>
 /// <param name="globals">Whom it calls.</param>
 /// <param name="syntax">Its name, description, arguments and options.</param>

@@ -19,7 +19,8 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
     private readonly Option<bool> _prefix = new("--prefix") { Description = "All keys that begin with KEY." };
     private readonly Option<bool> _fromKey = new("--from-key") { Description = "All keys from KEY on." };
 
-    private readonly Argument<string> _type = new Argument<string>("TYPE") { Description = "Writing does not include reading." }
+    private readonly Argument<string> _type =
+        new Argument<string>("TYPE") { Description = "Writing does not include reading." }
         .AcceptOnlyFromAmong("read", "write", "readwrite");
 
     private readonly Argument<string> _end = new("END")
@@ -38,7 +39,8 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
             (client, arguments, token) => AuthResult.OfAsync(
                 client.RoleAddAsync(new() { Name = Role(arguments) }, token), $"role {Role(arguments)} added")),
         new AuthServiceCommand(
-            host, globals, new("get", "Print a role's permissions.") { _role, _keys.Hex }, "harmony role get app", GetAsync),
+            host, globals, new("get", "Print a role's permissions.") { _role, _keys.Hex }, "harmony role get app",
+            GetAsync),
         new AuthServiceCommand(
             host,
             globals,
@@ -74,7 +76,8 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
             [] => Text(permission.Key),
             [0] when permission.Key.Span is [] or [0] => "all keys",
             [0] => $"from {Text(permission.Key)}",
-            var end when end.SequenceEqual(RangeEnd.OfPrefix(permission.Key.Span).Span) => $"prefix {Text(permission.Key)}",
+            var end when end.SequenceEqual(RangeEnd.OfPrefix(permission.Key.Span).Span) =>
+                $"prefix {Text(permission.Key)}",
             _ => $"[{Text(permission.Key)}, {Text(permission.RangeEnd)})",
         };
         return [permission.PermType.ToString().ToLowerInvariant(), keys];
@@ -97,15 +100,18 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
     private Permission RangeOf(ParseResult arguments)
     {
         (byte[] key, byte[] end) = (_keys.Bytes(arguments, _key), _keys.Bytes(arguments, _end));
-        ReadOnlyMemory<byte> rangeEnd = (end.Length > 0, arguments.GetValue(_prefix), arguments.GetValue(_fromKey)) switch
+        (bool isPrefix, bool isFromKey) = (arguments.GetValue(_prefix), arguments.GetValue(_fromKey));
+        ReadOnlyMemory<byte> rangeEnd = (end.Length > 0, isPrefix, isFromKey) switch
         {
             (_, false, false) when key.Length > 0 => end,
             (false, true, false) => RangeEnd.OfPrefix(key),
             (false, false, true) => RangeEnd.ToLastKey,
             _ => throw new CommandException(
-                ExitCode.Usage, "the range is not clear", "KEY with at most one of END, --prefix and --from-key; '' --prefix for all keys"),
+                ExitCode.Usage, "the range is not clear",
+                "KEY with at most one of END, --prefix and --from-key; '' --prefix for all keys"),
         };
-        return new Permission { Key = ByteString.CopyFrom(key.Length > 0 ? key : [0]), RangeEnd = ByteString.CopyFrom(rangeEnd.Span) };
+        key = key.Length > 0 ? key : [0];
+        return new Permission { Key = ByteString.CopyFrom(key), RangeEnd = ByteString.CopyFrom(rangeEnd.Span) };
     }
 
     private Task<AuthResult> GrantAsync(EtcdClient client, ParseResult arguments, CancellationToken cancellationToken)
@@ -121,13 +127,16 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
     {
         Permission range = RangeOf(arguments);
         return AuthResult.OfAsync(
-            client.RoleRevokePermissionAsync(new() { Role = Role(arguments), Key = range.Key, RangeEnd = range.RangeEnd }, cancellationToken),
+            client.RoleRevokePermissionAsync(
+                new() { Role = Role(arguments), Key = range.Key, RangeEnd = range.RangeEnd }, cancellationToken),
             $"permission revoked from {Role(arguments)}");
     }
 
-    private async Task<AuthResult> GetAsync(EtcdClient client, ParseResult arguments, CancellationToken cancellationToken)
+    private async Task<AuthResult> GetAsync(
+        EtcdClient client, ParseResult arguments, CancellationToken cancellationToken)
     {
-        IReadOnlyList<Permission> permissions = (await client.RoleGetAsync(new() { Role = Role(arguments) }, cancellationToken)).Perm;
+        IReadOnlyList<Permission> permissions =
+            (await client.RoleGetAsync(new() { Role = Role(arguments) }, cancellationToken)).Perm;
         return new AuthResult(
             terminal =>
             {
@@ -137,7 +146,8 @@ internal sealed class RoleCommands(CommandHost host, GlobalOptions globals)
                 }
                 else
                 {
-                    terminal.WriteTable(["type", "keys"], permissions.Select(p => Row(p, arguments.GetValue(_keys.Hex))));
+                    terminal.WriteTable(
+                        ["type", "keys"], permissions.Select(p => Row(p, arguments.GetValue(_keys.Hex))));
                 }
             },
             json => JsonReport.Objects(json, "perm", permissions, permission =>

@@ -10,7 +10,8 @@ namespace HarmonyDB.Cli.Commands.Auth;
 internal sealed class UserCommands(CommandHost host, GlobalOptions globals)
 {
     private const int MaxInputLength = 1024;
-    private const string PasswordNotes = "A terminal asks for the password twice; otherwise it is the first line of standard input.";
+    private const string PasswordNotes =
+        "A terminal asks for the password twice; otherwise it is the first line of standard input.";
 
     private readonly Argument<string> _name = new("NAME") { Description = "The user." };
     private readonly Argument<string> _newName = new("NAME[:PASSWORD]") { Description = "The new user." };
@@ -30,7 +31,8 @@ internal sealed class UserCommands(CommandHost host, GlobalOptions globals)
     public ICommand[] All =>
     [
         new AuthServiceCommand(
-            host, globals, new("add", "Create a user.") { _newName, _noPassword, _newPassword }, "harmony user add alice", AddAsync)
+            host, globals, new("add", "Create a user.") { _newName, _noPassword, _newPassword },
+            "harmony user add alice", AddAsync)
         {
             Notes = PasswordNotes,
         },
@@ -49,7 +51,8 @@ internal sealed class UserCommands(CommandHost host, GlobalOptions globals)
             new("get", "Print a user's roles.") { _name },
             "harmony user get alice",
             async (client, arguments, token) =>
-                AuthResult.OfNames("roles", (await client.UserGetAsync(new() { Name = Name(arguments) }, token)).Roles)),
+                AuthResult.OfNames(
+                    "roles", (await client.UserGetAsync(new() { Name = Name(arguments) }, token)).Roles)),
         new AuthServiceCommand(
             host,
             globals,
@@ -85,7 +88,8 @@ internal sealed class UserCommands(CommandHost host, GlobalOptions globals)
 
     private string Role(ParseResult arguments) => arguments.GetRequiredValue(_role);
 
-    private async Task<AuthResult> AddAsync(EtcdClient client, ParseResult arguments, CancellationToken cancellationToken)
+    private async Task<AuthResult> AddAsync(
+        EtcdClient client, ParseResult arguments, CancellationToken cancellationToken)
     {
         (string name, string? password) = (arguments.GetRequiredValue(_newName), arguments.GetValue(_newPassword));
         bool noPassword = arguments.GetValue(_noPassword);
@@ -98,17 +102,20 @@ internal sealed class UserCommands(CommandHost host, GlobalOptions globals)
 
         if (name.Length == 0 || (noPassword && password is not null))
         {
-            string problem = name.Length == 0 ? "the name is empty" : "--no-password and --new-user-password exclude each other";
+            string problem =
+                name.Length == 0 ? "the name is empty" : "--no-password and --new-user-password exclude each other";
             throw new CommandException(ExitCode.Usage, problem, "harmony user add --help");
         }
 
         password = noPassword ? "" : await PasswordAsync(name, password, cancellationToken);
         return await AuthResult.OfAsync(
-            client.UserAddAsync(new() { Name = name, Password = password, Options = new() { NoPassword = noPassword } }, cancellationToken),
+            client.UserAddAsync(new() { Name = name, Password = password, Options = new() { NoPassword = noPassword } },
+                cancellationToken),
             $"user {name} added");
     }
 
-    private async Task<AuthResult> ChangePasswordAsync(EtcdClient client, ParseResult arguments, CancellationToken cancellationToken)
+    private async Task<AuthResult> ChangePasswordAsync(
+        EtcdClient client, ParseResult arguments, CancellationToken cancellationToken)
     {
         string name = Name(arguments);
         string password = await PasswordAsync(name, arguments.GetValue(_newPassword), cancellationToken);

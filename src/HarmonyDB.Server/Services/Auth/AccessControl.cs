@@ -19,7 +19,8 @@ internal sealed record AccessControl(IHarmonyDb Database, CallGate? Gate, RpcMet
     {
         if (database is not HarmonyDb node)
         {
-            CallGate? gate = database is DatalessDatabase dataless ? new DatalessGate(dataless.IsAuthEnabledAsync) : null;
+            CallGate? gate =
+                database is DatalessDatabase dataless ? new DatalessGate(dataless.IsAuthEnabledAsync) : null;
             return new AccessControl(database, gate, NoAuthService.Methods(database));
         }
 

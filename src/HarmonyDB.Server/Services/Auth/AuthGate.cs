@@ -70,7 +70,9 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
 
         // Of several values, which arrive joined by commas, the first counts.
         token = token.IndexOf(',', StringComparison.Ordinal) is >= 0 and var comma ? token[..comma] : token;
-        return token.StartsWith(BearerPrefix, StringComparison.OrdinalIgnoreCase) ? token[BearerPrefix.Length..] : token;
+        return token.StartsWith(BearerPrefix, StringComparison.OrdinalIgnoreCase)
+            ? token[BearerPrefix.Length..]
+            : token;
     }
 
     // GetNameInfo would fall back to other attributes, such as the organization.
@@ -86,7 +88,8 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
     }
 
     // This member may lag behind the one that acknowledged the login or the grant.
-    private async ValueTask<CallIdentity?> CatchUpAndAdmitAsync(RpcCall call, string? token, Access access, bool mustConfirm)
+    private async ValueTask<CallIdentity?> CatchUpAndAdmitAsync(
+        RpcCall call, string? token, Access access, bool mustConfirm)
     {
         await (mustConfirm ? auth.ReadAsync(call.Cancellation) : auth.TryCatchUpAsync(call.Cancellation));
         CallIdentity? identity = Identify(call, token);
@@ -97,7 +100,8 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
     // Also while authentication is disabled: it may be enabled before the call ends.
     private CallIdentity? Identify(RpcCall call, string? token)
     {
-        if (token is not null && (tokens.Verify(token) ?? (auth.State.IsEnabled ? CallIdentity.Invalid : null)) is { } known)
+        if (token is not null
+            && (tokens.Verify(token) ?? (auth.State.IsEnabled ? CallIdentity.Invalid : null)) is { } known)
         {
             return known;
         }

@@ -13,7 +13,9 @@ using AuthRefusal = HarmonyDB.Client.AuthRefusal;
 
 namespace HarmonyDB.Server.Services;
 
-/// <summary>The service <c>etcdserverpb.Auth</c>. Changes are checked when they are applied; reads are linearizable.</summary>
+/// <summary>
+/// The service <c>etcdserverpb.Auth</c>. Changes are checked when they are applied; reads are linearizable.
+/// </summary>
 /// <param name="auth">The member's users and roles.</param>
 /// <param name="tokens">Issues tokens.</param>
 /// <param name="cost">The work factor of new password hashes.</param>
@@ -34,7 +36,8 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
         Unary<AuthUserChangePasswordRequest, AuthUserChangePasswordResponse>(
             EtcdMethods.UserChangePassword, ChangePasswordAsync),
         Read<AuthStatusRequest, AuthStatusResponse>(
-            EtcdMethods.AuthStatus, (_, state) => new() { Enabled = state.IsEnabled, AuthRevision = state.Status.Revision }),
+            EtcdMethods.AuthStatus,
+            (_, state) => new() { Enabled = state.IsEnabled, AuthRevision = state.Status.Revision }),
         Read<AuthUserGetRequest, AuthUserGetResponse>(EtcdMethods.UserGet, UserGet),
         Read<AuthRoleGetRequest, AuthRoleGetResponse>(EtcdMethods.RoleGet, RoleGet),
         Read<AuthUserListRequest, AuthUserListResponse>(
@@ -58,13 +61,15 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
         Change<AuthRoleDeleteRequest, AuthRoleDeleteResponse>(
             EtcdMethods.RoleDelete, request => new() { Action = AuthAction.RoleDelete, Role = request.Role }),
         Change<AuthRoleGrantPermissionRequest, AuthRoleGrantPermissionResponse>(EtcdMethods.RoleGrantPermission, Grant),
-        Change<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse>(EtcdMethods.RoleRevokePermission, Revoke),
+        Change<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse>(
+            EtcdMethods.RoleRevokePermission, Revoke),
     ];
 
     private static UnaryMethod<TRequest, TResponse> Unary<TRequest, TResponse>(
         string path, Func<TRequest, CancellationToken, Task<TResponse>> handler)
         where TRequest : class, IMessage<TRequest>, new()
-        where TResponse : class, IMessage<TResponse> => new(path, new MessageParser<TRequest>(() => new TRequest()), handler);
+        where TResponse : class, IMessage<TResponse> =>
+        new(path, new MessageParser<TRequest>(() => new TRequest()), handler);
 
     // Field 1 of every response is its header.
     private static TResponse WithHeader<TResponse>(TResponse response, HarmonyDB.Client.ResponseHeader header)
@@ -93,7 +98,8 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
     private static AuthRoleGetResponse RoleGet(AuthRoleGetRequest request, AuthState state)
     {
         AuthException.ThrowIf(RightsIn(state).CheckRole(request.Role));
-        AuthRole role = state.Roles.GetValueOrDefault(request.Role) ?? throw new AuthException(AuthRefusal.RoleNotFound);
+        AuthRole role =
+            state.Roles.GetValueOrDefault(request.Role) ?? throw new AuthException(AuthRefusal.RoleNotFound);
         IEnumerable<Permission> permissions = request.Role == AuthLayout.Root
             ? [new Permission { PermType = Permission.Types.Type.Readwrite, RangeEnd = ByteString.CopyFromUtf8("\0") }]
             : role.Stored.Permissions.Select(
@@ -117,23 +123,28 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
         Permission = new KeyPermission { Key = request.Key, RangeEnd = request.RangeEnd },
     };
 
-    private static GrpcStatusException Invalid(string problem) => new(GrpcStatusCode.InvalidArgument, $"harmonydb: {problem}");
+    private static GrpcStatusException Invalid(string problem) =>
+        new(GrpcStatusCode.InvalidArgument, $"harmonydb: {problem}");
 
-    private UnaryMethod<TRequest, TResponse> Read<TRequest, TResponse>(string path, Func<TRequest, AuthState, TResponse> read)
+    private UnaryMethod<TRequest, TResponse> Read<TRequest, TResponse>(
+        string path, Func<TRequest, AuthState, TResponse> read)
         where TRequest : class, IMessage<TRequest>, new()
         where TResponse : class, IMessage<TResponse> => Unary<TRequest, TResponse>(
             path, async (request, token) => WithHeader(read(request, await auth.ReadAsync(token)), auth.Header));
 
-    private UnaryMethod<TRequest, TResponse> Change<TRequest, TResponse>(string path, Func<TRequest, AuthCommand> command)
+    private UnaryMethod<TRequest, TResponse> Change<TRequest, TResponse>(
+        string path, Func<TRequest, AuthCommand> command)
         where TRequest : class, IMessage<TRequest>, new()
         where TResponse : class, IMessage<TResponse>, new() =>
         Unary<TRequest, TResponse>(path, (request, token) => WriteAsync<TResponse>(command(request), token));
 
     private async Task<TResponse> WriteAsync<TResponse>(AuthCommand command, CancellationToken cancellationToken)
         where TResponse : IMessage, new() =>
-        WithHeader(new TResponse(), (await auth.WriteAsync(command, CallIdentity.CurrentCaller(), cancellationToken)).Header);
+        WithHeader(
+            new TResponse(), (await auth.WriteAsync(command, CallIdentity.CurrentCaller(), cancellationToken)).Header);
 
-    private async Task<AuthenticateResponse> AuthenticateAsync(AuthenticateRequest request, CancellationToken cancellationToken)
+    private async Task<AuthenticateResponse> AuthenticateAsync(
+        AuthenticateRequest request, CancellationToken cancellationToken)
     {
         for (int attempt = 1; ; attempt++)
         {
@@ -161,7 +172,8 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
         }
     }
 
-    private async Task<AuthUserAddResponse> UserAddAsync(AuthUserAddRequest request, CancellationToken cancellationToken)
+    private async Task<AuthUserAddResponse> UserAddAsync(
+        AuthUserAddRequest request, CancellationToken cancellationToken)
     {
         bool noPassword = request.Options?.NoPassword ?? false;
         var command = new AuthCommand
@@ -191,7 +203,8 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
     private async Task<ByteString> HashAsync(string password, CancellationToken cancellationToken) =>
         Encoding.UTF8.GetByteCount(password) <= PasswordHasher.MaxPasswordBytes
             ? ByteString.CopyFromUtf8(await PasswordHasher.Shared.HashAsync(password, cost, cancellationToken))
-            : throw Invalid($"a password has at most {PasswordHasher.MaxPasswordBytes} bytes; bcrypt would ignore the rest");
+            : throw Invalid(
+                $"a password has at most {PasswordHasher.MaxPasswordBytes} bytes; bcrypt would ignore the rest");
 
     // As in etcd, an empty one is stored, and no password matches it.
     private ByteString DecodeHash(string base64)

@@ -23,7 +23,8 @@ internal sealed class DatalessGate(Func<CancellationToken, Task<bool>> isAuthEna
     private long _askedAt;
 
     public override async ValueTask<CallIdentity?> AdmitAsync(RpcCall call, RpcMethod method) =>
-        !IsExempt(method) && await AskAsync().WaitAsync(call.Cancellation) ? throw new GrpcStatusException(Closed) : null;
+        !IsExempt(method)
+            && await AskAsync().WaitAsync(call.Cancellation) ? throw new GrpcStatusException(Closed) : null;
 
     public override IDisposable? Follow(RpcMethod method, Action<GrpcStatus> lost)
     {

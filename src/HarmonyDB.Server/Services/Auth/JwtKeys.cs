@@ -27,7 +27,8 @@ internal sealed record JwtKeys(JwsAlgorithm Algorithm, object? Signing, object V
         try
         {
             object? signing = settings.PrivateKeyFile is { } file ? Read(file, method[0]) : null;
-            object verifying = settings.PublicKeyFile is { } other && method[0] != 'H' ? Read(other, method[0]) : signing!;
+            object verifying =
+                settings.PublicKeyFile is { } other && method[0] != 'H' ? Read(other, method[0]) : signing!;
             var keys = new JwtKeys(Enum.Parse<JwsAlgorithm>(method), signing, verifying);
             if (signing is not null)
             {
@@ -56,7 +57,8 @@ internal sealed record JwtKeys(JwsAlgorithm Algorithm, object? Signing, object V
         }
 
         string pem = File.ReadAllText(file);
-        if (pem.Contains("BEGIN CERTIFICATE", StringComparison.Ordinal) && !pem.Contains("KEY-----", StringComparison.Ordinal))
+        if (pem.Contains("BEGIN CERTIFICATE", StringComparison.Ordinal)
+            && !pem.Contains("KEY-----", StringComparison.Ordinal))
         {
             using var certificate = X509Certificate2.CreateFromPem(pem);
             pem = PemEncoding.WriteString("PUBLIC KEY", certificate.PublicKey.ExportSubjectPublicKeyInfo());

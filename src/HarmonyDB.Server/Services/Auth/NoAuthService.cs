@@ -5,7 +5,9 @@ using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Services;
 
-/// <summary>The service <c>etcdserverpb.Auth</c> in front of a database that is no member, and so has no users.</summary>
+/// <summary>
+/// The service <c>etcdserverpb.Auth</c> in front of a database that is no member, and so has no users.
+/// </summary>
 internal static class NoAuthService
 {
     /// <summary>A client with credentials continues without a token. The other methods are not served.</summary>

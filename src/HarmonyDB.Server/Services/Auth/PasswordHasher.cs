@@ -33,9 +33,12 @@ internal sealed partial class PasswordHasher(int threads, int maxWaiting)
     /// <summary>Whether a password has a hash.</summary>
     /// <param name="password">The password.</param>
     /// <param name="hash">The stored hash; empty for an unknown user.</param>
-    /// <param name="cost">The work that is done without a usable hash, so that timing does not reveal user names.</param>
+    /// <param name="cost">
+    /// The work that is done without a usable hash, so that timing does not reveal user names.
+    /// </param>
     /// <param name="cancellationToken">Leaves the queue.</param>
-    public Task<bool> VerifyAsync(string password, string hash, int cost, CancellationToken cancellationToken) => RunAsync(
+    public Task<bool> VerifyAsync(string password, string hash, int cost, CancellationToken cancellationToken) =>
+        RunAsync(
         () =>
         {
             if (CostOf(hash) is not null)

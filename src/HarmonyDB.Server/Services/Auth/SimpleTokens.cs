@@ -37,14 +37,17 @@ internal sealed class SimpleTokens(NodeAuth auth, TimeSpan timeToLive) : TokenPr
             ? new Decoded(new CallIdentity(login.Caller), () => IsCurrent(login.Caller) && login.TryUse(timeToLive))
             : null;
 
-    private static ByteString DigestOf(string secret) => ByteString.CopyFrom(SHA256.HashData(Encoding.UTF8.GetBytes(secret)));
+    private static ByteString DigestOf(string secret) =>
+        ByteString.CopyFrom(SHA256.HashData(Encoding.UTF8.GetBytes(secret)));
 
     // 0 if the token is malformed.
     private static ulong IndexOf(string token) => token.Length > SecretLength && token[SecretLength] == '.'
-        && ulong.TryParse(token.AsSpan(SecretLength + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)
+        && ulong.TryParse(
+            token.AsSpan(SecretLength + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)
             ? index
             : 0;
 
     private bool IsCurrent(Caller caller) =>
-        auth.State is var state && caller.Revision >= state.Status.DisabledAt && state.RightsOf(caller).CheckLogin is null;
+        auth.State is var state && caller.Revision >= state.Status.DisabledAt
+            && state.RightsOf(caller).CheckLogin is null;
 }

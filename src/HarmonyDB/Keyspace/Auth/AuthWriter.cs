@@ -59,7 +59,9 @@ internal sealed class AuthWriter(WriteTransaction transaction, AuthState state)
         };
     }
 
-    /// <summary>Writes the users and roles of another system into a store without any. No log entry does this.</summary>
+    /// <summary>
+    /// Writes the users and roles of another system into a store without any. No log entry does this.
+    /// </summary>
     /// <param name="isEnabled">Whether authentication is enabled.</param>
     /// <param name="revision">The auth revision.</param>
     /// <param name="users">By name. Their password revisions are ignored.</param>
@@ -162,10 +164,12 @@ internal sealed class AuthWriter(WriteTransaction transaction, AuthState state)
                 return user.Roles.Remove(command.Role)
                     ? Change(AuthLayout.UserTag, command.User, user)
                     : AuthRefusal.RoleNotGranted;
-            case AuthAction.UserGrantRole when command.Role != AuthLayout.Root && !State.Roles.ContainsKey(command.Role):
+            case AuthAction.UserGrantRole when command.Role != AuthLayout.Root
+                && !State.Roles.ContainsKey(command.Role):
                 return AuthRefusal.RoleNotFound;
             case AuthAction.UserGrantRole when !user.Roles.Contains(command.Role):
-                user.Roles.Insert(user.Roles.Count(role => AuthLayout.NameOrder.Compare(role, command.Role) < 0), command.Role);
+                user.Roles.Insert(
+                    user.Roles.Count(role => AuthLayout.NameOrder.Compare(role, command.Role) < 0), command.Role);
                 return Change(AuthLayout.UserTag, command.User, user);
             default:
                 return null;

@@ -44,7 +44,8 @@ internal readonly struct CallerRights
     public AuthRefusal? CheckUser(string user) => user == _name ? CheckLogin : CheckRoot;
 
     /// <summary>Needs the role root, or this role.</summary>
-    public AuthRefusal? CheckRole(string role) => _user is not null && _user.Roles.Contains(role) ? CheckLogin : CheckRoot;
+    public AuthRefusal? CheckRole(string role) =>
+        _user is not null && _user.Roles.Contains(role) ? CheckLogin : CheckRoot;
 
     /// <summary>Needs permission to read the whole range, whatever keys exist.</summary>
     public AuthRefusal? CheckRead(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd) =>

@@ -31,9 +31,12 @@ internal sealed class KeyRanges
         !permission.Key.IsEmpty && !RangeBounds.Of(permission.Key.Span, permission.RangeEnd.Span).IsEmpty;
 
     /// <summary>Whether a range with this end includes all keys before <paramref name="key"/>.</summary>
-    public static bool Reaches(byte[] end, ReadOnlySpan<byte> key) => end.Length == 0 || key.SequenceCompareTo(end) <= 0;
+    public static bool Reaches(byte[] end, ReadOnlySpan<byte> key) =>
+        end.Length == 0 || key.SequenceCompareTo(end) <= 0;
 
-    /// <summary>The exclusive end of the range that contains a key: empty if it has none, null if no range does.</summary>
+    /// <summary>
+    /// The exclusive end of the range that contains a key: empty if it has none, null if no range does.
+    /// </summary>
     public byte[]? EndOfRangeWith(ReadOnlySpan<byte> key)
     {
         (int low, int high) = (0, _ranges.Count);
