@@ -31,8 +31,9 @@ public sealed record ServerAuthSettings
             "jwt" => jwt.Problem,
             not "simple" => $"{Section}.token is \"{token}\"; it must be simple or jwt.",
             _ when (jwt.PrivateKeyFile ?? jwt.PublicKeyFile) is not null =>
-                $"{Section}.jwt names a key file, but {Section}.token is simple. Set it to jwt, or remove the file.",
-            _ => null,
+                $"{Section}.jwt.{(jwt.PrivateKeyFile is null ? "public" : "private")}-key-file is set, but "
+                + $"{Section}.token is simple. Set it to jwt, or remove the file.",
+            _ => jwt.MethodProblem,
         };
         if (problem is not null)
         {
@@ -61,12 +62,15 @@ public sealed record JwtSettings
     public string? PublicKeyFile { get; init; }
 
     /// <summary>Why these settings cannot be used; null if they can.</summary>
-    internal string? Problem =>
-        SignMethod.Length != 5 || SignMethod[..2] is not ("RS" or "PS" or "ES" or "HS")
-            || SignMethod[2..] is not ("256" or "384" or "512")
-            ? $"harmony.server.auth.jwt.sign-method is \"{SignMethod}\"; it must be RS, PS, ES or HS, followed by 256, "
-                + "384 or 512."
-        : PrivateKeyFile is null && (PublicKeyFile is null || SignMethod[0] == 'H')
+    internal string? Problem => MethodProblem
+        ?? (PrivateKeyFile is null && (PublicKeyFile is null || SignMethod[0] == 'H')
             ? "harmony.server.auth.token is jwt, but harmony.server.auth.jwt.private-key-file is not set."
-        : null;
+            : null);
+
+    internal string? MethodProblem =>
+        SignMethod.Length == 5 && SignMethod[..2] is "RS" or "PS" or "ES" or "HS"
+            && SignMethod[2..] is "256" or "384" or "512"
+            ? null
+            : $"harmony.server.auth.jwt.sign-method is \"{SignMethod}\"; it must be RS, PS, ES or HS, followed by 256, "
+                + "384 or 512.";
 }
