@@ -30,7 +30,8 @@ internal sealed class KeyspaceImport : IDisposable
     {
         (_store, _compactedRevision) = (store, compactedRevision);
         _transaction = store.BeginWrite();
-        _writer = new KeyspaceWriter(_transaction, KeyspaceState.Initial with { ClusterVersion = ClusterVersion.Newest });
+        _writer =
+            new KeyspaceWriter(_transaction, KeyspaceState.Initial with { ClusterVersion = ClusterVersion.Newest });
     }
 
     /// <summary>The position of the last change.</summary>

@@ -29,7 +29,8 @@ internal sealed class BoltWriter(int pageBytes = 4096)
             bool isInline = entries.Count <= 2 && entries.Sum(entry => entry.Value.Length) < pageBytes / 8;
             byte[] header = new byte[16];
             BinaryPrimitives.WriteUInt64LittleEndian(header, isInline ? 0 : Tree(file, entries, flags: 0));
-            buckets.Add((Encoding.ASCII.GetBytes(name), isInline ? [.. header, .. Leaf([.. entries], flags: 0)] : header));
+            buckets.Add(
+                (Encoding.ASCII.GetBytes(name), isInline ? [.. header, .. Leaf([.. entries], flags: 0)] : header));
         }
 
         ulong root = Tree(file, buckets, flags: 1);
@@ -93,7 +94,8 @@ internal sealed class BoltWriter(int pageBytes = 4096)
 
     private ulong Tree(MemoryStream file, List<(byte[] Key, byte[] Value)> entries, int flags)
     {
-        (byte[] Key, ulong Page)[] level = [.. entries.Chunk(Fanout).Select(leaf => (leaf[0].Key, Append(file, Leaf(leaf, flags))))];
+        (byte[] Key, ulong Page)[] level =
+            [.. entries.Chunk(Fanout).Select(leaf => (leaf[0].Key, Append(file, Leaf(leaf, flags))))];
         while (level.Length > 1)
         {
             level = [.. level.Chunk(Fanout).Select(branch => (branch[0].Key, Append(file, Branch(branch))))];

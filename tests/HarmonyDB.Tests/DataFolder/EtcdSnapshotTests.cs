@@ -34,12 +34,15 @@ public sealed class EtcdSnapshotTests : IDisposable
     public void Restore_RandomHistory_ReadsAndWatchesAsTheModel(int seed, Compaction compaction, int pageBytes)
     {
         KeyspaceModel model = History(seed, commands: 300);
-        long compacted = compaction == Compaction.None ? 0 : model.Events.Last(e => e.IsDelete && e.Revision < model.Revision / 2).Revision;
+        long compacted = compaction == Compaction.None
+            ? 0
+            : model.Events.Last(e => e.IsDelete && e.Revision < model.Revision / 2).Revision;
 
         RestoredMember member = Restore(Snapshot(model, compaction, compacted, pageBytes));
 
         Assert.Equal((model.Revision, model.Keys.Count()), (member.Content.Revision, (int)member.Content.Keys));
-        Assert.Equal((compacted, model.Leases.Count), (member.Content.Etcd!.CompactedRevision, (int)member.Content.Etcd.Leases));
+        Assert.Equal(
+            (compacted, model.Leases.Count), (member.Content.Etcd!.CompactedRevision, (int)member.Content.Etcd.Leases));
         using Store store = OpenRestored();
         AssertSame(model, store, compacted);
 
@@ -63,14 +66,15 @@ public sealed class EtcdSnapshotTests : IDisposable
         BoltWriter file = Empty(compacted: 95);
         for (int revision = 2; revision <= 100; revision++)
         {
-            file["key"].Add(Put(revision, $"k{revision % 2}", new byte[200_000], createRevision: 2 + (revision % 2), version: revision / 2));
+            file["key"].Add(Put(revision, $"k{revision % 2}", new byte[200_000], 2 + (revision % 2), revision / 2));
         }
 
         Restore(file);
 
         using Store store = OpenRestored();
         using ReadTransaction read = store.BeginRead();
-        Assert.Equal([(94L, 47L), (95L, 47L)], Range(read, 95).KeyValues.Select(found => (found.ModRevision, found.Version)));
+        Assert.Equal(
+            [(94L, 47L), (95L, 47L)], Range(read, 95).KeyValues.Select(found => (found.ModRevision, found.Version)));
         Assert.True(read.TryOpenTree(KeyspaceLayout.HistoryTree, out TreeReader history));
         Assert.Equal(8, history.Count);
         Assert.Equal(KeyspaceReader.Hash(read).Value, KeyspaceReader.ComputeHash(read).Value);
@@ -80,7 +84,8 @@ public sealed class EtcdSnapshotTests : IDisposable
     [InlineData(0, 0, 2)]
     [InlineData(7, 0, 7)]
     [InlineData(1002, 1002, 1002)]
-    public void Inspect_Revision_IsTheLargestOfTheLastRecordAndTheCompaction(long compacted, long bumpedTo, long expected)
+    public void Inspect_Revision_IsTheLargestOfTheLastRecordAndTheCompaction(
+        long compacted, long bumpedTo, long expected)
     {
         BoltWriter file = Empty(compacted);
         file["key"].Add(Put(2, "a", [1]));
@@ -155,7 +160,8 @@ public sealed class EtcdSnapshotTests : IDisposable
         using ReadTransaction read = store.BeginRead();
         AuthState auth = AuthState.Read(read);
         Assert.Equal((true, 9UL), (auth.IsEnabled, auth.Status.Revision));
-        Assert.Equal(("$2a$hash", true), (auth.Users["root"].PasswordHash.ToStringUtf8(), auth.Users["app"].NoPassword));
+        Assert.Equal(
+            ("$2a$hash", true), (auth.Users["root"].PasswordHash.ToStringUtf8(), auth.Users["app"].NoPassword));
         var app = new CallerRights(auth, "app", 0);
         Assert.Null(app.CheckWrite("ab"u8));
         Assert.NotNull(app.CheckWrite("b"u8));
@@ -187,7 +193,12 @@ public sealed class EtcdSnapshotTests : IDisposable
             {
                 // The beginning of a page has its header and its elements; its end is mostly unused.
                 int at = (random.Next(mutated.Length / 1024) * 1024) + random.Next(random.Next(2) == 0 ? 96 : 300);
-                mutated[at] = (byte)(random.Next(3) switch { 0 => 0xff, 1 => random.Next(24), _ => mutated[at] ^ (1 << random.Next(8)) });
+                mutated[at] = (byte)(random.Next(3) switch
+                {
+                    0 => 0xff,
+                    1 => random.Next(24),
+                    _ => mutated[at] ^ (1 << random.Next(8)),
+                });
             }
 
             Exception? failure = Record.Exception(() => ImportAndRead(mutated));
@@ -225,7 +236,8 @@ public sealed class EtcdSnapshotTests : IDisposable
         return model;
     }
 
-    // A finished compaction keeps each key's last record up to its revision, if that is a put or at the revision itself.
+    // A finished compaction keeps each key's last record up to its revision, if that is a put or at the revision
+    // itself.
     private static BoltWriter Snapshot(KeyspaceModel model, Compaction compaction, long compacted, int pageBytes)
     {
         BoltWriter file = Empty(compacted, compaction == Compaction.Finished, pageBytes);
@@ -235,7 +247,8 @@ public sealed class EtcdSnapshotTests : IDisposable
             var (revision, isDelete, change) = model.Events[i];
             subRevision = i > 0 && model.Events[i - 1].Revision == revision ? subRevision + 1 : 0;
             if (compaction == Compaction.Finished && revision < compacted
-                && (isDelete || model.Events.Skip(i + 1).Any(later => later.Revision <= compacted && later.KeyValue.Key == change.Key)))
+                && (isDelete || model.Events.Skip(i + 1)
+                    .Any(later => later.Revision <= compacted && later.KeyValue.Key == change.Key)))
             {
                 continue;
             }
@@ -277,7 +290,8 @@ public sealed class EtcdSnapshotTests : IDisposable
         file["auth"].Add(("authRevision"u8.ToArray(), Revision(9)[..8]));
         file["authUsers"].Add(("app"u8.ToArray(), app.ToByteArray()));
         file["authUsers"].Add(("root"u8.ToArray(), root.ToByteArray()));
-        file["authRoles"].Add(("writer"u8.ToArray(), new EtcdRole { Name = "writer", Permissions = { writes } }.ToByteArray()));
+        file["authRoles"].Add(
+            ("writer"u8.ToArray(), new EtcdRole { Name = "writer", Permissions = { writes } }.ToByteArray()));
         return file;
     }
 
@@ -317,7 +331,8 @@ public sealed class EtcdSnapshotTests : IDisposable
         }.ToByteArray());
 
     private static RangeResult Range(ReadTransaction read, long revision) =>
-        KeyspaceReader.Range(read, new RangeRequest(RangeEnd.FirstKey, RangeEnd.ToLastKey) { Revision = revision }, default);
+        KeyspaceReader.Range(
+            read, new RangeRequest(RangeEnd.FirstKey, RangeEnd.ToLastKey) { Revision = revision }, default);
 
     private static void Apply(KeyspaceStateMachine keyspace, Command command)
     {
@@ -350,10 +365,13 @@ public sealed class EtcdSnapshotTests : IDisposable
             }
         }
 
-        Assert.Equal(model.Events.Where(e => e.Revision >= compacted).Select(e => (e.Revision, e.IsDelete, e.KeyValue.Key)), events);
+        Assert.Equal(
+            model.Events.Where(e => e.Revision >= compacted).Select(e => (e.Revision, e.IsDelete, e.KeyValue.Key)),
+            events);
         Assert.Equal(
             model.Leases.Select(lease => (lease.Key, lease.Value.TimeToLive, lease.Value.Checkpointed)),
-            LeaseReader.All(read).Select(lease => (lease.Id, lease.Record.TimeToLive, lease.Record.Checkpointed)).Order());
+            LeaseReader.All(read)
+                .Select(lease => (lease.Id, lease.Record.TimeToLive, lease.Record.Checkpointed)).Order());
         Assert.Equal(KeyspaceReader.Hash(read).Value, KeyspaceReader.ComputeHash(read).Value);
         Assert.Empty(store.Check().Problems);
     }
@@ -382,7 +400,8 @@ public sealed class EtcdSnapshotTests : IDisposable
 
     private void AssertRejected(byte[] bytes, string cause)
     {
-        Assert.Contains(cause, Assert.Throws<InvalidDataException>(() => Restore(bytes)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            cause, Assert.Throws<InvalidDataException>(() => Restore(bytes)).Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(_folder.File("data")));
     }
 }

@@ -73,7 +73,8 @@ internal sealed class BoltFile
         file.Position = 0;
         bool isWhole = file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false) == head.Length;
         file.Position = 0;
-        return isWhole && (U32(head, HeaderBytes) == Magic || BinaryPrimitives.ReadUInt32BigEndian(head[HeaderBytes..]) == Magic);
+        return isWhole
+            && (U32(head, HeaderBytes) == Magic || BinaryPrimitives.ReadUInt32BigEndian(head[HeaderBytes..]) == Magic);
     }
 
     /// <summary>Visits the entries of a top-level bucket in key order. The visitor must not read this file.</summary>
@@ -99,7 +100,8 @@ internal sealed class BoltFile
         {
             if (isBucket)
             {
-                throw new InvalidDataException($"the bucket \"{bucket}\" holds another bucket, which etcd never writes");
+                throw new InvalidDataException(
+                    $"the bucket \"{bucket}\" holds another bucket, which etcd never writes");
             }
 
             visit(key, value);
@@ -197,7 +199,12 @@ internal sealed class BoltFile
                 children[i] = U64(node, HeaderBytes + (i * ElementBytes) + 8);
             }
 
-            foreach (ulong child in children.Length > 0 ? children : throw Corrupt(number, "is a branch without children"))
+            if (children.Length == 0)
+            {
+                throw Corrupt(number, "is a branch without children");
+            }
+
+            foreach (ulong child in children)
             {
                 Page(child, depth + 1);
             }
@@ -208,14 +215,16 @@ internal sealed class BoltFile
             Meta meta = file._meta;
             if (number < 2 || number >= meta.Pages)
             {
-                throw new InvalidDataException($"{tree} refers to page {number}, but data pages are 2 to {meta.Pages - 1}");
+                throw new InvalidDataException(
+                    $"{tree} refers to page {number}, but data pages are 2 to {meta.Pages - 1}");
             }
 
             ReadOnlySpan<byte> first = file.ReadPages(number, have: 0, count: 1);
             ulong pages = U32(first, 12) + 1UL;
             return U64(first, 0) != number ? throw Corrupt(number, $"has the header of page {U64(first, 0)}")
                 : pages > meta.Pages - number ? throw Corrupt(number, "reaches beyond the last page")
-                : pages > (ulong)(MaxNodeBytes / meta.PageBytes) ? throw Corrupt(number, $"is over {MaxNodeBytes >> 20} MiB")
+                : pages > (ulong)(MaxNodeBytes / meta.PageBytes)
+                    ? throw Corrupt(number, $"is over {MaxNodeBytes >> 20} MiB")
                 : file.ReadPages(number, have: 1, (int)pages);
         }
 
@@ -232,7 +241,8 @@ internal sealed class BoltFile
             ReadOnlySpan<byte> lastKey = _lastKey;
             for (int i = 0, at = HeaderBytes; i < count; i++, at += ElementBytes)
             {
-                long start = at + (long)U32(node, at + 4), keyBytes = U32(node, at + 8), valueBytes = U32(node, at + 12);
+                long start = at + (long)U32(node, at + 4);
+                long keyBytes = U32(node, at + 8), valueBytes = U32(node, at + 12);
                 if (start < end || start + keyBytes + valueBytes > node.Length)
                 {
                     throw Corrupt(number, $"has its entry {i} out of bounds");

@@ -25,7 +25,9 @@ internal sealed class EtcdAuth
     {
         if (key.SequenceEqual("authEnabled"u8))
         {
-            IsEnabled = value is [0 or 1] ? value is [1] : throw new InvalidDataException("authEnabled is neither 0 nor 1");
+            IsEnabled = value is [0 or 1]
+                ? value is [1]
+                : throw new InvalidDataException("authEnabled is neither 0 nor 1");
         }
         else if (key.SequenceEqual("authRevision"u8))
         {
@@ -35,18 +37,24 @@ internal sealed class EtcdAuth
         }
     }
 
-    public void AddUser(ReadOnlySpan<byte> key, EtcdUser user) => Users.Add((NameOf(key, user.Name, user), new StoredUser
+    public void AddUser(ReadOnlySpan<byte> key, EtcdUser user)
     {
-        PasswordHash = user.Password,
-        NoPassword = user.Options is { NoPassword: true },
-        Roles = { user.Roles },
-    }));
+        var stored = new StoredUser
+        {
+            PasswordHash = user.Password,
+            NoPassword = user.Options is { NoPassword: true },
+            Roles = { user.Roles },
+        };
+        Users.Add((NameOf(key, user.Name, user), stored));
+    }
 
-    // Field by field: fields that this version does not know must not reach the store.
-    public void AddRole(ReadOnlySpan<byte> key, EtcdRole role) => Roles.Add((NameOf(key, role.Name, role), new StoredRole
+    public void AddRole(ReadOnlySpan<byte> key, EtcdRole role)
     {
-        Permissions = { role.Permissions.Select(p => new KeyPermission { Kind = p.Kind, Key = p.Key, RangeEnd = p.RangeEnd }) },
-    }));
+        // Field by field: fields that this version does not know must not reach the store.
+        IEnumerable<KeyPermission> permissions =
+            role.Permissions.Select(p => new KeyPermission { Kind = p.Kind, Key = p.Key, RangeEnd = p.RangeEnd });
+        Roles.Add((NameOf(key, role.Name, role), new StoredRole { Permissions = { permissions } }));
+    }
 
     /// <summary>Writes all of it as the store's next entry.</summary>
     public void WriteTo(Store store)
@@ -70,7 +78,8 @@ internal sealed class EtcdAuth
     {
         _bytes += record.CalculateSize() + AuthLayout.RecordOverheadBytes;
         return _bytes > AuthLayout.MaxTotalBytes
-                ? throw new InvalidDataException($"its users and roles take more than {AuthLayout.MaxTotalBytes >> 20} MiB")
+                ? throw new InvalidDataException(
+                    $"its users and roles take more than {AuthLayout.MaxTotalBytes >> 20} MiB")
             : key.SequenceEqual(Encoding.UTF8.GetBytes(name)) ? name
             : throw new InvalidDataException("a user or role is stored under another name, or its name is not UTF-8");
     }

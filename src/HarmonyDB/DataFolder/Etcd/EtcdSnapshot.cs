@@ -8,7 +8,9 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.DataFolder;
 
-/// <summary>Converts a snapshot of etcd 3.4 to 3.6 into a store, in one pass. Members and alarms are left out.</summary>
+/// <summary>
+/// Converts a snapshot of etcd 3.4 to 3.6 into a store, in one pass. Members and alarms are left out.
+/// </summary>
 internal sealed class EtcdSnapshot
 {
     // Of the store's changed pages, and again of its committed pages that are not written yet.
@@ -41,7 +43,12 @@ internal sealed class EtcdSnapshot
     /// <param name="cancellationToken">Ends it between two records.</param>
     /// <exception cref="InvalidDataException">The file is corrupt, or holds what HarmonyDB cannot store.</exception>
     public static EtcdSnapshotDetails Import(
-        Stream file, string storePath, Disk disk, Guid storeId, Action<double>? progress, CancellationToken cancellationToken)
+        Stream file,
+        string storePath,
+        Disk disk,
+        Guid storeId,
+        Action<double>? progress,
+        CancellationToken cancellationToken)
     {
         var snapshot = new EtcdSnapshot(file, progress, cancellationToken);
         using Store store = Store.Open(storePath, new StoreOptions
@@ -77,10 +84,12 @@ internal sealed class EtcdSnapshot
             ? new HistoryKey(revision, (uint)subRevision)
             : throw new InvalidDataException($"{Hex(stored)} is stored where a revision is expected");
 
-    private static string Hex(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(bytes[..Math.Min(bytes.Length, KeyBytesShown)]);
+    private static string Hex(ReadOnlySpan<byte> bytes) =>
+        Convert.ToHexStringLower(bytes[..Math.Min(bytes.Length, KeyBytesShown)]);
 
-    private static string Text(ByteString key) =>
-        $"\"{Encoding.UTF8.GetString(key.Span[..Math.Min(key.Length, KeyBytesShown)])}{(key.Length > KeyBytesShown ? "..." : "")}\"";
+    private static string Text(ByteString key) => key.Length > KeyBytesShown
+        ? $"\"{Encoding.UTF8.GetString(key.Span[..KeyBytesShown])}...\""
+        : $"\"{key.ToStringUtf8()}\"";
 
     private void WriteTo(Store store)
     {
@@ -136,7 +145,8 @@ internal sealed class EtcdSnapshot
         if (key.Length != sizeof(long) || BinaryPrimitives.ReadInt64BigEndian(key) != lease.Id || lease.Id == 0
             || lease.TimeToLive is <= 0 or > KeyspaceLayout.LeaseSecondsMax)
         {
-            throw new InvalidDataException($"the lease {Hex(key)} has the id {lease.Id:x} and a TTL of {lease.TimeToLive} s");
+            throw new InvalidDataException(
+                $"the lease {Hex(key)} has the id {lease.Id:x} and a TTL of {lease.TimeToLive} s");
         }
 
         import.AddLease(lease.Id, lease.TimeToLive, Math.Max(0, lease.Remaining));
@@ -149,7 +159,8 @@ internal sealed class EtcdSnapshot
         HistoryKey at = ParseRevision(isDelete ? key[..^1] : key);
         if (!(at > import.Last))
         {
-            throw new InvalidDataException($"it has a second change at revision {at.Revision}, or one before the first write");
+            throw new InvalidDataException(
+                $"it has a second change at revision {at.Revision}, or one before the first write");
         }
 
         // etcdutl's --bump-revision leaves a record without a key.
@@ -164,14 +175,16 @@ internal sealed class EtcdSnapshot
         {
             throw new InvalidDataException(
                 $"the key {Text(change.Key)} at revision {at.Revision} has {change.Key.Length} bytes, and HarmonyDB "
-                + $"stores keys of 1 to {KeyspaceLayout.KeyBytesMax}. Delete it in etcd, compact, and save a new snapshot");
+                + $"stores keys of 1 to {KeyspaceLayout.KeyBytesMax}. "
+                + "Delete it in etcd, compact, and save a new snapshot");
         }
 
         if (isDelete)
         {
             if (!import.TryDelete(at, change.Key.Span))
             {
-                throw new InvalidDataException($"revision {at.Revision} deletes the key {Text(change.Key)}, which does not exist");
+                throw new InvalidDataException(
+                    $"revision {at.Revision} deletes the key {Text(change.Key)}, which does not exist");
             }
 
             return;
@@ -187,7 +200,8 @@ internal sealed class EtcdSnapshot
 
         import.Put(
             change.Key.Span,
-            new KeyRecord(change.CreateRevision, at.Revision, change.Version, change.Lease, change.Value.Span, at.SubRevision));
+            new KeyRecord(
+                change.CreateRevision, at.Revision, change.Version, change.Lease, change.Value.Span, at.SubRevision));
         if (change.Value.Length > _details.LargestValueBytes)
         {
             _details = _details with { LargestValueBytes = change.Value.Length };

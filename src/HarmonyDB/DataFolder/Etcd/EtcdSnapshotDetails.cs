@@ -6,7 +6,9 @@ public sealed record EtcdSnapshotDetails
     /// <summary>The oldest revision that can be read and watched; 0 if the history was never compacted.</summary>
     public long CompactedRevision { get; init; }
 
-    /// <summary>The number of leases. Each restarts with its last checkpointed TTL, or else with its full TTL.</summary>
+    /// <summary>
+    /// The number of leases. Each restarts with its last checkpointed TTL, or else with its full TTL.
+    /// </summary>
     public long Leases { get; init; }
 
     /// <summary>Whether authentication is enabled. It stays so, with the same passwords.</summary>
