@@ -1,16 +1,17 @@
 # Three nodes on one machine, each with a volume of its own:
 #
 #   docker compose up --build --detach
-#   docker compose exec n1 harmony status --endpoints http://n1:2379,http://n2:2379,http://n3:2379
+#   docker compose exec n1 harmony status --cluster
 #
 # From the host, a client finds them at 127.0.0.1:2379, 127.0.0.1:2389 and 127.0.0.1:2399.
 
 x-node: &node
   image: harmonydb
-  build: .
+  # n1 builds the image for all three.
+  pull_policy: never
   restart: unless-stopped
-  # A node flushes and leaves in good order when it is asked to stop.
-  stop_grace_period: 20s
+  # A node that cannot stop exits by itself after 25 s.
+  stop_grace_period: 30s
 
 x-environment: &environment
   # Every address of the container, so that both the other containers and the health check inside reach it.
@@ -22,6 +23,8 @@ x-environment: &environment
 services:
   n1:
     <<: *node
+    build: .
+    pull_policy: build
     hostname: n1
     environment:
       <<: *environment
@@ -31,6 +34,7 @@ services:
 
   n2:
     <<: *node
+    depends_on: [n1]
     hostname: n2
     environment:
       <<: *environment
@@ -40,6 +44,7 @@ services:
 
   n3:
     <<: *node
+    depends_on: [n1]
     hostname: n3
     environment:
       <<: *environment

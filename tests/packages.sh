@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Packs the libraries as they are built, checks each package's contents, and builds and runs samples/Counter outside
-# the checkout against the packages. It uses no package source but the packages that the build has restored.
+# the checkout against the packages. Then packs and installs the tool harmony. It uses no package source but the
+# packages that the build has restored.
 #
 #   dotnet build -c Release && tests/packages.sh
 set -euo pipefail
@@ -71,3 +72,10 @@ done
 echo "${#libraries[@]} packages of version $version: ${libraries[*]}"
 
 (cd "$work" && dotnet out/Counter.dll) || fail "the sample failed against the packages"
+
+dotnet pack src/HarmonyDB.Cli -c Release --no-build -o "$feed" -m:1 --nologo -v q
+(cd "$work" && dotnet tool install HarmonyDB.Cli --version "$version" --source "$feed" --tool-path tool)
+[ "$("$work/tool/harmony" --version)" = "harmony $version" ] || fail "the installed tool does not report $version"
+[ -n "$(find "$work/tool" -path '*/any/samples/unicode/UnicodeData.txt')" ] ||
+  fail "the tool is not for every platform, or lacks the demo's data"
+"$work/tool/harmony" completion bash | bash -n || fail "the tool's completion script is invalid"

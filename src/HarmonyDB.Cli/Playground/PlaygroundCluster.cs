@@ -8,6 +8,8 @@ namespace HarmonyDB.Cli.Playground;
 internal sealed class PlaygroundCluster : IAsyncDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private const string KeepLogs = "read the nodes' logs; with --dir DIR they stay, as DIR/n1/node.log and so on";
+
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(10);
 
@@ -54,7 +56,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
             {
                 if (_nodes.FirstOrDefault(node => node.Exited.IsCompleted) is { } ended)
                 {
-                    throw new CommandException(ExitCode.Failed, await DescribeEndAsync(ended), $"the whole log is {ended.Layout.LogFile}");
+                    throw new CommandException(ExitCode.Failed, await DescribeEndAsync(ended), KeepLogs);
                 }
 
                 reports = await Task.WhenAll(_nodes.Select(node => EndpointReport.AskAsync(
@@ -74,7 +76,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
             throw new CommandException(
                 ExitCode.Failed,
                 $"the nodes have no leader after {LeaderPatience.TotalSeconds:0} s ({states})",
-                $"the logs {string.Join(", ", _nodes.Select(node => node.Layout.LogFile))}",
+                KeepLogs,
                 exception);
         }
     }

@@ -1,0 +1,95 @@
+#!/usr/bin/env bash
+# Checks the deployment files, each with its own tool. Starts no container and needs no cluster.
+#
+#   deploy/check.sh [systemd|compose|helm|alerts|dashboard]...
+#
+# A part whose tool is missing is skipped. The exit code is 1 if a part failed, and 77 if all were skipped.
+set -uo pipefail
+cd "$(dirname "$0")" || exit 1
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+fail() {
+  echo "FAILED: $*"
+  exit 1
+}
+
+need() {
+  command -v "$1" >/dev/null && return
+  echo "skipped: $1 is not installed"
+  exit 77
+}
+
+# metrics_exist FILE: every metric of HarmonyDB's own that the file names is an instrument in the source.
+metrics_exist() {
+  local name
+  grep -rhoE --include='*.cs' '"harmonydb\.[a-z_.]+"' ../src | tr -d '"' | tr . _ >"$work/instruments"
+  for name in $(grep -oE 'harmonydb_[a-z_]+' "$1" | sort -u); do
+    grep -qxF "$(sed -E 's/(_seconds|_bytes)?(_total|_bucket)?$//' <<<"$name")" "$work/instruments" ||
+      fail "$1 uses $name, which no instrument provides"
+  done
+}
+
+check_systemd() {
+  need systemd-analyze
+  # It wants the program to exist, and reports unknown settings without failing.
+  sed 's|^ExecStart=[^ ]*|ExecStart=/bin/true|' systemd/harmony.service >"$work/harmony.service"
+  systemd-analyze verify "$work/harmony.service" >"$work/problems" 2>&1 || fail "$(cat "$work/problems")"
+  ! grep harmony.service "$work/problems" || fail "systemd-analyze has warnings"
+}
+
+check_compose() {
+  local compose=(docker compose)
+  if ! docker compose version >/dev/null 2>&1; then
+    need docker-compose
+    compose=(docker-compose)
+  fi
+  "${compose[@]}" -f ../docker-compose.yml config >"$work/compose" || fail "docker-compose.yml is invalid"
+  [ "$(grep -c '^ *build:' "$work/compose")" -eq 1 ] || fail "exactly one service must build the image"
+}
+
+check_helm() {
+  need helm
+  local values kind all=backup.enabled=true,podMonitor.enabled=true,tls.serverSecret=a,tls.peerSecret=b
+  for values in replicas=1,tls.enabled=false "replicas=5,$all" replicas=3; do
+    helm lint --strict --quiet helm/harmonydb --set "$values" || fail "helm lint with $values"
+  done
+  helm template db helm/harmonydb >"$work/chart" || fail "helm template"
+  for kind in StatefulSet PodDisruptionBudget Service ConfigMap Secret; do
+    grep -qx "kind: $kind" "$work/chart" || fail "the chart has no $kind"
+  done
+}
+
+check_alerts() {
+  metrics_exist prometheus/alerts.yml
+  need promtool
+  promtool check rules prometheus/alerts.yml && promtool test rules prometheus/alerts.test.yml || fail "the alert rules"
+}
+
+check_dashboard() {
+  metrics_exist grafana/dashboard.json
+  need promtool
+  need python3
+  # Its queries as recording rules, for promtool to parse.
+  python3 - >"$work/queries.yml" <<'PYTHON' || fail "the dashboard is invalid"
+import json
+panels = json.load(open("grafana/dashboard.json"))["panels"]
+queries = [target["expr"].replace("$__rate_interval", "5m") for panel in panels for target in panel["targets"]]
+rules = [{"record": f"query{i}", "expr": query} for i, query in enumerate(queries)]
+print(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))
+PYTHON
+  promtool check rules "$work/queries.yml" || fail "a query of the dashboard is invalid"
+}
+
+[ $# -gt 0 ] || set -- systemd compose helm alerts dashboard
+result=77
+for part in "$@"; do
+  declare -F "check_$part" >/dev/null || fail "there is no part $part"
+  ("check_$part")
+  case $? in
+    0) echo "$part: ok" && [ $result -eq 1 ] || result=0 ;;
+    77) ;;
+    *) result=1 ;;
+  esac
+done
+exit $result

@@ -1,0 +1,55 @@
+# promtool test rules: no alert fires for a healthy member, and each one does for a member with every problem.
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'harmonydb_cluster_members_down{job="harmony"}', values: 0x30 }
+      - { series: 'harmonydb_raft_has_leader{job="harmony"}', values: 1x30 }
+      - { series: 'up{job="harmony"}', values: 1x30 }
+      - { series: 'harmonydb_raft_leader_changes_total{job="harmony"}', values: 1x30 }
+      - { series: 'harmonydb_log_flush_duration_seconds_bucket{job="harmony",le="0.128"}', values: 0+9x30 }
+      - { series: 'harmonydb_log_flush_duration_seconds_bucket{job="harmony",le="0.512"}', values: 0+9x30 }
+      - { series: 'harmonydb_log_flush_duration_seconds_bucket{job="harmony",le="+Inf"}', values: 0+9x30 }
+      - { series: 'harmonydb_raft_proposals_committed{job="harmony"}', values: 9000x30 }
+      - { series: 'harmonydb_raft_proposals_applied{job="harmony"}', values: 8990x30 }
+      - { series: 'harmonydb_disk_full_total{job="harmony"}', values: 1x30 }
+      - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="harmony"}', values: 10x30 }
+      - { series: 'etcd_server_quota_backend_bytes{job="harmony"}', values: 100x30 }
+      - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 0x30 }
+      - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 0+60x30 }
+      - { series: 'harmonydb_backup_failures_total{job="harmony"}', values: 3x30 }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 28m, exp_samples: [] }
+
+  - interval: 1m
+    input_series:
+      - { series: 'harmonydb_cluster_members_down{job="harmony"}', values: 1x30 }
+      - { series: 'harmonydb_raft_has_leader{job="harmony"}', values: 0x30 }
+      - { series: 'up{job="harmony"}', values: 0x30 }
+      - { series: 'harmonydb_raft_leader_changes_total{job="harmony"}', values: 0+1x30 }
+      - { series: 'harmonydb_log_flush_duration_seconds_bucket{job="harmony",le="0.128"}', values: 0x30 }
+      - { series: 'harmonydb_log_flush_duration_seconds_bucket{job="harmony",le="0.512"}', values: 0+9x30 }
+      - { series: 'harmonydb_log_flush_duration_seconds_bucket{job="harmony",le="+Inf"}', values: 0+9x30 }
+      - { series: 'harmonydb_raft_proposals_committed{job="harmony"}', values: 9000x30 }
+      - { series: 'harmonydb_raft_proposals_applied{job="harmony"}', values: 10x30 }
+      - { series: 'harmonydb_disk_full_total{job="harmony"}', values: _x25 1x4 }
+      - { series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="harmony"}', values: 90x30 }
+      - { series: 'etcd_server_quota_backend_bytes{job="harmony"}', values: 100x30 }
+      - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 1x30 }
+      - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 7200+60x30 }
+      - { series: 'harmonydb_backup_failures_total{job="harmony"}', values: 0+1x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 28m
+        exp_samples:
+          - { labels: '{alertname="HarmonyDBMemberDown"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBNoLeader"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBClusterUnreachable"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBFrequentLeaderChanges"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBSlowFlushes"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBApplyBacklog"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBDiskFull"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBQuotaNearlyReached"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBFilesQuarantined"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBBackupTooOld"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBBackupsFailing"}', value: 1 }

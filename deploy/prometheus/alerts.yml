@@ -1,0 +1,92 @@
+# Alert rules for Prometheus. They take each job for one cluster, and expect "harmony" in the job's name.
+# HarmonyDBBackupTooOld assumes the default harmony.backup.interval of 1h.
+groups:
+  - name: harmonydb
+    rules:
+      - alert: HarmonyDBMemberDown
+        expr: max by (job) (harmonydb_cluster_members_down) > 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader of {{ $labels.job }} has lost {{ $value }} of its members."
+          description: harmony status --cluster names them.
+
+      - alert: HarmonyDBNoLeader
+        expr: harmonydb_raft_has_leader == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader."
+          description: It serves no writes. Check the other members and the network.
+
+      - alert: HarmonyDBClusterUnreachable
+        expr: max by (job) (up{job=~".*harmony.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No member of {{ $labels.job }} can be scraped."
+          description: Check that the nodes are running.
+
+      - alert: HarmonyDBFrequentLeaderChanges
+        expr: max by (job) (increase(harmonydb_raft_leader_changes_total[15m])) > 4
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader of {{ $labels.job }} changes often."
+          description: Look for a slow disk, a slow network or a lack of CPU.
+
+      - alert: HarmonyDBSlowFlushes
+        expr: histogram_quantile(0.99, rate(harmonydb_log_flush_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Log flushes on {{ $labels.instance }} take over 250 ms at p99."
+          description: Check what else uses the disk.
+
+      - alert: HarmonyDBApplyBacklog
+        expr: harmonydb_raft_proposals_committed - harmonydb_raft_proposals_applied > 2500
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is slow to apply committed entries."
+          description: At harmony.raft.max-unapplied-entries a leader rejects writes.
+
+      - alert: HarmonyDBDiskFull
+        expr: |
+          increase(harmonydb_disk_full_total[10m]) > 0
+          or (harmonydb_disk_full_total > 0 unless harmonydb_disk_full_total offset 10m)
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} was found full."
+          description: Free space; harmony alarm list shows whether it still is.
+
+      - alert: HarmonyDBQuotaNearlyReached
+        expr: etcd_mvcc_db_total_size_in_use_in_bytes / etcd_server_quota_backend_bytes > 0.85
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses over 85 % of its quota."
+          description: Compact, delete keys, or raise harmony.store.quota-bytes.
+
+      - alert: HarmonyDBFilesQuarantined
+        expr: harmonydb_damage_quarantined_total > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has quarantined corrupt files since it started."
+          description: Check its disk and memory; see docs/recovery.md.
+
+      - alert: HarmonyDBBackupTooOld
+        expr: min by (job) (harmonydb_backup_age_seconds) > 2 * 3600
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No member of {{ $labels.job }} has a backup from the last two hours."
+          description: The log says why backups fail.
+
+      - alert: HarmonyDBBackupsFailing
+        expr: increase(harmonydb_backup_failures_total[10m]) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Backups on {{ $labels.instance }} keep failing."
+          description: Its log says why.
