@@ -20,7 +20,13 @@ internal static partial class RemotingMessages
         string text = logEvent.Message?.ToString() ?? "";
         if (NotConnected().Match(text) is { Success: true } failed)
         {
-            return Warn($"Cannot connect to the peer at {failed.Groups["peer"]}: {Reason(failed)}. Retrying.");
+            // "Association failed" only wraps the cause, which one of the two messages for each attempt adds.
+            string reason = Reason(CausedBy().Match(text) is { Success: true } cause ? cause : failed);
+            reason = text.Contains("System.Net.Dns", StringComparison.Ordinal) ? $"its name does not resolve ({reason})" : reason;
+            return reason.StartsWith("Association failed", StringComparison.Ordinal)
+                && text.StartsWith("AssociationError", StringComparison.Ordinal)
+                ? null
+                : Warn($"Cannot connect to the peer at {failed.Groups["peer"]}: {reason}. Retrying.");
         }
 
         if (Lost().Match(text) is { Success: true } lost)
@@ -36,8 +42,10 @@ internal static partial class RemotingMessages
                 logEvent.LogSource);
         }
 
-        // Each of these comes with a "Lost the connection".
-        bool isEcho = text == "Disassociated" || text.StartsWith("Removing receive buffers", StringComparison.Ordinal);
+        // Each of these comes with one of the first two above.
+        bool isEcho = text == "Disassociated"
+            || text.StartsWith("Removing receive buffers", StringComparison.Ordinal)
+            || text.StartsWith("No response from remote for outbound association", StringComparison.Ordinal);
         return isEcho ? null : logEvent;
 
         Warning Warn(string message, string source = Source) => new(source, logEvent.LogClass, message);
@@ -60,7 +68,10 @@ internal static partial class RemotingMessages
         RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
     private static partial Regex Lost();
 
+    [GeneratedRegex(@"\] Caused by: \[(?<reason>[^\r\n]*?)\]?\r?$", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
+    private static partial Regex CausedBy();
+
     // The type of an exception, and the peer's address once more.
-    [GeneratedRegex(@"^[\w.]+Exception: | (ssl\.)?tcp://\S+$", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(@"^[\w.]+Exception( \([^)]*\))?: | (ssl\.)?tcp://\S+$", RegexOptions.ExplicitCapture)]
     private static partial Regex Noise();
 }

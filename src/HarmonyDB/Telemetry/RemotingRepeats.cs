@@ -15,6 +15,7 @@ internal sealed partial class RemotingRepeats
     /// <summary>Whether a log source is a part of Akka.Remote.</summary>
     public static bool IsFromRemoting(string source) => IsTransport(source)
         || source.StartsWith("remoting", StringComparison.Ordinal)
+        || source.Contains("/system/transports/", StringComparison.Ordinal)
         || source.Contains("/system/endpointManager/", StringComparison.Ordinal);
 
     /// <summary>Whether a line is to be written.</summary>

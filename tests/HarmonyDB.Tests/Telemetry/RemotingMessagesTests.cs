@@ -18,6 +18,10 @@ public sealed class RemotingMessagesTests
         "Association with remote system akka.ssl.tcp://harmony@n3:4053 has failed; address is now gated for 1000 ms. "
         + "Reason is: [Akka.Remote.EndpointDisassociatedException: Disassociated\n   at Akka.Remote]",
         "Lost the connection to the peer at n3:4053: the peer closed it, or stopped responding. Reconnecting.")]
+    [InlineData(
+        "Tried to associate with unreachable remote address [akka.tcp://harmony@n3:4053]. Address is now gated for 1000 ms. "
+        + "Reason: [Association failed with akka.tcp://harmony@n3:4053] Caused by: [System.TimeoutException: No response.\n at X]",
+        "Cannot connect to the peer at n3:4053: No response. Retrying.")]
     [InlineData("Disassociated", null)]
     [InlineData("Remoting started", "Remoting started")]
     public void RemotingsMessage_IsRestated_AndTheSameFromElsewhereIsNot(string text, string? expected)

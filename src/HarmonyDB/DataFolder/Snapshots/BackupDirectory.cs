@@ -39,6 +39,11 @@ internal sealed class BackupDirectory(string directory, string node, ulong clust
         {
             disk.CreateDirectory(scratch);
             using IDiskFile file = disk.Open(temporary, DiskFileMode.CreateNew);
+            if (!OperatingSystem.IsWindows())
+            {
+                File.SetUnixFileMode(temporary, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+            }
+
             long offset = 0;
             await foreach (SnapshotPart part in parts.WithCancellation(cancellationToken).ConfigureAwait(false))
             {
