@@ -48,7 +48,7 @@ internal sealed class Application(ActorSystem system, IHarmonyDb database)
             ? Task.WhenAny(application.CompeteAsync(KeptLease), application.CompeteAsync(ContestedLease)).Unwrap()
             : application.WriteAsync();
         await await Task.WhenAny(work, host.WaitForShutdownAsync());
-        return 0;
+        return Environment.ExitCode;
     }
 
     private static AkkaConfigurationBuilder Configure(AkkaConfigurationBuilder akka, NodeSettings settings)

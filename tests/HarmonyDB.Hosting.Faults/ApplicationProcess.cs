@@ -20,6 +20,8 @@ internal sealed class ApplicationProcess(
 
     public bool IsRunning => _process is { HasExited: false };
 
+    public int ExitCode => _process!.ExitCode;
+
     /// <summary>The latest status of this incarnation; null before the first.</summary>
     public StatusReport? Status => _status;
 

@@ -20,9 +20,9 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
 
     private static long Now => Stopwatch.GetTimestamp();
 
-    public static async Task<int> RunAsync(int rounds, int nodes, int seed)
+    public static async Task<int> RunAsync(int rounds, int splits, int nodes, int seed)
     {
-        Console.WriteLine($"leases: {rounds} rounds, {nodes} nodes of an Akka.Cluster in network namespaces, seed {seed}");
+        Console.WriteLine($"leases: {rounds} + {splits} rounds, {nodes} nodes of an Akka.Cluster in network namespaces, seed {seed}");
         if (NetworkNamespaces.Obstacle() is { } obstacle)
         {
             return Skip.Because($"leases needs network namespaces: {obstacle}");
@@ -32,7 +32,7 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
         using (var network = NetworkNamespaces.Create(nodes))
         using (var cluster = new ApplicationCluster(network, Settings, ledger.Add))
         {
-            await new LeasesRun(network, cluster, ledger, new Random(seed)).RunAsync(rounds);
+            await new LeasesRun(network, cluster, ledger, new Random(seed)).RunAsync(rounds, splits);
         }
 
         var figures = new Figures();
@@ -45,19 +45,25 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
             throw new InvalidOperationException(string.Join('\n', problems));
         }
 
+        ledger.Forge(KeptLease);
+        if (ledger.Problems() is [])
+        {
+            throw new InvalidOperationException("The ledger accepted a forged second holder.");
+        }
+
         Console.WriteLine("ok: never two holders, never two singletons");
         return 0;
     }
 
-    private async Task RunAsync(int rounds)
+    private async Task RunAsync(int rounds, int splits)
     {
         long began = Now;
-        for (int round = 1; round <= rounds + (rounds >= 4 ? 1 : 0); round++)
+        for (int round = 1; round <= rounds + splits; round++)
         {
             await cluster.CompleteAsync(node => ledger.EndSingleton(node, Now));
             (ApplicationProcess singleton, ApplicationProcess holder) = await HoldersAsync(cluster.Nodes);
 
-            // The partition comes last in a run of three rounds or fewer, which then needs no restart after it.
+            // Counted from the end: a run that ends with a partition saves the restart after it.
             string outcome = await (round > rounds ? SplitAllAsync() : ((rounds - round) % 3) switch
             {
                 0 => PartitionAsync(singleton, holder),
@@ -131,7 +137,15 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
     {
         network.Partition([.. Enumerable.Range(0, cluster.Nodes.Count).GroupBy(i => i % 3).Select(side => side.ToArray())]);
         await cluster.UntilAsync("all nodes have ended", () => cluster.Nodes.All(node => !node.IsRunning));
-        return "no side had a quorum, and all nodes ended";
+        if (cluster.Nodes.FirstOrDefault(node => node.HoldsData && node.ExitCode == 0) is { } member)
+        {
+            throw cluster.Failure($"{member} ended with exit code 0, so a supervisor might not restart it.");
+        }
+
+        network.Heal();
+        await cluster.CompleteAsync();
+        await HoldersAsync(cluster.Nodes);
+        return "no side had a quorum, and all nodes ended; restarted, they have the singleton and the leases";
     }
 
     private Task AnotherHolderAsync(ApplicationProcess former) => cluster.UntilAsync(

@@ -66,6 +66,9 @@ internal sealed class Ledger
 
     public int AcquisitionsOf(string lease) => Of(lease).Length;
 
+    /// <summary>Adds a holder with a token below all others, which has the lease until now.</summary>
+    public void Forge(string lease) => Add(Of(lease)[0].Node, new HeldReport(lease, 0, Stopwatch.GetTimestamp(), 0));
+
     /// <summary>Every tenure that had not ended when the one with the next token began.</summary>
     public IReadOnlyList<string> Problems()
     {

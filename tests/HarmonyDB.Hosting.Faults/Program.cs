@@ -6,7 +6,7 @@ const string Usage = """
 
       leases        partitions, pauses and kills in an Akka.Cluster: never two holders of a lease, never two singletons,
                     and exactly one side survives (needs root and iproute2)
-                    --rounds N (9)  --nodes N (5), of which 3 hold data  --seed N (random)
+                    --rounds N (9)  --splits N (1) more that leave no quorum  --nodes N (5), 3 with data  --seed N (random)
       blocked-pool  tasks block the leader's thread pool for 3 s; there must be no election
                     --rounds N (10)  --tasks N (64)  --min-pool-threads N|off (the default setting)
     """;
@@ -18,11 +18,12 @@ try
         return await Application.RunAsync(settings);
     }
 
-    var arguments = new Arguments(args, "--rounds", "--nodes", "--seed", "--tasks", "--min-pool-threads");
+    var arguments = new Arguments(args, "--rounds", "--splits", "--nodes", "--seed", "--tasks", "--min-pool-threads");
     return arguments.Verb switch
     {
         "leases" => await LeasesRun.RunAsync(
-            arguments.Number("--rounds", 9, 1, 1_000),
+            arguments.Number("--rounds", 9, 0, 1_000),
+            arguments.Number("--splits", 1, 0, 1_000),
             arguments.Number("--nodes", 5, 3, NetworkNamespaces.NodesMaximum),
             arguments.Number("--seed", Random.Shared.Next(), 0, int.MaxValue)),
         "blocked-pool" => await BlockedPoolRun.RunAsync(

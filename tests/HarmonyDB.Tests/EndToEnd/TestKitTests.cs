@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.TestKit;
 using Akka.TestKit.TestActors;
 using Akka.TestKit.Xunit2;
 using HarmonyDB.Client;
@@ -26,6 +27,7 @@ public sealed class TestKitTests() : TestKit(TestSettings.ForActors)
         TestNode old = await cluster.LeaderAsync();
         IHarmonyDb client = cluster["c1"].Database;
         ActorSelection echo = cluster["c1"].System.ActorSelection($"{old.Address}/user/echo");
+        TestProbe probe = CreateTestProbe(cluster["c1"].System);
         await client.PutAsync(Key, Bytes("before"));
         await cluster.ConvergeAsync();
 
@@ -34,7 +36,8 @@ public sealed class TestKitTests() : TestKit(TestSettings.ForActors)
         Assert.NotSame(old, await cluster.LeaderAsync());
         await client.PutAsync(Key, Bytes("during"));
         Assert.Equal("before", Text((await old.Database.GetAsync(Key, ReadConsistency.Serializable))!.Value));
-        await Assert.ThrowsAsync<AskTimeoutException>(() => echo.Ask("lost", TimeSpan.FromMilliseconds(200)));
+        echo.Tell("lost", probe);
+        await probe.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(200));
 
         cluster.Heal();
 
