@@ -10,7 +10,8 @@ using HarmonyDB.Persistence;
 namespace HarmonyDB.Samples.Accounts;
 
 /// <summary>
-/// A cluster singleton that adds up the deposits under the keys <c>balances/ACCOUNT</c>. One transaction stores a balance
+/// A cluster singleton that adds up the deposits under the keys <c>balances/ACCOUNT</c>. One transaction stores a
+/// balance
 /// and the offset, so each event counts once, even if a node is killed or two singletons overlap.
 /// </summary>
 public sealed class BalanceProjection : ReceiveActor
@@ -31,7 +32,8 @@ public sealed class BalanceProjection : ReceiveActor
     /// <inheritdoc/>
     protected override void PreStart()
     {
-        HarmonyReadJournal queries = PersistenceQuery.Get(Context.System).ReadJournalFor<HarmonyReadJournal>(HarmonyReadJournal.Identifier);
+        HarmonyReadJournal queries = PersistenceQuery.Get(Context.System)
+            .ReadJournalFor<HarmonyReadJournal>(HarmonyReadJournal.Identifier);
 
         // After any failure it starts again from the stored offset. It stops with this actor.
         RestartSource.WithBackoff(
@@ -54,7 +56,8 @@ public sealed class BalanceProjection : ReceiveActor
             (long balance, _) = await ReadAsync(_database, KeyOf(deposited.Account));
             TxnResult result = await _database.TxnAsync(new TxnRequest
             {
-                Compares = [TxnCompare.ModRevision(Encoding.UTF8.GetBytes(OffsetKey), TxnCompareResult.Equal, revision)],
+                Compares =
+                    [TxnCompare.ModRevision(Encoding.UTF8.GetBytes(OffsetKey), TxnCompareResult.Equal, revision)],
                 Success = [Put(KeyOf(deposited.Account), balance + deposited.Amount), Put(OffsetKey, position)],
             });
             if (result.Succeeded)

@@ -62,7 +62,8 @@ internal sealed class Demo : IDisposable
             isRight &= balance == expected[account] && projected == expected[account];
         }
 
-        Console.WriteLine(isRight ? "Each deposit is in its account and in the projection once." : "FAILED: the balances differ.");
+        Console.WriteLine(
+            isRight ? "Each deposit is in its account and in the projection once." : "FAILED: the balances differ.");
         return isRight;
     }
 

@@ -12,7 +12,9 @@ using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Samples.Accounts;
 
-/// <summary>One process of the application. It takes a request from each line of its input, and prints the response.</summary>
+/// <summary>
+/// One process of the application. It takes a request from each line of its input, and prints the response.
+/// </summary>
 internal static class Node
 {
     // Shorter than the defaults, so that the demo does not wait long for the killed node's shards.
@@ -47,7 +49,8 @@ internal static class Node
             .WithShardRegion<Account>(
                 "accounts",
                 id => Props.Create(() => new Account(id)),
-                HashCodeMessageExtractor.Create(10, message => (message as Deposit)?.Account ?? (message as GetBalance)?.Account),
+                HashCodeMessageExtractor.Create(
+                    10, message => (message as Deposit)?.Account ?? (message as GetBalance)?.Account),
                 new ShardOptions())
             .WithSingleton<BalanceProjection>("balances", Props.Create<BalanceProjection>(), createProxyToo: false));
 
@@ -64,7 +67,8 @@ internal static class Node
                     ["deposit", var id, var number, var amount] =>
                         $"{await accounts.Ask<long>(new Deposit(id, Parse(number), Parse(amount)), Timeout)}",
                     ["balance", var id] => $"{await accounts.Ask<long>(new GetBalance(id), Timeout)}",
-                    ["projected", var id] => $"{(await BalanceProjection.ReadAsync(database, BalanceProjection.KeyOf(id))).Value}",
+                    ["projected", var id] =>
+                        $"{(await BalanceProjection.ReadAsync(database, BalanceProjection.KeyOf(id))).Value}",
                     _ => "usage: deposit ACCOUNT NUMBER AMOUNT | balance ACCOUNT | projected ACCOUNT",
                 });
             }

@@ -90,6 +90,7 @@ public sealed class ImportFormatTests
     [InlineData("{\"key\":\"p\",\"value\":\"1\"}\n", "--header", "the input is JSON")]
     [InlineData("PK\u0003\u0004", "", "a workbook")]
     [InlineData("harmony-dump 1\n", "", "harmony store load")]
+    [InlineData("{\"type\":\"journal\",\"format\":1}\n", "", "harmony journal import")]
     public async Task AmbiguousInput_IsRejectedBeforeTheFirstWrite(string input, string options, string cause)
     {
         CommandRun run = await ImportAsync(input, options);

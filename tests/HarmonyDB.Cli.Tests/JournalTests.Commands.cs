@@ -21,7 +21,8 @@ public sealed partial class JournalTests
     {
         IEventStreams source = cluster.Database.Streams("source");
         await FillAsync(source);
-        await source.AppendAsync(new("many", [.. Enumerable.Range(1, 3000).Select(i => new StreamEvent(i, Bytes(i % 9)))]));
+        await source.AppendAsync(
+            new("many", [.. Enumerable.Range(1, 3000).Select(i => new StreamEvent(i, Bytes(i % 9)))]));
         await source.AppendAsync(new("purged", [new(1, default)]));
         await source.PurgeAsync("purged");
         string file = Path.Combine(cluster.Root.FullName, "source.jsonl.gz");
@@ -38,14 +39,16 @@ public sealed partial class JournalTests
         for (int run = 0; run < 2; run++)
         {
             CommandRun import = await cluster.RunAsync("journal", "import", file, "--journal", "target");
-            Assert.StartsWith("3,056 events, 7 ids and 3 snapshots imported; the journal had", import.Output, StringComparison.Ordinal);
+            Assert.StartsWith("3,056 events, 7 ids and 3 snapshots imported; the journal had", import.Output,
+                StringComparison.Ordinal);
             Assert.Equal(await DescribeAsync(source), await DescribeAsync(cluster.Database.Streams("target")));
         }
 
         await cluster.Database.Streams("used").AppendAsync(new("s0", [new(1, default)]));
         CommandRun other = await cluster.RunAsync("journal", "import", file, "--journal", "used");
         Assert.Contains("other events", other.Error, StringComparison.Ordinal);
-        Assert.Equal((ExitCode.Failed, 1), (other.ExitCode, (await cluster.Database.Streams("used").StatisticsAsync()).Events));
+        Assert.Equal(
+            (ExitCode.Failed, 1), (other.ExitCode, (await cluster.Database.Streams("used").StatisticsAsync()).Events));
     }
 
     [Fact]
@@ -59,7 +62,8 @@ public sealed partial class JournalTests
 
         Assert.Equal(1, (await exporter.RunAsync(_ => { }, CancellationToken.None)).Events);
         Assert.True(exporter.HasChanged);
-        Assert.Contains("\"highest_sequence_number\":\"0\"", Encoding.UTF8.GetString(output.ToArray()), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"highest_sequence_number\":\"0\"", Encoding.UTF8.GetString(output.ToArray()), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -83,7 +87,8 @@ public sealed partial class JournalTests
         CommandRun run = await cluster.RunAsync("journal", "import", file, "--journal", "bad");
 
         Assert.Contains(error, run.Error, StringComparison.Ordinal);
-        Assert.Equal((ExitCode.Usage, 0), (run.ExitCode, (await cluster.Database.Streams("bad").StatisticsAsync()).Position));
+        Assert.Equal(
+            (ExitCode.Usage, 0), (run.ExitCode, (await cluster.Database.Streams("bad").StatisticsAsync()).Position));
     }
 
     [Fact]
@@ -93,10 +98,12 @@ public sealed partial class JournalTests
         byte[] marker = "an event to find in the file"u8.ToArray();
         await FillAsync(streams);
         await streams.AppendAsync(new("marked", [new(1, marker)]));
-        (string file, string data) = (Path.Combine(cluster.Root.FullName, "backup"), Path.Combine(cluster.Root.FullName, "restored"));
+        (string file, string data) =
+            (Path.Combine(cluster.Root.FullName, "backup"), Path.Combine(cluster.Root.FullName, "restored"));
         string address = $"127.0.0.1:{FreePorts.Take(1)[0]}";
         Assert.Equal(0, (await cluster.RunAsync("snapshot", "save", file)).ExitCode);
-        Assert.Equal(0, (await cluster.RunAsync("snapshot", "restore", file, "--data-dir", data, "--name", "r", "--raft-address", address)).ExitCode);
+        Assert.Equal(0, (await cluster.RunAsync(
+            "snapshot", "restore", file, "--data-dir", data, "--name", "r", "--raft-address", address)).ExitCode);
 
         string store = Path.Combine(data, "store.hdb");
         CommandRun check = await cluster.RunAsync("store", "check", store);
@@ -116,7 +123,8 @@ public sealed partial class JournalTests
               log.segment-bytes = 16MiB
             }
             """));
-        Assert.Equal(await DescribeAsync(streams), await DescribeAsync(node.Database.WithTimeout(RealCluster.Timeout).Streams("backup")));
+        Assert.Equal(await DescribeAsync(streams),
+            await DescribeAsync(node.Database.WithTimeout(RealCluster.Timeout).Streams("backup")));
     }
 
     [Fact]
@@ -129,16 +137,19 @@ public sealed partial class JournalTests
         await streams.AppendAsync(new("raw", [new(1, "x"u8.ToArray()), new(2, "y\n"u8.ToArray())]));
 
         Assert.Equal("account-1\t1\t0\nraw\t2\t0\n", (await cluster.RunAsync("journal", "ids")).Output);
-        Assert.Equal("raw\t2\t0\n", (await cluster.RunAsync("journal", "ids", "--prefix", "r", "--limit", "1", "--follow")).Output);
+        Assert.Equal("raw\t2\t0\n",
+            (await cluster.RunAsync("journal", "ids", "--prefix", "r", "--limit", "1", "--follow")).Output);
         Assert.Equal(
             "1\taccount-1\t1\t2024-05-06T07:08:09.000Z\tt,u\tOpened\t{}\n",
             (await cluster.RunAsync("journal", "events", "--tag", "u")).Output);
-        Assert.Equal("3\traw\t2\t0\t\t\t\"y\\n\"\n", (await cluster.RunAsync("journal", "events", "raw", "--last", "1")).Output);
+        Assert.Equal(
+            "3\traw\t2\t0\t\t\t\"y\\n\"\n", (await cluster.RunAsync("journal", "events", "raw", "--last", "1")).Output);
         Assert.EndsWith(
             "\"payload\":\"e30=\"}\n",
             (await cluster.RunAsync("journal", "events", "--through", "1", "-w", "json")).Output,
             StringComparison.Ordinal);
-        Assert.Contains("\"events\":\"3\"", (await cluster.RunAsync("journal", "stats", "-w", "json")).Output, StringComparison.Ordinal);
+        Assert.Contains("\"events\":\"3\"", (await cluster.RunAsync("journal", "stats", "-w", "json")).Output,
+            StringComparison.Ordinal);
         Assert.Equal(ExitCode.NotFound, (await cluster.RunAsync("journal", "events", "nobody")).ExitCode);
         Assert.Equal(ExitCode.Usage, (await cluster.RunAsync("journal", "events", "raw", "--tag", "t")).ExitCode);
     }

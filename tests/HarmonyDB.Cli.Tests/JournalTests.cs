@@ -32,7 +32,8 @@ public sealed partial class JournalTests(RealCluster cluster) : IClassFixture<Re
         EventQuery[] queries =
         [
             new() { Tag = "even", Last = 3 }, new() { Stream = "s1", After = 4, Through = 9 }, new() { Last = 0 },
-            new() { After = 7, Limit = 2 }, new() { Stream = "none", Last = 2 }, new() { Last = 5, Through = 30, Limit = 2 },
+            new() { After = 7, Limit = 2 }, new() { Stream = "none", Last = 2 },
+            new() { Last = 5, Through = 30, Limit = 2 },
         ];
         foreach (EventQuery query in queries)
         {
@@ -55,7 +56,8 @@ public sealed partial class JournalTests(RealCluster cluster) : IClassFixture<Re
         await Assert.ThrowsAsync<InvalidRequestException>(() => remote.AppendAsync(new("a", descending)));
         await Assert.ThrowsAsync<InvalidRequestException>(() => remote.AppendAsync(new("\ud800", [new(1, default)])));
         await Assert.ThrowsAsync<InvalidRequestException>(() => remote.SaveSnapshotAsync("a", new(-1, 0, default)));
-        await Assert.ThrowsAsync<InvalidRequestException>(() => remote.ImportAsync(new(0, []) { LastPosition = long.MaxValue }));
+        await Assert.ThrowsAsync<InvalidRequestException>(
+            () => remote.ImportAsync(new(0, []) { LastPosition = long.MaxValue }));
         await Assert.ThrowsAsync<InvalidRequestException>(() => EventsAsync(remote, new() { Tag = "" }));
         await Assert.ThrowsAsync<InvalidRequestException>(() => _client.Streams(new string('j', 65)).StatisticsAsync());
         Assert.Equal(0, (await remote.StatisticsAsync()).Streams);
@@ -68,7 +70,8 @@ public sealed partial class JournalTests(RealCluster cluster) : IClassFixture<Re
         IEventStreams local = cluster.Database.Streams("live");
         await local.AppendAsync(new("a", [new(1, default), new(2, default)]));
         await using IAsyncEnumerator<StoredEvent> events = _client.Streams("live")
-            .ReadAsync(new() { Last = 1, Limit = 4, Follow = true }, deadline.Token).SelectMany(page => page).GetAsyncEnumerator();
+            .ReadAsync(new() { Last = 1, Limit = 4, Follow = true }, deadline.Token).SelectMany(page => page)
+            .GetAsyncEnumerator();
         Assert.True(await events.MoveNextAsync());
         List<long> seen = [events.Current.SequenceNumber];
 
@@ -95,10 +98,12 @@ public sealed partial class JournalTests(RealCluster cluster) : IClassFixture<Re
         await cluster.Database.Streams("json").AppendAsync(new("a", [new(1, "hi"u8.ToArray()) { Tags = ["t"] }]));
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         using var body = new StringContent(("{'journal':'json'" + fields + "}").Replace('\'', '"'));
-        using HttpResponseMessage response = await http.PostAsync($"http://{cluster.Endpoint(0)}/v3/journal/{route}", body);
+        using HttpResponseMessage response = await http.PostAsync(
+            $"http://{cluster.Endpoint(0)}/v3/journal/{route}", body);
 
         Assert.Equal(status, response.StatusCode);
-        Assert.Contains(expected.Replace('\'', '"'), await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains(
+            expected.Replace('\'', '"'), await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     private static byte[] Bytes(int count)
@@ -116,7 +121,8 @@ public sealed partial class JournalTests(RealCluster cluster) : IClassFixture<Re
             for (int stream = 0; stream < 3; stream++)
             {
                 StreamEvent odd = new(sequence, Bytes(sequence - 1)) { Timestamp = long.MaxValue - sequence };
-                StreamEvent even = new(sequence + 1, Encoding.UTF8.GetBytes($"e{sequence + 1}")) { Tags = ["even", "ü\n"] };
+                StreamEvent even = new(
+                    sequence + 1, Encoding.UTF8.GetBytes($"e{sequence + 1}")) { Tags = ["even", "ü\n"] };
                 await streams.AppendAsync(new($"s{stream}", [odd, even]));
             }
         }
@@ -136,12 +142,14 @@ public sealed partial class JournalTests(RealCluster cluster) : IClassFixture<Re
 
     private static async Task<List<string>> EventsAsync(IEventStreams streams, EventQuery query) =>
         await streams.ReadAsync(query).SelectMany(page => page)
-            .Select(e => $"{e.Stream}@{e.Position} {e.SequenceNumber} {e.Timestamp} {string.Join(',', e.Tags)} {Hash(e.Data)}")
+            .Select(e =>
+                $"{e.Stream}@{e.Position} {e.SequenceNumber} {e.Timestamp} {string.Join(',', e.Tags)} {Hash(e.Data)}")
             .ToListAsync();
 
     private static async Task<List<string>> DescribeAsync(IEventStreams streams)
     {
-        List<string> lines = [.. await EventsAsync(streams, new()), .. await EventsAsync(streams, new() { Tag = "even" })];
+        List<string> lines =
+            [.. await EventsAsync(streams, new()), .. await EventsAsync(streams, new() { Tag = "even" })];
         lines.Add($"position {(await streams.StatisticsAsync()).Position}");
         await foreach (StreamInfo stream in streams.ListAsync().OrderBy(s => s.Name, StringComparer.Ordinal))
         {

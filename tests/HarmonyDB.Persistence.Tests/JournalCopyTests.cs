@@ -23,7 +23,8 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
     private readonly Plugins _source = fixture.Plugins;
     private readonly Plugins _target = Plugins.Add(fixture.Plugins.System);
 
-    private SqlReadJournal Sql => PersistenceQuery.Get(_source.System).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
+    private SqlReadJournal Sql =>
+        PersistenceQuery.Get(_source.System).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
 
     private JournalCopyOptions Options => new(Sql, _source.JournalId)
     {
@@ -40,7 +41,8 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
     {
         var copy = new JournalCopy(_source.System, Options with { KeepOffsets = keepsOffsets });
         using var interrupt = new CancellationTokenSource();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => copy.RunAsync(_ => interrupt.Cancel(), interrupt.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => copy.RunAsync(_ => interrupt.Cancel(), interrupt.Token));
         Assert.Equal(500, (await _target.Streams.StatisticsAsync()).Events);
 
         JournalCopyProgress totals = await copy.RunAsync();
@@ -55,7 +57,8 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         Offset saved = original[300].Offset;
         Assert.Equal(
             original.Skip(301).Where(e => e.Tags.Contains("even")).Select(Text),
-            (await _target.AllAsync(_target.Queries.CurrentEventsByTag("even", await copy.MapOffsetAsync(saved)))).Select(Text));
+            (await _target.AllAsync(_target.Queries.CurrentEventsByTag("even", await copy.MapOffsetAsync(saved))))
+                .Select(Text));
         Assert.Equal(totals with { Events = 0, Snapshots = 0 }, await copy.RunAsync());
     }
 
@@ -73,11 +76,13 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
     [Fact]
     public async Task Copy_WhoseQueryMissesEvents_NeverHidesThem()
     {
-        var skipping = new JournalCopy(_source.System, Options with { Queries = new ByIdOnly(Sql, e => e.SequenceNr != 7) });
+        var skipping = new JournalCopy(
+            _source.System, Options with { Queries = new ByIdOnly(Sql, e => e.SequenceNr != 7) });
         Exception failure = await Assert.ThrowsAsync<InvalidOperationException>(() => skipping.RunAsync());
         Assert.Contains("skipped event 7", failure.Message, StringComparison.Ordinal);
 
-        var early = new JournalCopy(_source.System, Options with { Queries = new ByIdOnly(Sql, e => e.SequenceNr <= 150) });
+        var early = new JournalCopy(
+            _source.System, Options with { Queries = new ByIdOnly(Sql, e => e.SequenceNr <= 150) });
         Assert.Equal(3, (await early.RunAsync()).IdsBehind);
         Assert.Equal(150, (await _target.Streams.GetAsync("a")).HighestSequenceNumber);
     }
@@ -101,7 +106,8 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         byte[] data = new StoredPayload(4, "", "payload"u8.ToArray(), "v2", Plugins.Writer).Encode();
         await source.Streams.AppendAsync(new("a", [new(1, data) { Timestamp = Saved.Ticks }]));
 
-        await new JournalCopy(_source.System, new(source.Queries, source.JournalId) { TargetJournalPluginId = _target.JournalId }).RunAsync();
+        await new JournalCopy(_source.System,
+            new(source.Queries, source.JournalId) { TargetJournalPluginId = _target.JournalId }).RunAsync();
 
         StoredEvent copied = Assert.Single(await _target.Streams.ReadAsync(new()).SingleAsync());
         Assert.Equal(data, copied.Data.ToArray());
@@ -111,7 +117,8 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
     public void Copy_FromAJournalWithEventAdapters_IsRejected()
     {
         string adapted = Plugins.Add(_source.System, WordsAdapter.Settings).JournalId;
-        Assert.Throws<ConfigurationException>(() => new JournalCopy(_source.System, Options with { JournalPluginId = adapted }));
+        Assert.Throws<ConfigurationException>(
+            () => new JournalCopy(_source.System, Options with { JournalPluginId = adapted }));
     }
 
     private static string Text(EventEnvelope e) =>
@@ -140,7 +147,9 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         Assert.DoesNotContain("emptied", await _source.AllAsync(Sql.CurrentPersistenceIds()));
     }
 
-    /// <summary>A node with both plugins. The SQL journal has 606 events, gaps in its offsets, and three snapshots.</summary>
+    /// <summary>
+    /// A node with both plugins. The SQL journal has 606 events, gaps in its offsets, and three snapshots.
+    /// </summary>
     [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
     public sealed class SqlSource : IAsyncLifetime
     {
@@ -196,7 +205,8 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
     {
         public Source<string, NotUsed> CurrentPersistenceIds() => sql.CurrentPersistenceIds();
 
-        public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
+        public Source<EventEnvelope,
+        NotUsed> CurrentEventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
             sql.CurrentEventsByPersistenceId(persistenceId, fromSequenceNr, toSequenceNr).Where(isGiven);
     }
 }

@@ -87,6 +87,11 @@ internal sealed class ImportSource(Func<Stream> open, ImportOptions options, Imp
             throw new CommandException(ExitCode.Usage, "the input is the dump of a store file", "harmony store load");
         }
 
+        if (sample.StartsWith("{\"type\":\"journal\",\"format\":"u8))
+        {
+            throw new CommandException(ExitCode.Usage, "the input is the export of a journal", "harmony journal import");
+        }
+
         if (sample.StartsWith("HARMBAK0"u8) || sample.StartsWith("HARMONY0"u8))
         {
             throw new CommandException(

@@ -30,7 +30,8 @@ internal sealed class JournalCaller(EtcdClient etcd)
 
         double seconds = etcd.RequestTimeout.TotalSeconds + (bytes.Length / SlowestBytesPerSecond);
         EtcdClient client = etcd.WithTimeout(TimeSpan.FromSeconds(Math.Min(seconds, TimeSpan.SecondsPerDay)));
-        return TranslateAsync(client.OnAnyNodeAsync((node, deadline) => UploadAsync(node, bytes, deadline), cancellationToken));
+        return TranslateAsync(
+            client.OnAnyNodeAsync((node, deadline) => UploadAsync(node, bytes, deadline), cancellationToken));
     }
 
     /// <summary>Runs a query, and continues it on another node if its call breaks off.</summary>
@@ -62,7 +63,8 @@ internal sealed class JournalCaller(EtcdClient etcd)
                 {
                     if (call is null)
                     {
-                        (call, response) = await etcd.OnAnyNodeAsync(OpenAsync, cancellationToken).ConfigureAwait(false);
+                        (call, response) = await etcd.OnAnyNodeAsync(OpenAsync, cancellationToken)
+                            .ConfigureAwait(false);
                         (fruitless, hasBegun) = (fruitless + 1, true);
                     }
                     else
@@ -149,13 +151,15 @@ internal sealed class JournalCaller(EtcdClient etcd)
             // It does not ask for a leader: the node would end the call with "no leader" even during the write.
             var first = new UploadRequest { Size = rest.Length };
             using EtcdStream<UploadRequest, WriteResponse> call = await etcd.Transport.OpenAsync(
-                node, JournalMethods.Upload, WriteResponse.Parser, deadline.Remaining, deadline.Token, first, goesOn: true)
+                node, JournalMethods.Upload, WriteResponse.Parser, deadline.Remaining, deadline.Token, first,
+                goesOn: true)
                 .ConfigureAwait(false);
             try
             {
                 while (!rest.IsEmpty)
                 {
-                    ByteString part = UnsafeByteOperations.UnsafeWrap(rest[..Math.Min(rest.Length, JournalMethods.PartBytes)]);
+                    ByteString part = UnsafeByteOperations.UnsafeWrap(
+                        rest[..Math.Min(rest.Length, JournalMethods.PartBytes)]);
                     rest = rest[part.Length..];
                     isSent = rest.IsEmpty;
                     await call.WriteAsync(new UploadRequest { Data = part }).AsTask().WaitAsync(deadline.Token)

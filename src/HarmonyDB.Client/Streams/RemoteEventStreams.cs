@@ -106,7 +106,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         StreamListQuery query, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(query);
-        var request = new ListRequest { Journal = _journal, After = query.After, Limit = query.Limit, Follow = query.Follow };
+        var request =
+            new ListRequest { Journal = _journal, After = query.After, Limit = query.Limit, Follow = query.Follow };
         await foreach (ListResponse page in caller
             .ReadAsync(JournalMethods.List, request, ListResponse.Parser, query.Follow, cancellationToken).ConfigureAwait(false))
         {
@@ -116,7 +117,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
     }
 
     /// <inheritdoc/>
-    public async Task SaveSnapshotAsync(string stream, StreamSnapshot snapshot, CancellationToken cancellationToken = default)
+    public async Task SaveSnapshotAsync(
+        string stream, StreamSnapshot snapshot, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(snapshot);
         CheckSize(snapshot.Data.Length);
@@ -171,7 +173,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
     }
 
     /// <inheritdoc/>
-    public Task DeleteSnapshotsAsync(string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default) =>
+    public Task DeleteSnapshotsAsync(
+        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default) =>
         caller.WriteAsync(new WriteRequest(Write(stream)) { DeleteSnapshots = ToMessage(criteria) }, cancellationToken);
 
     /// <inheritdoc/>
@@ -179,8 +182,10 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
     {
         var request = new StatisticsRequest { Journal = _journal };
         StatisticsResponse s = await caller
-            .ReadOneAsync(JournalMethods.Statistics, request, StatisticsResponse.Parser, cancellationToken).ConfigureAwait(false);
-        return new JournalStatistics(s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
+            .ReadOneAsync(JournalMethods.Statistics, request, StatisticsResponse.Parser, cancellationToken)
+            .ConfigureAwait(false);
+        return new JournalStatistics(
+            s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
     }
 
     // The node checks the exact limits. This keeps a message below the 2 GiB that protobuf can encode.
@@ -201,7 +206,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         await foreach (ReadResponse page in caller
             .ReadAsync(JournalMethods.Read, request, ReadResponse.Parser, request.Follow, cancellationToken).ConfigureAwait(false))
         {
-            (request.After, request.Through, request.Limit) = (page.After, page.Through, request.Limit - page.Events.Count);
+            (request.After, request.Through, request.Limit) =
+                (page.After, page.Through, request.Limit - page.Events.Count);
             request.ClearLast();
             if (page.Events.Count > 0)
             {

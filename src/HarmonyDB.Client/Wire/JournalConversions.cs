@@ -5,7 +5,9 @@ using HarmonyDB.Server.Journal;
 
 namespace HarmonyDB.Server.Client;
 
-/// <summary>Converts between the types of <see cref="IEventStreams"/> and their messages, without copying data.</summary>
+/// <summary>
+/// Converts between the types of <see cref="IEventStreams"/> and their messages, without copying data.
+/// </summary>
 internal static class JournalConversions
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);

@@ -18,7 +18,8 @@ internal sealed class EventCopy(SourcePlugins source, PluginStore target, long p
     private const int MaxImportBytes = 1 << 20;
 
     /// <summary>An offset as a position; null if it cannot be one.</summary>
-    public static long? PositionOf(Offset offset) => offset is Sequence { Value: >= 1 and <= 1L << 62 and var value } ? value : null;
+    public static long? PositionOf(Offset offset) =>
+        offset is Sequence { Value: >= 1 and <= 1L << 62 and var value } ? value : null;
 
     /// <summary>Stores those of the next envelopes that the target does not have.</summary>
     /// <returns>How many it stored.</returns>
@@ -51,7 +52,8 @@ internal sealed class EventCopy(SourcePlugins source, PluginStore target, long p
                 : throw new InvalidOperationException(
                     $"The source's offsets do not ascend at event {e.SequenceNumber} of {envelope.PersistenceId}. "
                     + $"Set {nameof(JournalCopyOptions.KeepOffsets)} to false, and run the copy again.");
-            batch.Add(new StoredEvent(envelope.PersistenceId, next, e.SequenceNumber, e.Timestamp, [.. e.Tags], e.Data));
+            batch.Add(
+                new StoredEvent(envelope.PersistenceId, next, e.SequenceNumber, e.Timestamp, [.. e.Tags], e.Data));
             bytes += e.Data.Length;
         }
 
@@ -79,7 +81,8 @@ internal sealed class EventCopy(SourcePlugins source, PluginStore target, long p
         }
 
         (List<IPersistentRepresentation> replayed, _) = await source
-            .ReplayAsync(ofId.Key, stored.HighestSequenceNumber + 1, wanted.Keys.Max(), wanted.Count + 1, cancellationToken)
+            .ReplayAsync(
+                ofId.Key, stored.HighestSequenceNumber + 1, wanted.Keys.Max(), wanted.Count + 1, cancellationToken)
             .ConfigureAwait(false);
         foreach (IPersistentRepresentation message in replayed)
         {

@@ -11,13 +11,13 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Persistence;
 
 /// <summary>
-/// Copies another Akka.Persistence journal and snapshot store into HarmonyDB, with sequence numbers, manifests, writers,
-/// tags, timestamps and, where the source has them, the order and the offsets of all events.
+/// Copies another Akka.Persistence journal and snapshot store into HarmonyDB, with sequence numbers, manifests,
+/// writers, tags, timestamps and, where the source has them, the order and the offsets of all events.
 /// </summary>
 /// <remarks>
-/// The target is its own checkpoint: a run that was interrupted, or whose source has grown, is continued by another run.
-/// The source is only read. Payloads are deserialized and serialized again, so the ActorSystem needs their types and
-/// serializers. Make one run at a time.
+/// The target is its own checkpoint: a run that was interrupted, or whose source has grown, is continued by another
+/// run. The source is only read. Payloads are deserialized and serialized again, so the ActorSystem needs their types
+/// and serializers. Make one run at a time.
 /// </remarks>
 public sealed class JournalCopy
 {
@@ -42,7 +42,8 @@ public sealed class JournalCopy
         if (options.Queries is not (ICurrentPersistenceIdsQuery and (ICurrentAllEventsQuery or ICurrentEventsByPersistenceIdQuery)))
         {
             throw new ArgumentException(
-                "The read journal needs CurrentPersistenceIds, and CurrentAllEvents or CurrentEventsByPersistenceId.", nameof(options));
+                "The read journal needs CurrentPersistenceIds, and CurrentAllEvents or CurrentEventsByPersistenceId.",
+                nameof(options));
         }
 
         (_system, _options, _source) = (system, options, new SourcePlugins(system, options));
@@ -65,7 +66,9 @@ public sealed class JournalCopy
     /// <param name="progress">Is called after each step, never concurrently.</param>
     /// <param name="cancellationToken">Interrupts it. What it has stored is durable, and stays.</param>
     /// <returns>The totals of this run. The copy is complete if the source is idle and no id is behind.</returns>
-    /// <exception cref="InvalidOperationException">The target has other events, or the source is inconsistent.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The target has other events, or the source is inconsistent.
+    /// </exception>
     /// <exception cref="TimeoutException">The source has not responded.</exception>
     /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>call-timeout</c>.</exception>
     public async Task<JournalCopyProgress> RunAsync(
@@ -80,11 +83,13 @@ public sealed class JournalCopy
             .Concat(Source.From(_options.AdditionalPersistenceIds));
         Source<EventEnvelope, NotUsed> envelopes = _options.Queries is ICurrentAllEventsQuery all
             ? all.CurrentAllEvents(keepsOffsets && position > 0 ? Offset.Sequence(position) : Offset.NoOffset())
-            : ids.ConcatMany(id => ((ICurrentEventsByPersistenceIdQuery)_options.Queries).CurrentEventsByPersistenceId(id, 0, long.MaxValue));
+            : ids.ConcatMany(id => ((ICurrentEventsByPersistenceIdQuery)_options.Queries)
+                .CurrentEventsByPersistenceId(id, 0, long.MaxValue));
 
         var totals = new JournalCopyProgress(0, 0, 0, 0, keepsOffsets);
         var events = new EventCopy(_source, _journal, position, keepsOffsets);
-        await foreach (EventEnvelope[] batch in Read(envelopes, cancellationToken).Chunk(EnvelopesAtOnce).ConfigureAwait(false))
+        await foreach (EventEnvelope[] batch in Read(envelopes, cancellationToken).Chunk(EnvelopesAtOnce)
+            .ConfigureAwait(false))
         {
             totals = totals with { Events = totals.Events + await events.StoreAsync(batch, cancellationToken).ConfigureAwait(false) };
             progress?.Invoke(totals);
@@ -114,7 +119,9 @@ public sealed class JournalCopy
     /// after the copy is complete, and before the application writes to HarmonyDB.
     /// </summary>
     /// <returns>The offset after which HarmonyDB has the events that the source has after the given one.</returns>
-    /// <exception cref="InvalidOperationException">The source has no order of all events, or the copy is incomplete.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The source has no order of all events, or the copy is incomplete.
+    /// </exception>
     public async Task<Offset> MapOffsetAsync(Offset sourceOffset, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(sourceOffset);
@@ -123,10 +130,12 @@ public sealed class JournalCopy
             return Offset.Sequence(await PositionAsync(cancellationToken).ConfigureAwait(false));
         }
 
-        var query = new EventQuery { Stream = next.PersistenceId, After = next.SequenceNr - 1, Through = next.SequenceNr };
+        var query =
+            new EventQuery { Stream = next.PersistenceId, After = next.SequenceNr - 1, Through = next.SequenceNr };
         return await FindAsync(query, cancellationToken).ConfigureAwait(false) is { } stored
             ? Offset.Sequence(stored.Position - 1)
-            : throw new InvalidOperationException($"Event {next.SequenceNr} of {next.PersistenceId} is not copied yet.");
+            : throw new InvalidOperationException(
+                $"Event {next.SequenceNr} of {next.PersistenceId} is not copied yet.");
     }
 
     internal static ParallelOptions InParallel(CancellationToken cancellationToken) =>
@@ -141,21 +150,25 @@ public sealed class JournalCopy
         }
 
         (List<IPersistentRepresentation> same, long highest) = await _source
-            .ReplayAsync(last.Stream, last.SequenceNumber, last.SequenceNumber, 1, cancellationToken).ConfigureAwait(false);
-        if (highest < last.SequenceNumber || (same is [var original] && !IsCopy(original, StoredPayload.Decode(last.Data))))
+            .ReplayAsync(last.Stream, last.SequenceNumber, last.SequenceNumber, 1, cancellationToken)
+            .ConfigureAwait(false);
+        if (highest < last.SequenceNumber
+            || (same is [var original] && !IsCopy(original, StoredPayload.Decode(last.Data))))
         {
             throw new InvalidOperationException(
                 $"The target has event {last.SequenceNumber} of {last.Stream}, which is not from this source. "
                 + "Copy into an empty journal.");
         }
 
-        static bool IsCopy(IPersistentRepresentation original, StoredPayload copy) => (original.WriterGuid ?? "") == copy.WriterGuid;
+        static bool IsCopy(IPersistentRepresentation original, StoredPayload copy) =>
+            (original.WriterGuid ?? "") == copy.WriterGuid;
     }
 
     // Gives the target the id's highest number and its deletes. False if the source has newer events.
     private async Task<bool> CopyNumbersAsync(string id, CancellationToken cancellationToken)
     {
-        StreamInfo stored = await _journal.CallAsync("copy", id, s => s.GetAsync(id, cancellationToken), cancellationToken)
+        StreamInfo stored = await _journal.CallAsync(
+            "copy", id, s => s.GetAsync(id, cancellationToken), cancellationToken)
             .ConfigureAwait(false);
         (List<IPersistentRepresentation> oldest, long highest) =
             await _source.ReplayAsync(id, 1, long.MaxValue, 1, cancellationToken).ConfigureAwait(false);
@@ -194,12 +207,20 @@ public sealed class JournalCopy
             }
 
             (long number, long ticks) = (found.Metadata.SequenceNr, found.Metadata.Timestamp.Ticks);
-            var same = new SnapshotCriteria { MinSequenceNumber = number, MaxSequenceNumber = number, MinTimestamp = ticks, MaxTimestamp = ticks };
-            if (!await _snapshots.ReadAsync((s, token) => s.ListSnapshotsAsync(id, same, token), isLive: false, cancellationToken)
+            var same = new SnapshotCriteria
+            {
+                MinSequenceNumber = number,
+                MaxSequenceNumber = number,
+                MinTimestamp = ticks,
+                MaxTimestamp = ticks,
+            };
+            if (!await _snapshots.ReadAsync(
+                (s, token) => s.ListSnapshotsAsync(id, same, token), isLive: false, cancellationToken)
                 .AnyAsync(cancellationToken).ConfigureAwait(false))
             {
                 StreamSnapshot snapshot = _snapshots.Serializer.ToSnapshot(found.Metadata, found.Snapshot);
-                await _snapshots.CallAsync("copy", id, s => s.SaveSnapshotAsync(id, snapshot, cancellationToken), cancellationToken)
+                await _snapshots.CallAsync(
+                    "copy", id, s => s.SaveSnapshotAsync(id, snapshot, cancellationToken), cancellationToken)
                     .ConfigureAwait(false);
                 copied++;
             }
@@ -211,7 +232,8 @@ public sealed class JournalCopy
     }
 
     private async Task<long> PositionAsync(CancellationToken cancellationToken) =>
-        (await _journal.CallAsync("copy", "", s => s.StatisticsAsync(cancellationToken), cancellationToken).ConfigureAwait(false)).Position;
+        (await _journal.CallAsync("copy", "", s => s.StatisticsAsync(cancellationToken), cancellationToken)
+            .ConfigureAwait(false)).Position;
 
     private ValueTask<StoredEvent?> FindAsync(EventQuery query, CancellationToken cancellationToken) => _journal
         .ReadAsync((streams, token) => streams.ReadAsync(query, token), isLive: false, cancellationToken)
@@ -221,7 +243,8 @@ public sealed class JournalCopy
     private ValueTask<EventEnvelope?> FirstAsync(Offset after, CancellationToken cancellationToken) =>
         _options.Queries is ICurrentAllEventsQuery all
             ? Read(all.CurrentAllEvents(after).Take(1), cancellationToken).LastOrDefaultAsync(cancellationToken)
-            : throw new InvalidOperationException("The source has no CurrentAllEvents, so its offsets cannot be translated.");
+            : throw new InvalidOperationException(
+                "The source has no CurrentAllEvents, so its offsets cannot be translated.");
 
     // Akka.Streams' own enumerator throws if it is moved after its end, as Parallel.ForEachAsync does.
     private async IAsyncEnumerable<T> Read<T>(

@@ -38,7 +38,10 @@ public sealed record JournalCopyOptions(IReadJournal Queries, string JournalPlug
 /// <summary>What one run of a <see cref="JournalCopy"/> has done so far.</summary>
 /// <param name="Events">The events that it has stored.</param>
 /// <param name="Snapshots">The snapshots that it has stored.</param>
-/// <param name="PersistenceIds">The ids that it has compared with the source, counted as often as they are listed.</param>
+/// <param name="PersistenceIds">
+/// The ids that it has compared with the source, counted as often as they are listed.
+/// </param>
 /// <param name="IdsBehind">Those of them that got new events during the run. Run it again unless this is 0.</param>
 /// <param name="OffsetsKept">Whether offsets that were saved from the source's queries are valid in HarmonyDB.</param>
-public sealed record JournalCopyProgress(long Events, long Snapshots, long PersistenceIds, long IdsBehind, bool OffsetsKept);
+public sealed record JournalCopyProgress(
+    long Events, long Snapshots, long PersistenceIds, long IdsBehind, bool OffsetsKept);

@@ -17,7 +17,8 @@ internal sealed class SourcePlugins(ActorSystem system, JournalCopyOptions optio
         IActorRef collector = system.ActorOf(Props.Create(() => new Collector(done)));
         try
         {
-            _persistence.JournalFor(options.JournalPluginId).Tell(new ReplayMessages(from, to, max, id, collector), collector);
+            _persistence.JournalFor(options.JournalPluginId)
+                .Tell(new ReplayMessages(from, to, max, id, collector), collector);
             return await done.Task.WaitAsync(options.Timeout, cancellationToken).ConfigureAwait(false);
         }
         finally

@@ -5,7 +5,9 @@ using Akka.Persistence.Journal;
 
 namespace HarmonyDB.Benchmarks.Journal;
 
-/// <summary>A persistent actor that writes events of 200 bytes. Each begins with the time at which it was persisted.</summary>
+/// <summary>
+/// A persistent actor that writes events of 200 bytes. Each begins with the time at which it was persisted.
+/// </summary>
 internal sealed class EventWriter(string id, string? tag) : UntypedPersistentActor
 {
     private const int EventBytes = 200;
@@ -47,9 +49,11 @@ internal sealed class EventWriter(string id, string? tag) : UntypedPersistentAct
         }
     }
 
-    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => Sender.Tell(new Status.Failure(cause));
+    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) =>
+        Sender.Tell(new Status.Failure(cause));
 
-    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) => Sender.Tell(new Status.Failure(cause));
+    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
+        Sender.Tell(new Status.Failure(cause));
 
     private object NextEvent()
     {
@@ -59,7 +63,9 @@ internal sealed class EventWriter(string id, string? tag) : UntypedPersistentAct
         return tag is null ? data : new Tagged(data, [tag]);
     }
 
-    /// <summary>Writes events, each call after the last has completed. The response is the last sequence number.</summary>
+    /// <summary>
+    /// Writes events, each call after the last has completed. The response is the last sequence number.
+    /// </summary>
     public sealed record Write(long Events, int AtOnce = 1, CancellationToken Stop = default);
 
     /// <summary>The response is the number of events that were recovered.</summary>
@@ -74,12 +80,15 @@ internal sealed class EventWriters(IActorRef[] actors) : IDisposable
     /// <summary>How many events they had recovered together.</summary>
     public long Recovered { get; private init; }
 
-    public static async Task<EventWriters> StartAsync(JournalSystems journal, int count, string? tag = null, string? name = null)
+    public static async Task<EventWriters> StartAsync(
+        JournalSystems journal, int count, string? tag = null, string? name = null)
     {
         name ??= Guid.NewGuid().ToString("N")[..8];
         IActorRef[] actors = [.. Enumerable.Range(0, count).Select(i =>
-            journal.Systems[i % journal.Systems.Count].ActorOf(Props.Create(() => new EventWriter($"{name}-{i}", tag))))];
-        long[] recovered = await Task.WhenAll(actors.Select(a => a.Ask<long>(new EventWriter.GetRecovered(), TimeSpan.FromMinutes(2))));
+            journal.Systems[i % journal.Systems.Count].ActorOf(
+                Props.Create(() => new EventWriter($"{name}-{i}", tag))))];
+        long[] recovered = await Task.WhenAll(
+            actors.Select(a => a.Ask<long>(new EventWriter.GetRecovered(), TimeSpan.FromMinutes(2))));
         return new EventWriters(actors) { Recovered = recovered.Sum() };
     }
 

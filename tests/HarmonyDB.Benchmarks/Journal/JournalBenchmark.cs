@@ -22,9 +22,11 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         new("journal-3n-1000", Verb, "events/s of 1,000 actors on three nodes, over PostgreSQL's", 2),
         new("journal-3n-tagged", Verb, "tagged events/s of 100 actors on three nodes, over PostgreSQL's", 5),
         new("journal-recovery", Verb, "events/s of one long recovery, over PostgreSQL's", 8),
-        new("journal-tag-p99-ms", Verb, "p99 from Persist to a subscriber on another node, at 100 events/s", 20, IsCeiling: true),
+        new("journal-tag-p99-ms", Verb, "p99 from Persist to a subscriber on another node, at 100 events/s", 20,
+            IsCeiling: true),
         new("journal-bytes", Verb, "bytes in the store for each tagged event", 400, IsCeiling: true),
-        new("journal-scale-first-event", Verb, "time to the first event after an offset, with ten times the events", 2, IsCeiling: true),
+        new("journal-scale-first-event", Verb, "time to the first event after an offset, with ten times the events", 2,
+            IsCeiling: true),
         new("journal-scale-memory", Verb, "private memory, with ten times the events", 2, IsCeiling: true),
     ];
 
@@ -40,7 +42,8 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
     {
         if (only.FirstOrDefault(part => !All.Any(figure => Selects(part, figure.Name))) is { } unknown)
         {
-            throw new FormatException($"'--only {unknown}': the figures are {string.Join(", ", All.Select(figure => figure.Name))}.");
+            throw new FormatException(
+                $"'--only {unknown}': the figures are {string.Join(", ", All.Select(figure => figure.Name))}.");
         }
 
         bool hasPeer = arguments.Text("--peer", "postgres") switch
@@ -78,22 +81,27 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         }
 
         _figures.Print(Console.Out);
-        ClusterFigure[] missed = [.. All.Where(f => Wants(f.Name) && (_figures.Find(f.Name) is { } value ? !f.IsReached(value) : check))];
-        Array.ForEach(missed, figure => Console.WriteLine($"missed: {figure.Name} must be {figure.LimitText}: {figure.Meaning}"));
+        ClusterFigure[] missed =
+            [.. All.Where(f => Wants(f.Name) && (_figures.Find(f.Name) is { } value ? !f.IsReached(value) : check))];
+        Array.ForEach(
+            missed, figure => Console.WriteLine($"missed: {figure.Name} must be {figure.LimitText}: {figure.Meaning}"));
         return check && missed.Length > 0 ? 1 : 0;
     }
 
     // A figure's name, or its beginning up to a hyphen; "journal-" may be left out.
-    private static bool Selects(string part, string figure) => $"{figure}-".StartsWith($"{part}-", StringComparison.Ordinal)
+    private static bool Selects(string part, string figure) =>
+        $"{figure}-".StartsWith($"{part}-", StringComparison.Ordinal)
         || $"{figure}-".StartsWith($"journal-{part}-", StringComparison.Ordinal);
 
     private static HarmonyReadJournal Queries(Akka.Actor.ActorSystem system) =>
         PersistenceQuery.Get(system).ReadJournalFor<HarmonyReadJournal>(HarmonyReadJournal.Identifier);
 
-    private bool Wants(params string[] figures) => only.Length == 0 || only.Any(part => figures.Any(figure => Selects(part, figure)));
+    private bool Wants(params string[] figures) =>
+        only.Length == 0 || only.Any(part => figures.Any(figure => Selects(part, figure)));
 
     // Round 0 is a warm-up. The order alternates.
-    private async Task CompareAsync(string figure, JournalSystems harmony, JournalSystems? sql, Func<JournalSystems, Task<double>> measure)
+    private async Task CompareAsync(
+        string figure, JournalSystems harmony, JournalSystems? sql, Func<JournalSystems, Task<double>> measure)
     {
         List<(double Ours, double Peer)> rates = [];
         for (int round = 0; round <= _rounds && Wants(figure); round++)
@@ -149,7 +157,8 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         {
             using EventWriters writers = await EventWriters.StartAsync(journal, 100, Tag);
             long events = await writers.WriteAsync(new(_events / 100), cancellationToken);
-            _figures.Add("journal-bytes", (await journal.Database.StatusAsync(cancellationToken)).StoreBytesInUse / (double)events, "bytes");
+            _figures.Add("journal-bytes", (await journal.Database.StatusAsync(cancellationToken))
+                .StoreBytesInUse / (double)events, "bytes");
         }
     }
 
@@ -161,7 +170,8 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         {
             (string tag, int count) = ($"latency-{round}", (int)(_duration.TotalSeconds * (round == 0 ? 100 : 200)));
             Akka.Actor.ActorSystem reader = journal.Systems[(round + 1) % 3];
-            using EventWriters writer = await EventWriters.StartAsync(new JournalSystems([journal.Systems[round % 3]], null), 1, tag);
+            using EventWriters writer = await EventWriters.StartAsync(
+                new JournalSystems([journal.Systems[round % 3]], null), 1, tag);
             var received = Queries(reader).EventsByTag(tag)
                 .Select(e => Stopwatch.GetElapsedTime(BitConverter.ToInt64((byte[])e.Event)).TotalMilliseconds)
                 .Take(count)
@@ -178,7 +188,8 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         if (rounds is [_, .. var counted])
         {
             _figures.Add("journal-tag-p50-ms", Quantile.Median(counted.Select(Quantile.Median)), "ms");
-            _figures.Add("journal-tag-p99-ms", Quantile.Median(counted.Select(round => Quantile.Of(round, 0.99))), "ms");
+            _figures.Add(
+                "journal-tag-p99-ms", Quantile.Median(counted.Select(round => Quantile.Of(round, 0.99))), "ms");
         }
     }
 
@@ -191,7 +202,8 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         List<(double FirstEvent, double Memory)> sizes = [];
         foreach ((string size, int tenths) in new[] { ("small", 1), ("large", 9) })
         {
-            long events = await writers.WriteAsync(new(_scaleEvents / 10 / Actors * tenths, AtOnce: 100), cancellationToken);
+            long events = await writers.WriteAsync(
+                new(_scaleEvents / 10 / Actors * tenths, AtOnce: 100), cancellationToken);
             double memory = ProcessTimes.PrivateBytes(Environment.ProcessId) / (double)(1 << 20);
 
             // The first half is a warm-up.
@@ -199,11 +211,13 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
             for (int i = 0; i < times.Length; i++)
             {
                 (long after, long started) = (random.NextInt64(events), Stopwatch.GetTimestamp());
-                EventEnvelope first = await (i % 2 == 0 ? queries.EventsByTag(Tag, new Sequence(after)) : queries.AllEvents(new Sequence(after)))
+                EventEnvelope first = await (i % 2 == 0 ? queries.EventsByTag(
+                    Tag, new Sequence(after)) : queries.AllEvents(new Sequence(after)))
                     .RunWith(Sink.First<EventEnvelope>(), journal.Systems[0].Materializer());
                 times[i] = ((Sequence)first.Offset).Value == after + 1
                     ? Stopwatch.GetElapsedTime(started).TotalMilliseconds
-                    : throw new InvalidOperationException($"The first event after offset {after} was not the next one.");
+                    : throw new InvalidOperationException(
+                        $"The first event after offset {after} was not the next one.");
             }
 
             sizes.Add((Quantile.Median(times.Skip(times.Length / 2)), memory));

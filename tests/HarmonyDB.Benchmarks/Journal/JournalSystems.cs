@@ -22,7 +22,8 @@ internal sealed class JournalSystems(IReadOnlyList<ActorSystem> systems, string?
     public static async Task<JournalSystems> HarmonyAsync(int nodes, string parent)
     {
         string root = Directory.CreateDirectory(Path.Combine(parent, $"harmony-journal-{Guid.NewGuid():N}")).FullName;
-        IEnumerable<string> members = FreePorts.Take(nodes).Select((port, i) => $"{{ name = n{i}, raft-address = \"127.0.0.1:{port}\" }}");
+        IEnumerable<string> members = FreePorts.Take(nodes)
+            .Select((port, i) => $"{{ name = n{i}, raft-address = \"127.0.0.1:{port}\" }}");
         string cluster = $"harmony.cluster.members = [{string.Join(", ", members)}]";
         ActorSystem[] systems = await Task.WhenAll(Enumerable.Range(0, nodes).Select(i => Task.Run(() =>
         {
@@ -42,7 +43,8 @@ internal sealed class JournalSystems(IReadOnlyList<ActorSystem> systems, string?
     /// <summary>Starts Akka.Persistence.Sql with its default settings.</summary>
     public static JournalSystems Sql(PostgresServer server)
     {
-        string connection = $"connection-string = \"{server.ConnectionString}\", provider-name = PostgreSQL, auto-initialize = true";
+        string connection =
+            $"connection-string = \"{server.ConnectionString}\", provider-name = PostgreSQL, auto-initialize = true";
         Config config = ConfigurationFactory.ParseString($$"""
             {{Logging}}
             akka.persistence {
@@ -50,7 +52,8 @@ internal sealed class JournalSystems(IReadOnlyList<ActorSystem> systems, string?
               snapshot-store { plugin = "akka.persistence.snapshot-store.sql", sql { {{connection}} } }
             }
             """);
-        return new JournalSystems([ActorSystem.Create("sql", config.WithFallback(SqlPersistence.DefaultConfiguration))], null);
+        return new JournalSystems(
+            [ActorSystem.Create("sql", config.WithFallback(SqlPersistence.DefaultConfiguration))], null);
     }
 
     public async ValueTask DisposeAsync()

@@ -2,7 +2,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Journal;
 
-/// <summary>Debian's PostgreSQL with its default settings, on a free loopback port and in a temporary directory.</summary>
+/// <summary>
+/// Debian's PostgreSQL with its default settings, on a free loopback port and in a temporary directory.
+/// </summary>
 internal sealed class PostgresServer : IDisposable
 {
     private const string Versions = "/usr/lib/postgresql";
@@ -18,7 +20,8 @@ internal sealed class PostgresServer : IDisposable
             .Select(version => Path.Combine(version, "bin"))
             .Where(bin => File.Exists(Path.Combine(bin, "initdb")))
             .Max(StringComparer.Ordinal)
-            ?? throw new InvalidOperationException("PostgreSQL is not installed: apt-get install postgresql, or use --peer none.");
+            ?? throw new InvalidOperationException(
+                "PostgreSQL is not installed: apt-get install postgresql, or use --peer none.");
         _directory = Directory.CreateDirectory(Path.Combine(parent, $"harmony-postgres-{Guid.NewGuid():N}")).FullName;
         int port = FreePorts.Take(1)[0];
         ConnectionString = $"Host=127.0.0.1;Port={port};Username=bench;Database=postgres";

@@ -25,7 +25,8 @@ internal sealed class AgreedStreams
     {
         foreach (Entry entry in entries.Where(entry => entry.Kind == EntryKind.Command))
         {
-            if (CommandBatch.Parser.ParseFrom(entry.Payload.Span).Commands.SingleOrDefault(c => c.Stream is not null) is { } found)
+            if (CommandBatch.Parser.ParseFrom(entry.Payload.Span)
+                .Commands.SingleOrDefault(c => c.Stream is not null) is { } found)
             {
                 Outcome outcome = Apply(found.Stream, found.Stream.Stream.ToStringUtf8());
                 _results.Add(entry.Index, (found.Stream, outcome, _position));
@@ -39,29 +40,38 @@ internal sealed class AgreedStreams
     {
         foreach ((LogIndex index, StreamCommand command, StreamResult result) in load.Acknowledged)
         {
-            if (!_results.TryGetValue(index, out var agreed) || !agreed.Equals((command, result.Outcome, result.Position)))
+            if (!_results.TryGetValue(index, out var agreed)
+                || !agreed.Equals((command, result.Outcome, result.Position)))
             {
-                throw new SimulationFailedException($"The stream command of entry {index} had the result {result}, but the history gives {agreed}.");
+                throw new SimulationFailedException(
+                    $"The stream command of entry {index} had the result {result}, but the history gives {agreed}.");
             }
         }
     }
 
-    /// <summary>Checks that every query of a store that has applied the same entries gives what the model has.</summary>
+    /// <summary>
+    /// Checks that every query of a store that has applied the same entries gives what the model has.
+    /// </summary>
     /// <exception cref="SimulationFailedException">One does not.</exception>
     public void CheckQueries(SimulatedNode node, ReadTransaction read)
     {
         Compare(Kind.AllEvents, "", _events);
-        Array.ForEach(StreamLoad.Tags, tag => Compare(Kind.EventsWithTag, tag, _events.Where(e => e.Tags.Contains(tag))));
+        Array.ForEach(
+            StreamLoad.Tags, tag => Compare(Kind.EventsWithTag, tag, _events.Where(e => e.Tags.Contains(tag))));
         foreach (string name in StreamLoad.Names)
         {
             Compare(Kind.EventsOfStream, name, _events.Where(e => e.Stream == name));
-            var snapshots = Pages(Kind.Snapshots, name).SelectMany(page => page.Snapshots).Select(s => (s.Id.Sequence, (s.Id.Timestamp, s.Bytes)));
-            var expected = _snapshots.Where(s => s.Key.Stream == name).Select(s => (s.Key.Sequence, s.Value)).OrderByDescending(s => s.Sequence);
-            ClusterChecks.Require(snapshots.SequenceEqual(expected), node, $"its snapshots of stream {name} are not those of the history");
+            var snapshots = Pages(Kind.Snapshots, name).SelectMany(page => page.Snapshots)
+                .Select(s => (s.Id.Sequence, (s.Id.Timestamp, s.Bytes)));
+            var expected = _snapshots.Where(s => s.Key.Stream == name).Select(s => (s.Key.Sequence, s.Value))
+                .OrderByDescending(s => s.Sequence);
+            ClusterChecks.Require(snapshots.SequenceEqual(expected), node,
+                $"its snapshots of stream {name} are not those of the history");
         }
 
         void Compare(Kind kind, string name, IEnumerable<StoredEvent> expected) => ClusterChecks.Require(
-            Pages(kind, name).SelectMany(page => StreamEncoding.Decode(page.Data.Memory)).Select(Text).SequenceEqual(expected.Select(Text)),
+            Pages(kind, name).SelectMany(page => StreamEncoding.Decode(page.Data.Memory)).Select(Text)
+                .SequenceEqual(expected.Select(Text)),
             node,
             $"its query {kind} {name} does not give the events of the history");
 
@@ -95,20 +105,23 @@ internal sealed class AgreedStreams
                 {
                     var next = new EventCodec(ref run);
                     string[] tags = next.Tags.IsEmpty ? [] : [System.Text.Encoding.UTF8.GetString(next.Tags[1..])];
-                    _events.Add(new StoredEvent(name, ++_position, next.Sequence, next.Timestamp, tags, next.Data.ToArray()));
+                    _events.Add(
+                        new StoredEvent(name, ++_position, next.Sequence, next.Timestamp, tags, next.Data.ToArray()));
                 }
 
                 _highest[name] = range.Last;
                 break;
             case { Import: { } range } when range.After == _position
-                && StreamEncoding.Decode(command.Data.Memory) is [var e] && e.SequenceNumber > _highest.GetValueOrDefault(e.Stream):
+                && StreamEncoding.Decode(command.Data.Memory) is [var e]
+                    && e.SequenceNumber > _highest.GetValueOrDefault(e.Stream):
                 _events.Add(e);
                 (_highest[e.Stream], _position) = (e.SequenceNumber, range.Through);
                 break;
             case { Append: not null } or { Import: not null }:
                 return Outcome.Conflict;
             case { HasStage: true }:
-                return _uploads.Count < StreamLayout.MaxOpenUploads && _uploads.Add(command.Upload) ? Outcome.Done : Outcome.TooManyUploads;
+                return _uploads.Count < StreamLayout.MaxOpenUploads
+                    && _uploads.Add(command.Upload) ? Outcome.Done : Outcome.TooManyUploads;
             case { SaveSnapshot: not null, Upload: not 0 } when !_uploads.Remove(command.Upload):
                 return Outcome.UploadLost;
             case { SaveSnapshot: { } id }:

@@ -45,7 +45,8 @@ internal sealed class StreamLoad(SimulatedRandom random)
                 command.DeleteThrough = random.Between(0, highest + 1);
                 break;
             case < 15:
-                return _staged = new StreamCommand { Upload = ++_uploads, Stage = 0, Data = ByteString.CopyFrom(Data()) };
+                return _staged =
+                    new StreamCommand { Upload = ++_uploads, Stage = 0, Data = ByteString.CopyFrom(Data()) };
             case < 25:
                 command.SaveSnapshot = new SnapshotId { Sequence = random.Next(3), Timestamp = random.Next(1000) };
                 (command.Upload, command.UploadBytes) = (_staged?.Upload ?? 0, _staged?.Data.Length ?? 0);
@@ -53,12 +54,14 @@ internal sealed class StreamLoad(SimulatedRandom random)
                 break;
             case < 30:
                 var imported = new StoredEvent(name, _position + 2, highest + 1, 0, [random.Pick(Tags)], Data());
-                (command.Stream, command.Import) = (ByteString.Empty, new PositionRange { After = _position, Through = _position + 3 });
+                (command.Stream, command.Import) =
+                    (ByteString.Empty, new PositionRange { After = _position, Through = _position + 3 });
                 command.Data = ByteString.CopyFrom(StreamEncoding.Encode([imported], command.Import).Span);
                 break;
             default:
                 StreamEvent[] events = [.. Enumerable.Range(1, 1 + random.Next(3))
-                    .Select(i => new StreamEvent(highest + i, Data()) { Tags = random.Chance(700) ? [random.Pick(Tags)] : [] })];
+                    .Select(i =>
+                        new StreamEvent(highest + i, Data()) { Tags = random.Chance(700) ? [random.Pick(Tags)] : [] })];
                 command.Append = new SequenceRange { First = highest + 1, Last = highest + events.Length };
                 command.Data = ByteString.CopyFrom(StreamEncoding.Encode(events, command.Append).Span);
                 break;

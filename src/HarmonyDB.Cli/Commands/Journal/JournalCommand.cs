@@ -7,7 +7,9 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Journal;
 
-/// <summary>What the commands under <c>harmony journal</c> share: the choice of a journal, and the connection.</summary>
+/// <summary>
+/// What the commands under <c>harmony journal</c> share: the choice of a journal, and the connection.
+/// </summary>
 internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
     private readonly Option<string?> _journal = NameOption(
@@ -59,7 +61,8 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
     protected bool IsJson(ParseResult arguments) => globals.Format(arguments) == OutputFormat.Json;
 
     /// <summary>Prints what an export or an import has moved.</summary>
-    protected void Print(ParseResult arguments, JournalRecord totals, string what) => host.Terminal.WriteLine(IsJson(arguments)
+    protected void Print(ParseResult arguments, JournalRecord totals, string what) =>
+        host.Terminal.WriteLine(IsJson(arguments)
         ? JsonReport.Write(json =>
         {
             JsonReport.Number(json, "events", totals.Events ?? 0);
@@ -71,5 +74,6 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
 
     protected abstract Command DescribeOwn();
 
-    protected abstract Task<int> RunAsync(IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken);
+    protected abstract Task<int> RunAsync(
+        IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken);
 }

@@ -20,7 +20,8 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     };
 
     private readonly Option<string?> _tag = NameOption("--tag", "TAG", "Print the events with this tag.");
-    private readonly Option<long> _after = NumberOption("--after", "Start after this offset; with an ID, this sequence number.");
+    private readonly Option<long> _after = NumberOption(
+        "--after", "Start after this offset; with an ID, this sequence number.");
     private readonly Option<long> _through = NumberOption("--through", "End with this offset or sequence number.");
     private readonly Option<long> _last = NumberOption("--last", "Start with the last so many events.");
     private readonly Option<long> _limit = NumberOption("--limit", "Print at most so many; 0 for all.");
@@ -60,7 +61,8 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         return command;
     }
 
-    protected override async Task<int> RunAsync(IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
+    protected override async Task<int> RunAsync(
+        IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
     {
         var query = new EventQuery
         {
@@ -72,15 +74,18 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
             Limit = arguments.GetValue(_limit) is > 0 and var limit ? limit : long.MaxValue,
             Follow = arguments.GetValue(_follow),
         };
-        if (query is { Stream: { } id, Follow: false } && (await streams.GetAsync(id, cancellationToken)).HighestSequenceNumber == 0)
+        if (query is { Stream: { } id, Follow: false }
+            && (await streams.GetAsync(id, cancellationToken)).HighestSequenceNumber == 0)
         {
-            throw new CommandException(ExitCode.NotFound, $"{ByteText.Excerpt(id)} has no events", "harmony journal ids");
+            throw new CommandException(
+                ExitCode.NotFound, $"{ByteText.Excerpt(id)} has no events", "harmony journal ids");
         }
 
         bool isJson = IsJson(arguments);
         await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken))
         {
-            Host.Terminal.WriteLine(string.Join('\n', page.Select(e => isJson ? JsonReport.Write(json => Write(json, e)) : Line(e))));
+            Host.Terminal.WriteLine(
+                string.Join('\n', page.Select(e => isJson ? JsonReport.Write(json => Write(json, e)) : Line(e))));
         }
 
         return ExitCode.Success;
@@ -103,7 +108,8 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     {
         StoredPayload? payload = Decode(e);
         string time = e.Timestamp > 0 && e.Timestamp <= DateTime.MaxValue.Ticks
-            ? new DateTime(e.Timestamp, DateTimeKind.Utc).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
+            ? new DateTime(e.Timestamp, DateTimeKind.Utc)
+                .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
             : $"{e.Timestamp}";
         return $"{e.Position}\t{ByteText.ForLine(e.Stream)}\t{e.SequenceNumber}\t{time}\t{ByteText.ForLine(string.Join(',', e.Tags))}"
             + $"\t{ByteText.ForLine(payload?.SerializerManifest ?? "")}\t{ByteText.ForLine((payload?.Bytes ?? e.Data).Span)}";

@@ -19,7 +19,8 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
     };
 
     /// <inheritdoc/>
-    public override string[] Examples => ["harmony journal export -o journal.jsonl.gz", "harmony journal export > journal.jsonl"];
+    public override string[] Examples =>
+        ["harmony journal export -o journal.jsonl.gz", "harmony journal export > journal.jsonl"];
 
     /// <inheritdoc/>
     public override string Notes =>
@@ -31,7 +32,8 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
         return new Command("export", "Write a journal's events and snapshots as JSON Lines.") { _output };
     }
 
-    protected override async Task<int> RunAsync(IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
+    protected override async Task<int> RunAsync(
+        IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
     {
         string file = arguments.GetValue(_output) ?? "-";
         if (file == "-")
@@ -48,7 +50,8 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
             await using GZipStream? gzip = file.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)
                 ? new GZipStream(stream, CompressionLevel.Optimal, leaveOpen: true)
                 : null;
-            JournalRecord end = await ExportAsync(streams, (Stream?)gzip ?? stream, showsProgress: true, cancellationToken);
+            JournalRecord end = await ExportAsync(
+                streams, (Stream?)gzip ?? stream, showsProgress: true, cancellationToken);
             gzip?.Dispose();
             stream.FlushToDevice();
             return end;
@@ -64,11 +67,13 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
         var exporter = new JournalExporter(streams, start, output);
         long records = start.Events + start.Streams + start.Snapshots;
         JournalRecord totals = showsProgress
-            ? await ProgressDisplay.RunAsync(Host.Terminal, "exporting", records, report => exporter.RunAsync(report, cancellationToken))
+            ? await ProgressDisplay.RunAsync(
+                Host.Terminal, "exporting", records, report => exporter.RunAsync(report, cancellationToken))
             : await exporter.RunAsync(_ => { }, cancellationToken);
         if (exporter.HasChanged)
         {
-            Host.Terminal.WriteRemark($"warning: the events after offset {start.Position} came during the export, and are not in it");
+            Host.Terminal.WriteRemark(
+                $"warning: the events after offset {start.Position} came during the export, and are not in it");
         }
 
         return totals;

@@ -5,7 +5,9 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Journal;
 
-/// <summary>Writes a journal as JSON Lines: its events up to a position, then its streams with their snapshots.</summary>
+/// <summary>
+/// Writes a journal as JSON Lines: its events up to a position, then its streams with their snapshots.
+/// </summary>
 internal sealed class JournalExporter(IEventStreams streams, JournalStatistics start, Stream output)
 {
     private const int StreamsAtOnce = 32;
@@ -24,7 +26,8 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
     public async Task<JournalRecord> RunAsync(Action<TransferProgress> report, CancellationToken cancellationToken)
     {
         Write(new() { Type = RecordType.Journal, Format = JournalRecord.CurrentFormat, Position = start.Position });
-        await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(new() { Through = start.Position }, cancellationToken))
+        await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(
+            new() { Through = start.Position }, cancellationToken))
         {
             foreach (StoredEvent e in page)
             {
@@ -56,7 +59,8 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
             report(new TransferProgress(_events + _streams + _snapshots, _events + _streams + _snapshots));
         }
 
-        var end = new JournalRecord { Type = RecordType.End, Events = _events, Streams = _streams, Snapshots = _snapshots };
+        var end =
+            new JournalRecord { Type = RecordType.End, Events = _events, Streams = _streams, Snapshots = _snapshots };
         Write(end);
         output.Write(_lines.WrittenSpan);
         return end;
@@ -91,7 +95,8 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
         {
             // If it was deleted meanwhile, a newer one has usually taken its place.
             StreamSnapshot? s = await LoadAsync(new() { MinSequenceNumber = number, MaxSequenceNumber = number })
-                ?? (number == snapshots[0].SequenceNumber ? await LoadAsync(new() { MinSequenceNumber = number }) : null);
+                ?? (number == snapshots[0].SequenceNumber ? await LoadAsync(
+                    new() { MinSequenceNumber = number }) : null);
             if (s is not null)
             {
                 _snapshots++;

@@ -9,7 +9,8 @@ namespace HarmonyDB.Cli.Commands.Journal;
 /// <summary><c>harmony journal ids</c>: lists the persistence ids.</summary>
 internal sealed class JournalIdsCommand(CommandHost host, GlobalOptions globals) : JournalCommand(host, globals)
 {
-    private readonly Option<string?> _prefix = NameOption("--prefix", "TEXT", "List only the ids that begin with this text.");
+    private readonly Option<string?> _prefix = NameOption(
+        "--prefix", "TEXT", "List only the ids that begin with this text.");
     private readonly Option<long> _limit = NumberOption("--limit", "List at most so many; 0 for all.");
     private readonly Option<bool> _follow = new("--follow") { Description = "Wait for new ids until interrupted." };
 
@@ -26,7 +27,8 @@ internal sealed class JournalIdsCommand(CommandHost host, GlobalOptions globals)
     protected override Command DescribeOwn() =>
         new("ids", "List the persistence ids, oldest first.") { _prefix, _limit, _follow };
 
-    protected override async Task<int> RunAsync(IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
+    protected override async Task<int> RunAsync(
+        IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
     {
         (string prefix, long left) = (arguments.GetValue(_prefix) ?? "", arguments.GetValue(_limit));
         await foreach (StreamInfo stream in streams.ListAsync(arguments.GetValue(_follow), cancellationToken)

@@ -18,7 +18,8 @@ internal sealed class JournalStatsCommand(CommandHost host, GlobalOptions global
 
     protected override Command DescribeOwn() => new("stats", "Print the position and the size of a journal.");
 
-    protected override async Task<int> RunAsync(IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
+    protected override async Task<int> RunAsync(
+        IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
     {
         JournalStatistics s = await streams.StatisticsAsync(cancellationToken);
         if (IsJson(arguments))
@@ -41,7 +42,8 @@ internal sealed class JournalStatsCommand(CommandHost host, GlobalOptions global
             $"{s.Position}", ByteText.Number(s.Streams), ByteText.Number(s.Events), ByteText.Size(s.EventBytes),
             ByteText.Number(s.Snapshots), ByteText.Size(s.SnapshotBytes), ByteText.Number(s.Pending),
         ];
-        Host.Terminal.WriteTable([">POSITION", ">IDS", ">EVENTS", ">EVENT SIZE", ">SNAPSHOTS", ">SNAPSHOT SIZE", ">PENDING"], [row]);
+        Host.Terminal.WriteTable(
+            [">POSITION", ">IDS", ">EVENTS", ">EVENT SIZE", ">SNAPSHOTS", ">SNAPSHOT SIZE", ">PENDING"], [row]);
         return ExitCode.Success;
     }
 }

@@ -22,7 +22,9 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
     private LineReader? _lines;
     private long _line;
 
-    /// <summary>The records from the header to the end, each with its whole content and with all required fields.</summary>
+    /// <summary>
+    /// The records from the header to the end, each with its whole content and with all required fields.
+    /// </summary>
     /// <exception cref="CommandException">The file is not an export, is invalid, or is incomplete.</exception>
     public IEnumerable<JournalRecord> Read()
     {
@@ -42,7 +44,8 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
                 { Type: RecordType.Event, Tags.Count: > MaxTags } => $"an event may have {MaxTags} tags at most",
                 { Type: RecordType.Snapshot, SequenceNumber: null or < 0 } => "a snapshot needs a sequence_number from 0",
                 { Type: RecordType.Event or RecordType.Snapshot, Data: null } => "it has no data",
-                { Type: RecordType.Stream } when !(record.DeletedThrough >= 0 && record.DeletedThrough <= record.HighestSequenceNumber) =>
+                { Type: RecordType.Stream } when !(record.DeletedThrough >= 0
+                    && record.DeletedThrough <= record.HighestSequenceNumber) =>
                     "a stream needs a deleted_through from 0 to its highest_sequence_number",
                 _ => record.Tags?.Select(tag => NameProblem(tag, "a tag")).FirstOrDefault(found => found is not null),
             };
@@ -51,13 +54,15 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
                 throw Invalid(problem);
             }
 
-            (position, events) = record.Type == RecordType.Event ? (record.Position!.Value, events + 1) : (position, events);
+            (position, events) =
+                record.Type == RecordType.Event ? (record.Position!.Value, events + 1) : (position, events);
             streams += record.Type == RecordType.Stream ? 1 : 0;
             snapshots += record.Type == RecordType.Snapshot ? 1 : 0;
             yield return record;
         }
 
-        if ((record.Events ?? events, record.Streams ?? streams, record.Snapshots ?? snapshots) != (events, streams, snapshots))
+        (long, long, long) counted = (events, streams, snapshots);
+        if ((record.Events ?? events, record.Streams ?? streams, record.Snapshots ?? snapshots) != counted)
         {
             throw Invalid(
                 $"the file has {events} events, {streams} streams and {snapshots} snapshots, but its last line counts others",
@@ -75,7 +80,8 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
             : null;
 
     private static CommandException NotAnExport() => new(
-        ExitCode.Usage, "the input is not the export of a journal", "harmony journal export makes one; harmony import reads keys");
+        ExitCode.Usage, "the input is not the export of a journal",
+        "harmony journal export makes one; harmony import reads keys");
 
     private JournalRecord ReadHeader() => ReadLine() switch
     {
@@ -100,7 +106,9 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
             return record;
         }
 
-        byte[] content = size is >= 0 and <= MaxContentBytes ? new byte[size] : throw Invalid("size must be from 0 to 1 GiB");
+        byte[] content = size is >= 0 and <= MaxContentBytes
+            ? new byte[size]
+            : throw Invalid("size must be from 0 to 1 GiB");
         Memory<byte> rest = content;
         for (JournalRecord? part = record; part?.Data is { } data && data.TryCopyTo(rest);)
         {
@@ -117,7 +125,8 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
     }
 
     private JournalRecord ReadRequired() =>
-        ReadLine() ?? throw new CommandException(ExitCode.Usage, $"the file is truncated after line {_line}", ExportAgain);
+        ReadLine() ?? throw new CommandException(
+            ExitCode.Usage, $"the file is truncated after line {_line}", ExportAgain);
 
     // Null at the end of the file.
     private JournalRecord? ReadLine()
@@ -125,7 +134,8 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
         bool isFirst = _line == 0;
         try
         {
-            _lines ??= new LineReader(TextInput.Decode(input, null, cancellationToken), MaxLineBytes, isCrALineBreak: false);
+            _lines ??= new LineReader(
+                TextInput.Decode(input, null, cancellationToken), MaxLineBytes, isCrALineBreak: false);
             ReadOnlyMemory<byte> line;
             while (_lines.TryPeek(out line) && line.Span.Trim(" \t"u8).IsEmpty)
             {
@@ -146,13 +156,16 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
         }
         catch (JsonException e)
         {
+            bool isLastLine = _lines!.Input.IsComplete && !_lines.Input.Buffered.Span.Contains((byte)'\n');
             throw isFirst ? NotAnExport()
-                : _lines!.Input.IsComplete && !_lines.Input.Buffered.Span.Contains((byte)'\n') ? Invalid("the file is truncated")
-                : Invalid(e.Path is ['$', '.', .. var field] ? $"the field {ByteText.Excerpt(field)} is invalid" : "it is not a valid record");
+                : isLastLine ? Invalid("the file is truncated")
+                : e.Path is ['$', '.', .. var field] ? Invalid($"the field {ByteText.Excerpt(field)} is invalid")
+                : Invalid("it is not a valid record");
         }
         catch (Exception e) when (e is InvalidDataException or DecoderFallbackException)
         {
-            throw new CommandException(ExitCode.Usage, $"the file is corrupt or truncated after line {_line}", ExportAgain, e);
+            throw new CommandException(
+                ExitCode.Usage, $"the file is corrupt or truncated after line {_line}", ExportAgain, e);
         }
     }
 

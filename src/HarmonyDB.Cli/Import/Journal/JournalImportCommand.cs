@@ -13,7 +13,10 @@ internal sealed class JournalImportCommand(CommandHost host, GlobalOptions globa
 {
     private const int RecordsPerReport = 256;
 
-    private readonly Argument<string> _file = new("FILE") { Description = "The export, plain or gzip; - for standard input." };
+    private readonly Argument<string> _file = new("FILE")
+    {
+        Description = "The export, plain or gzip; - for standard input.",
+    };
 
     /// <inheritdoc/>
     public override string[] Examples =>
@@ -29,14 +32,16 @@ internal sealed class JournalImportCommand(CommandHost host, GlobalOptions globa
 
     protected override Command DescribeOwn() => new("import", "Restore the export of a journal.") { _file };
 
-    protected override async Task<int> RunAsync(IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
+    protected override async Task<int> RunAsync(
+        IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
     {
         string file = arguments.GetValue(_file)!;
         Stream source = file == "-" ? Host.OpenInput() : TextInput.OpenFile(file);
         long size = file != "-" && source.CanSeek ? source.Length : 0;
         if (size > 0)
         {
-            await ReadAsync(source, "checking", size, (records, report) => Task.FromResult(Check(records, report)), cancellationToken);
+            await ReadAsync(source, "checking", size, (records, report) => Task.FromResult(Check(records, report)),
+                cancellationToken);
             source = TextInput.OpenFile(file);
         }
 

@@ -37,7 +37,8 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
         }
 
         JournalRecord record = Next();
-        await using (IAsyncEnumerator<StoredEvent> stored = streams.ReadAsync(new() { Through = _position }, cancellationToken)
+        await using (IAsyncEnumerator<StoredEvent> stored = streams.ReadAsync(
+            new() { Through = _position }, cancellationToken)
             .SelectMany(page => page).GetAsyncEnumerator(cancellationToken))
         {
             bool hasStored = await stored.MoveNextAsync();
@@ -47,7 +48,8 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
                 {
                     hasStored = await stored.MoveNextAsync();
                 }
-                else if (record.SequenceNumber > (await streams.GetAsync(record.Stream!, cancellationToken)).DeletedThrough)
+                else if (record.SequenceNumber > (await streams.GetAsync(record.Stream!, cancellationToken))
+                    .DeletedThrough)
                 {
                     throw OtherEvents(record.Position!.Value);
                 }
@@ -166,7 +168,8 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
             {
                 return await call();
             }
-            catch (HarmonyException e) when (RequestFailure.Of(e) is { IsTransient: true } && attempt < RetryPolicy.Default.MaxAttempts)
+            catch (HarmonyException e) when (RequestFailure.Of(e) is { IsTransient: true }
+                && attempt < RetryPolicy.Default.MaxAttempts)
             {
                 await Task.Delay(RetryPolicy.Default.PauseAfter(attempt), time, cancellationToken);
             }

@@ -33,12 +33,14 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             JournalMethods.LoadSnapshot, SnapshotsRequest.Parser, LoadSnapshotAsync),
     ];
 
-    private static GrpcStatusException Invalid(string problem) => new(GrpcStatusCode.InvalidArgument, $"harmonydb: {problem}");
+    private static GrpcStatusException Invalid(string problem) =>
+        new(GrpcStatusCode.InvalidArgument, $"harmonydb: {problem}");
 
     private static long Number(EventQuery query, StoredEvent e) => query.Stream is null ? e.Position : e.SequenceNumber;
 
     // Replaces what depends on the time of the query by bounds, so that any node can continue it.
-    private static async Task<EventQuery> PinAsync(IEventStreams streams, EventQuery query, CancellationToken cancellationToken)
+    private static async Task<EventQuery> PinAsync(
+        IEventStreams streams, EventQuery query, CancellationToken cancellationToken)
     {
         long end = Math.Min(query.Through, query.Stream is null
             ? (await streams.StatisticsAsync(cancellationToken)).Position
@@ -89,7 +91,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             { Purge: true } => streams.PurgeAsync(request.Stream, cancellationToken),
             { SaveSnapshot: { } s } =>
                 streams.SaveSnapshotAsync(request.Stream, new(s.SequenceNumber, s.Timestamp, s.Data.Memory), cancellationToken),
-            { DeleteSnapshots: { } filter } => streams.DeleteSnapshotsAsync(request.Stream, ToCriteria(filter), cancellationToken),
+            { DeleteSnapshots: { } filter } =>
+                streams.DeleteSnapshotsAsync(request.Stream, ToCriteria(filter), cancellationToken),
             _ => throw Invalid("the write has no action"),
         });
         return new WriteResponse { Succeeded = true };
@@ -100,7 +103,9 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         UploadRequest? part = await call.ReadAsync();
         if (part is not { Size: > 0 and <= JournalMethods.MaxUploadBytes })
         {
-            throw part?.Size > 0 ? new GrpcStatusException(EtcdErrors.RequestTooLarge) : Invalid("the upload has no size");
+            throw part?.Size > 0
+                ? new GrpcStatusException(EtcdErrors.RequestTooLarge)
+                : Invalid("the upload has no size");
         }
 
         using TransferBudget.Share share = _transfers.Take(part.Size);
@@ -133,7 +138,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     private async Task<StreamState> GetAsync(GetRequest request, CancellationToken cancellationToken) =>
         ToMessage(await database.Streams(request.Journal).GetAsync(request.Stream, cancellationToken));
 
-    private async Task<StatisticsResponse> StatisticsAsync(StatisticsRequest request, CancellationToken cancellationToken)
+    private async Task<StatisticsResponse> StatisticsAsync(
+        StatisticsRequest request, CancellationToken cancellationToken)
     {
         JournalStatistics s = await database.Streams(request.Journal).StatisticsAsync(cancellationToken);
         return new StatisticsResponse
@@ -184,13 +190,16 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     {
         long limit = request.HasLimit ? request.Limit : long.MaxValue;
         var query = new StreamListQuery { After = request.After, Limit = limit, Follow = request.Follow };
-        await foreach (StreamListPage page in database.Streams(request.Journal).ListPagesAsync(query, call.Cancellation))
+        await foreach (StreamListPage page in database.Streams(request.Journal)
+            .ListPagesAsync(query, call.Cancellation))
         {
-            await call.WriteAsync(new ListResponse { Streams = { page.Streams.Select(ToMessage) }, Cursor = page.Cursor });
+            await call.WriteAsync(
+                new ListResponse { Streams = { page.Streams.Select(ToMessage) }, Cursor = page.Cursor });
         }
     }
 
-    private async Task ListSnapshotsAsync(SnapshotsRequest request, RpcStream<SnapshotsRequest, ListSnapshotsResponse> call)
+    private async Task ListSnapshotsAsync(
+        SnapshotsRequest request, RpcStream<SnapshotsRequest, ListSnapshotsResponse> call)
     {
         await foreach (Snapshot[] page in database.Streams(request.Journal)
             .ListSnapshotsAsync(request.Stream, ToCriteria(request.Filter), call.Cancellation)
@@ -202,9 +211,11 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         }
     }
 
-    private async Task LoadSnapshotAsync(SnapshotsRequest request, RpcStream<SnapshotsRequest, LoadSnapshotResponse> call)
+    private async Task LoadSnapshotAsync(
+        SnapshotsRequest request, RpcStream<SnapshotsRequest, LoadSnapshotResponse> call)
     {
-        (IEventStreams streams, SnapshotCriteria criteria) = (database.Streams(request.Journal), ToCriteria(request.Filter));
+        (IEventStreams streams, SnapshotCriteria criteria) =
+            (database.Streams(request.Journal), ToCriteria(request.Filter));
         SnapshotInfo? found = await streams.ListSnapshotsAsync(request.Stream, criteria, call.Cancellation)
             .FirstOrDefaultAsync(call.Cancellation);
         using TransferBudget.Share share = _transfers.Take(found?.Bytes ?? 0);
@@ -217,7 +228,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         }
 
         await using var timeout = new SendTimeout(sendTimeout, call.Abort);
-        var description = new Snapshot { SequenceNumber = s.SequenceNumber, Timestamp = s.Timestamp, Size = s.Data.Length };
+        var description =
+            new Snapshot { SequenceNumber = s.SequenceNumber, Timestamp = s.Timestamp, Size = s.Data.Length };
         await call.WriteAsync(new LoadSnapshotResponse { Snapshot = description });
         for (int sent = 0; sent < s.Data.Length; sent += JournalMethods.PartBytes)
         {
