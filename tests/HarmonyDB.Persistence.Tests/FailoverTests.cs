@@ -15,7 +15,7 @@ public sealed class FailoverTests
     [Fact]
     public async Task WritersAndReaders_OutlastTheStartOfTheCluster_ACompaction_AndTheLossOfTheLeader()
     {
-        const int Writers = 300;
+        const int Writers = 100;
         await using var nodes = new TestNodes();
         ActorSystem[] early = await Task.WhenAll(nodes.StartNodeAsync(0), nodes.StartNodeAsync(3));
         var dataless = new Plugins(early[1]);

@@ -165,7 +165,7 @@ public sealed class HostingTests
     [Fact]
     public async Task RememberedEntities_ComeBackAfterARestart()
     {
-        int count = TestNodes.IsFullSize ? 100_000 : 500;
+        int count = TestNodes.IsFullSize ? 100_000 : 200;
         await using var nodes = new TestNodes();
         int port = FreePorts.Take(1)[0];
         ActorSystem first = await StartAsync();

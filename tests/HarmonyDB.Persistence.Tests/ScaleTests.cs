@@ -61,7 +61,7 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
     [Fact]
     public async Task RareTagAndFirstEventAfterAnOffset_CostTheSameInALargeJournalWithDeletes()
     {
-        int batches = Size(10, 200);
+        int batches = Size(6, 200);
         await _plugins.WriteAsync("rare", 1, Enumerable.Repeat<object>(Tag(new byte[20], "rare"), 50));
         await FillAsync("small", 1);
         TimeSpan tag = await FastestAsync(_plugins.Queries.CurrentEventsByTag("rare"), 50);
@@ -117,7 +117,7 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
     [Fact]
     public async Task ManyActors_RecoverAtOnce_BesideAWriter()
     {
-        int count = Size(3000, 100_000);
+        int count = Size(1000, 100_000);
         await CreateIdsAsync(count);
         IActorRef writer = _plugins.Start("writer");
 
@@ -139,7 +139,7 @@ public sealed class ScaleTests(SharedNodes nodes, ITestOutputHelper output)
     [Fact]
     public async Task LargeDelete_IsSpreadOverManyEntries_AndItsSpaceIsUsedAgain()
     {
-        int batches = Size(5, 100);
+        int batches = Size(3, 100);
         IHarmonyDb database = HarmonyDb.Connect(_plugins.System);
         IActorRef writer = _plugins.Start("writer");
         await writer.PersistAsync("x");

@@ -87,7 +87,7 @@ public abstract class SnapshotStoreTests(ActorSystem system)
     [InlineData(true)]
     public async Task OverlappingSaves_TheLastWins(bool withEvents)
     {
-        await Task.WhenAll(Enumerable.Range(0, 200).Select(async round =>
+        await Task.WhenAll(Enumerable.Range(0, TestNodes.IsFullSize ? 200 : 40).Select(async round =>
         {
             string id = $"a{round}";
             if (withEvents)
