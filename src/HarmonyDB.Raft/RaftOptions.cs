@@ -40,6 +40,13 @@ public sealed record RaftOptions
     /// </summary>
     public bool LeaseReads { get; init; }
 
+    /// <summary>
+    /// Whether a leader confirms reads with only the members that formed the last quorum, which saves the messages to
+    /// the rest. If one of them stops responding, reads wait once for the next heartbeat, which goes to all members.
+    /// Safety does not depend on it, and members with and without it work together. Off by default.
+    /// </summary>
+    public bool ThriftyReads { get; init; }
+
     /// <summary>By what part of elapsed time any member's monotonic clock may be wrong, from 0 to below 1; of use only with <see cref="LeaseReads"/>.</summary>
     public double ClockDriftBound { get; init; } = 0.05;
 

@@ -13,6 +13,9 @@ internal sealed class Leader : RoleBehavior
     private TimeSpan _heartbeatDeadline;
     private bool _hasLostVote;
 
+    // The round whose quorum is marked as the fastest; 0 for none.
+    private ulong _fastestRound;
+
     /// <summary>Creates the role.</summary>
     public Leader(RaftNode node)
         : base(node)
@@ -93,7 +96,7 @@ internal sealed class Leader : RoleBehavior
         _transfer.Tick();
         if (Node.Now >= _heartbeatDeadline)
         {
-            SendHeartbeats();
+            StartRound(isForAll: true);
         }
     }
 
@@ -268,6 +271,7 @@ internal sealed class Leader : RoleBehavior
         var index = Append(EntryKind.Configuration, configuration.Payload, configuration);
         _replication.Reconfigure();
         _lease.Reconfigured();
+        _fastestRound = 0;
         // With fewer voters, what is in the log may be committed already.
         AdvanceCommit();
         return index;
@@ -341,19 +345,20 @@ internal sealed class Leader : RoleBehavior
         // Until an entry of its own term is committed a leader does not know what its predecessors committed (R17).
         if (_reads.HasWaiting && !_reads.HasRound && HasCommittedInOwnTerm)
         {
-            SendHeartbeats();
+            StartRound(isForAll: !Node.Options.ThriftyReads || _fastestRound == 0);
         }
     }
 
-    private void SendHeartbeats()
+    // A round for the fastest quorum leaves the deadline alone: the next one for all confirms its reads if they do not.
+    private void StartRound(bool isForAll)
     {
-        _heartbeatDeadline = Node.Now + Node.Options.HeartbeatInterval;
+        _heartbeatDeadline = isForAll ? Node.Now + Node.Options.HeartbeatInterval : _heartbeatDeadline;
         _lease.StartRound();
         if (HasCommittedInOwnTerm)
         {
             _reads.StartRound(_lease.Round, Log.Commit);
         }
-        _replication.SendHeartbeats(_lease.Round);
+        _replication.SendHeartbeats(_lease.Round, isForAll);
         _lease.Confirmed();
         CompleteReads();
     }
@@ -361,6 +366,11 @@ internal sealed class Leader : RoleBehavior
     private void CompleteReads()
     {
         var confirmed = _lease.ConfirmedRound;
+        if (confirmed > _fastestRound)
+        {
+            _fastestRound = confirmed;
+            _replication.MarkFastest(confirmed);
+        }
         while (_reads.TryComplete(confirmed, out var index, out var requests))
         {
             foreach (var request in requests)

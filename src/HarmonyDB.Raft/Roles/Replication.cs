@@ -169,14 +169,26 @@ internal sealed class Replication(RaftNode node)
         DropRemoved();
     }
 
-    /// <summary>Sends each peer a heartbeat.</summary>
-    public void SendHeartbeats(ulong round)
+    /// <summary>Marks the peers with whose responses a round has just reached a quorum.</summary>
+    public void MarkFastest(ulong round)
     {
         foreach (var peer in _peers)
         {
-            var commit = LogIndex.Min(Log.Commit, peer.Match);
-            node.Outbox.Send(new Heartbeat(node.Id, peer.Member, node.Term, commit, round));
-            peer.Told(commit);
+            peer.IsInFastestQuorum = peer.ConfirmedRound >= round;
+        }
+    }
+
+    /// <summary>Sends a heartbeat to each peer, or only to those of the fastest quorum.</summary>
+    public void SendHeartbeats(ulong round, bool isForAll)
+    {
+        foreach (var peer in _peers)
+        {
+            if (isForAll || peer.IsInFastestQuorum)
+            {
+                var commit = LogIndex.Min(Log.Commit, peer.Match);
+                node.Outbox.Send(new Heartbeat(node.Id, peer.Member, node.Term, commit, round));
+                peer.Told(commit);
+            }
         }
         DropRemoved();
     }

@@ -44,6 +44,9 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     /// <summary>The highest heartbeat round that the peer has confirmed.</summary>
     public ulong ConfirmedRound { get; private set; }
 
+    /// <summary>Whether it was among the first to confirm the last round that a quorum confirmed.</summary>
+    public bool IsInFastestQuorum { get; set; }
+
     /// <summary>When a message of this term last came from the peer; at first, when the term began.</summary>
     public TimeSpan HeardAt { get; private set; } = now;
 

@@ -212,6 +212,7 @@ public sealed partial record HarmonySettings
             PreVote = Raft.PreVote,
             CheckQuorum = Raft.CheckQuorum,
             LeaseReads = Raft.KeepsLeases,
+            ThriftyReads = true,
             ClockDriftBound = Raft.ClockDriftPercent / 100.0,
             ConfigurationCodec = new ClusterConfigurationCodec(),
         })

@@ -60,6 +60,7 @@ internal sealed class RandomCluster
             MaximumApplyingBytes = 800,
             MaximumPromotionLagEntries = 2,
             PreVote = preVote == 2 || (preVote == 1 && options.Id.Value % 2 == 0),
+            ThriftyReads = options.Id.Value % 2 == 1,
             CheckQuorum = checkQuorum,
         });
         foreach (var node in _cluster.Nodes.Values)

@@ -158,6 +158,7 @@ internal sealed record SeedSettings
             PreVote = random.Chance(850),
             CheckQuorum = leaseReads || random.Chance(850),
             LeaseReads = leaseReads,
+            ThriftyReads = true,
             ClockDriftBound = faults.Contains(FaultKind.ClockDrift) ? 0.5 : 0.05,
             ConfigurationCodec = new ClusterConfigurationCodec(),
         };
