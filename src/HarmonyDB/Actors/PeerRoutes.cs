@@ -25,7 +25,7 @@ internal sealed class PeerRoutes(Func<string, ICanTell> locate)
     {
         if (_routes.TryGetValue(address, out Route? route))
         {
-            route.LastHeard = peer;
+            (route.LastHeard, route.IsSilent) = (peer, false);
         }
     }
 
@@ -67,12 +67,19 @@ internal sealed class PeerRoutes(Func<string, ICanTell> locate)
     {
         public IActorRef? LastHeard { get; set; }
 
-        // By name remoting packs and copies a message once more, so entries, and their answers, go to the actor that was heard last. Should that have ended, as when a node was begun anew in
-        // its ActorSystem, they are lost; the next one answers the heartbeats, which go by name, and Raft sends again.
+        /// <summary>Whether the peer has sent nothing since the last heartbeat.</summary>
+        public bool IsSilent { get; set; }
+
+        // By name, remoting wraps and copies a message once more, so frequent ones go to the actor that was heard last.
+        // If that has stopped, as when a node rebuilds its store, they are lost. Heartbeats then go by name and reach
+        // its successor, and Raft sends the rest again.
         public void Tell(object message, IActorRef sender)
         {
-            ICanTell peer = message is PeerFrame { Message: AppendEntries { Entries.Count: > 0 } or AppendEntriesResponse } && LastHeard is { } heard ? heard : byName;
-            peer.Tell(message, sender);
+            RaftMessage? raft = (message as PeerFrame)?.Message;
+            bool isDirect = raft is AppendEntries { Entries.Count: > 0 } or AppendEntriesResponse or HeartbeatResponse
+                || (raft is Heartbeat && !IsSilent);
+            IsSilent |= raft is Heartbeat;
+            (isDirect && LastHeard is { } heard ? heard : byName).Tell(message, sender);
         }
     }
 }

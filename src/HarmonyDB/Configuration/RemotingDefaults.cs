@@ -63,7 +63,7 @@ internal static class RemotingDefaults
     public static string ForAnySystem(Config config) =>
         new SettingsReader(config).UsesPeerTls ? Common + Tls : Common;
 
-    /// <summary>What a system gets that is made for the node: its provider, log and address.</summary>
+    /// <summary>What a system gets that is made for the node: its provider, log, scheduler and address.</summary>
     public static string ForOwnSystem(HarmonySettings settings)
     {
         DnsEndPoint advertised = PeerAddress.Parse(settings.Self.RaftAddress)!;
@@ -75,6 +75,7 @@ internal static class RemotingDefaults
               loglevel = INFO
               stdout-loglevel = WARNING
               log-dead-letters = off
+              scheduler.implementation = "HarmonyDB.Dispatch.TicklessScheduler, HarmonyDB"
             }
             {{HarmonyConfig.Tcp}} {
               hostname = "{{listen.Host}}"

@@ -25,6 +25,11 @@ public static class NodeActorSystem
         }
         """;
 
+    // No application's messages use remoting's thread here, so Raft can: that saves two handoffs for each message.
+    private const string RaftOnRemotingThread = """
+        akka.actor.deployment { "/harmony/raft" { dispatcher = "akka.remote.default-remote-dispatcher" } }
+        """;
+
     /// <summary>
     /// Creates a system as <see cref="HarmonyConfig.CreateActorSystem"/> does, with two differences. It first waits
     /// for the node's own host name to resolve. And its port takes only HarmonyDB's messages: no JSON, no remote
@@ -74,7 +79,7 @@ public static class NodeActorSystem
         Config resolved = HarmonyConfig.Parse(
             $$"""{{HarmonyConfig.Tcp}} { hostname = "{{listen}}", public-hostname = "{{advertised}}" }""");
         Config defaults = HarmonyConfig.Parse(
-            $"{ClosedPort}\n{HarmonyConfig.Tcp}.dns-use-ipv6 = {(isIpv6 ? "on" : "off")}");
+            $"{ClosedPort}\n{RaftOnRemotingThread}\n{HarmonyConfig.Tcp}.dns-use-ipv6 = {(isIpv6 ? "on" : "off")}");
         return HarmonyConfig.CreateActorSystem(resolved.WithFallback(config).WithFallback(defaults));
     }
 }

@@ -81,7 +81,11 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
         "etcd" => EtcdServers.TryVersion() is null ? throw new FormatException("etcd is not installed (Debian: etcd-server).") : new EtcdServers(),
         "bare" => new BareServers(),
         _ => File.Exists(Path.Combine(build, NodeProcess.ProgramName))
-            ? new HarmonyServers(new ClusterProcessesOptions { ProgramFolder = Path.GetFullPath(build) })
+            ? new HarmonyServers(new ClusterProcessesOptions
+            {
+                ProgramFolder = Path.GetFullPath(build),
+                ExtraConfiguration = string.Concat(Directory.GetFiles(build, "benchmark.conf").Select(File.ReadAllText)),
+            })
             : throw new FormatException($"'{build}' has no {NodeProcess.ProgramName}; a copy of src/HarmonyDB.Cli/bin/Release/net10.0 has."),
     };
 
