@@ -22,6 +22,7 @@ public unsafe ref struct Cursor
     private byte[]? _keyBuffer;
     private int _keyBytes;
     private bool _keyIsBuffered;
+    private LeafPrefetch _prefetch;
 
     internal Cursor(TreeReader reader)
     {
@@ -311,8 +312,20 @@ public unsafe ref struct Cursor
     private bool StepForward()
     {
         ref Frame top = ref _frames[_depth - 1];
-        top.Index++;
-        return top.Index < Leaf.Count ? Settle() : ClimbForward();
+        _prefetch.Step();
+        return ++top.Index < Leaf.Count ? Settle() : StepToNextLeaf();
+    }
+
+    // A cursor that steps out of a leaf is likely to scan on.
+    private bool StepToNextLeaf()
+    {
+        bool isOnEntry = ClimbForward();
+        if (isOnEntry && _pages is MappedPages pages && _depth > 1)
+        {
+            _prefetch = new LeafPrefetch(Neighbour(pages, isDescending: false), _pages.PageSizeBytes);
+        }
+
+        return isOnEntry;
     }
 
     private bool StepBack()

@@ -1,19 +1,11 @@
-using System.Runtime.Intrinsics.X86;
-
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>The slots of one leaf that lie in a range, in the order of an enumeration, while the leaf after it is fetched.</summary>
 internal unsafe struct LeafRun
 {
-    private const int LineBytes = 64;
-
-    /// <summary>With this many lines a step the following leaf is there by the time it is needed, unless its entries are very long.</summary>
-    private const int LinesPerStep = 3;
-
     private readonly int _step;
     private int _remaining;
-    private byte* _ahead;
-    private readonly byte* _aheadEnd;
+    private LeafPrefetch _prefetch;
 
     /// <param name="first">The first slot.</param>
     /// <param name="count">Number of slots.</param>
@@ -25,8 +17,7 @@ internal unsafe struct LeafRun
         _step = isDescending ? -1 : 1;
         _remaining = count;
         Index = first - _step;
-        _ahead = next;
-        _aheadEnd = next == null ? null : next + pageSizeBytes;
+        _prefetch = new LeafPrefetch(next, pageSizeBytes);
     }
 
     /// <summary>The slot the run is on.</summary>
@@ -44,14 +35,7 @@ internal unsafe struct LeafRun
 
         _remaining--;
         Index += _step;
-        if (_ahead < _aheadEnd && Sse.IsSupported)
-        {
-            Sse.Prefetch0(_ahead);
-            Sse.Prefetch0(_ahead + LineBytes);
-            Sse.Prefetch0(_ahead + (2 * LineBytes));
-            _ahead += LinesPerStep * LineBytes;
-        }
-
+        _prefetch.Step();
         return true;
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
 
@@ -125,7 +126,7 @@ internal readonly unsafe struct NodePage
         uint head = Heads[index];
         if (suffixBytes >= KeyHead.SizeBytes)
         {
-            System.Buffers.Binary.BinaryPrimitives.WriteUInt32BigEndian(destination, head);
+            BinaryPrimitives.WriteUInt32BigEndian(destination, head);
             new ReadOnlySpan<byte>(RestPointer(index), suffixBytes - KeyHead.SizeBytes).CopyTo(destination[KeyHead.SizeBytes..]);
             return suffixBytes;
         }
@@ -275,19 +276,31 @@ internal readonly unsafe struct NodePage
             return index;
         }
 
-        int order = CompareRest(index, suffix);
-        if (order >= 0)
+        if (index + 1 < count && heads[index + 1] == head)
         {
-            found = order == 0;
-            return index;
+            return SettleRun(suffix, head, index, out found);
         }
 
-        int low = index + 1;
-        int high = low < count && heads[low] == head ? low + 1 + HeadSearch.CountEqual(heads + low + 1, count - low - 1, head) : low;
+        int order = CompareRest(index, suffix);
+        found = order == 0;
+        return order >= 0 ? index : index + 1;
+    }
+
+    // Keys like paths tie over many slots. Fetching all their cells at once spares the bisection a wait at each step.
+    private int SettleRun(ReadOnlySpan<byte> suffix, uint head, int low, out bool found)
+    {
+        found = false;
+        int high = low + HeadSearch.CountEqual(Heads + low, Count - low, head);
+        ushort* offsets = Offsets;
+        for (int i = low, step = 1 + ((high - low) / 16); i < high && Sse.IsSupported; i += step)
+        {
+            Sse.Prefetch0(_page + offsets[i]);
+        }
+
         while (low < high)
         {
             int middle = (low + high) >>> 1;
-            order = CompareRest(middle, suffix);
+            int order = CompareRest(middle, suffix);
             if (order < 0)
             {
                 low = middle + 1;
@@ -323,7 +336,7 @@ internal readonly unsafe struct NodePage
             return "its slots and cells overlap";
         }
 
-        for (int i = 0; i < Count; i++)
+        for (int i = level == 0 ? CountPlainLeafSlots() : 0; i < Count; i++)
         {
             if (FindSlotFault(i, level) is { } fault)
             {
@@ -335,6 +348,30 @@ internal readonly unsafe struct NodePage
     }
 
     private static int RestBytes(int suffixBytes) => Math.Max(0, suffixBytes - KeyHead.SizeBytes);
+
+    // How many of a leaf's first slots are sound and have neither a long key nor an overflow value: mostly all.
+    private int CountPlainLeafSlots()
+    {
+        ushort* offsets = Offsets;
+        int maxSuffixBytes = StoreLimits.MaxInlineKeyBytes(_sizeBytes) - PrefixBytes;
+        (int count, int cellsStart, int lastCell) = (Count, CellsStart, _sizeBytes - LeafCellBytes);
+        for (int i = 0; i < count; i++)
+        {
+            int offset = offsets[i];
+            if (offset < cellsStart || offset > lastCell)
+            {
+                return i;
+            }
+
+            ushort* cell = (ushort*)(_page + offset);
+            if (cell[0] > maxSuffixBytes || cell[1] >= OverflowMark || offset + RestBytes(cell[0]) + cell[1] > lastCell)
+            {
+                return i;
+            }
+        }
+
+        return count;
+    }
 
     private string? FindSlotFault(int index, int level)
     {
