@@ -71,7 +71,7 @@ public sealed class LeaderRequirementTests : ServerFixture
     [Fact]
     public async Task Watch_NodeMakesItsStoreAnew_IsToldSoUntilItHasHeardFromALeader()
     {
-        var anew = new GrpcStatus(GrpcStatusCode.Unavailable, "etcdserver: this member is rebuilding its store");
+        var anew = new GrpcStatus(GrpcStatusCode.Unavailable, "etcdserver: this member makes its store anew");
         var notServing = new HarmonyDB.Client.RequestTimeoutException("This node makes its store anew.");
         Database.Watch = (_, cancellation) => ForeverAsync(cancellation);
         using var careful = await OpenAsync("true");

@@ -160,7 +160,7 @@ public sealed class WatchServiceTests : ServerFixture
         var exception = await Assert.ThrowsAsync<EtcdException>(() => ReadAsync(stream));
 
         // With the text for no leader they would end all watches of the stream.
-        Assert.Equal((GrpcStatusCode.Unavailable, "etcdserver: this member is rebuilding its store"), (exception.StatusCode, exception.Detail));
+        Assert.Equal((GrpcStatusCode.Unavailable, "etcdserver: this member makes its store anew"), (exception.StatusCode, exception.Detail));
     }
 
     [Fact]

@@ -37,8 +37,9 @@ internal static class EtcdErrors
     /// For calls that last, to a node that makes its store anew. Not <see cref="NoLeader"/>, for which etcd's clients end all watches of the stream: for any other text with this code they resume
     /// them, on another node if they know one.
     /// </summary>
+    /// <remarks>The client of release 0.1.0 recognizes this text, so it must not change.</remarks>
     public static readonly GrpcStatus WatchInterrupted = new(GrpcStatusCode.Unavailable,
-        "etcdserver: this member is rebuilding its store");
+        "etcdserver: this member makes its store anew");
 
     /// <summary>For a stream of watches that there is no room for just now. Etcd's clients resume, and wait a little before they do, unlike after a reset.</summary>
     public static readonly GrpcStatus WatchWithoutRoom = new(GrpcStatusCode.Unavailable, "etcdserver: too many large events wait for watchers");
