@@ -25,7 +25,7 @@ public interface IEventStreams
     /// </exception>
     Task<AppendResult> AppendAsync(AppendRequest request, CancellationToken cancellationToken = default);
 
-        /// <summary>
+    /// <summary>
     /// Stores events of any streams at the positions that they have in another journal, all or none. Readers can then
     /// continue here from the positions they saved there.
     /// </summary>
@@ -40,7 +40,7 @@ public interface IEventStreams
     /// </exception>
     Task<EventImportResult> ImportAsync(EventImport request, CancellationToken cancellationToken = default);
 
-/// <summary>
+    /// <summary>
     /// Deletes a stream's events up to a sequence number. They are hidden at once, and their space is freed in small
     /// steps. The stream keeps its highest sequence number and its snapshots.
     /// </summary>

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
-using HarmonyDB.DataFolder;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;

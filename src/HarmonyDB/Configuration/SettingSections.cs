@@ -290,7 +290,7 @@ public sealed record ServerSettings
             ServesConsole = reader.Switch("harmony.server.console.enabled"),
             ConsoleHosts =
             [
-                .. reader.Texts("harmony.server.console.hosts"),
+                .. reader.HostNames("harmony.server.console.hosts"),
                 .. urls.Select(url => url.Host),
                 .. self.ClientUrls.Select(u => Uri.TryCreate(u, UriKind.Absolute, out Uri? url) ? url.Host : "localhost"),
             ],

@@ -125,6 +125,15 @@ internal sealed class SettingsReader
     /// <summary>A list of texts; one text stands for a list of one.</summary>
     public string[] Texts(string path) => Texts(path, _config.GetValue(path));
 
+    /// <summary>A list of host names, without scheme or port.</summary>
+    public string[] HostNames(string path)
+    {
+        string[] names = Texts(path);
+        Problems.AddRange(names.Where(name => Uri.CheckHostName(name) == UriHostNameType.Unknown)
+            .Select(name => $"{path} has \"{name}\"; it must be a host name such as \"db.example.com\"."));
+        return names;
+    }
+
     /// <summary>A list of URLs for clients.</summary>
     public string[] ClientUrls(string path) => ClientUrls(path, _config.GetValue(path));
 

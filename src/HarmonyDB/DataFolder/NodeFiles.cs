@@ -1,4 +1,5 @@
 using HarmonyDB.Configuration;
+using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;

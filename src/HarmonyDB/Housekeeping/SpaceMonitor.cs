@@ -1,5 +1,4 @@
 using HarmonyDB.Client;
-using HarmonyDB.DataFolder;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 

@@ -1,5 +1,5 @@
 using HarmonyDB.Client;
-using HarmonyDB.DataFolder;
+using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 

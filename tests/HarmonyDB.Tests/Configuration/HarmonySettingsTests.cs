@@ -99,6 +99,12 @@ public sealed class HarmonySettingsTests
         string[] quantities = ["-1", "0", "-5m", "1e999", "NaN", "infinite", "99999999999999999999", "1.5parsecs", "\"\""];
         foreach (string garbage in (string[])["\"not a value!\"", .. isQuantity ? quantities : []])
         {
+            if ((leaf, garbage) is ("harmony.store.quota-bytes", "0"))
+            {
+                // It means no quota.
+                continue;
+            }
+
             Assert.Contains(TestSettings.Problems($"{leaf} = {garbage}"), p => p.StartsWith(leaf, StringComparison.Ordinal));
         }
     }

@@ -1,4 +1,3 @@
-using HarmonyDB.DataFolder;
 using HarmonyDB.Housekeeping;
 using Xunit;
 

@@ -59,6 +59,7 @@ public sealed class ForwardedBatchTests
     public void BatchProblem_RangesThatEndAfterTheLongestKey_HaveNoneAndCanBeApplied()
     {
         using var keyspace = new KeyspaceFixture();
+        keyspace.RaiseClusterVersion();
         string longest = new('k', Limits.KeyBytesMaximum);
         keyspace.Put(longest, "value");
         ByteString key = ByteString.CopyFromUtf8(longest);

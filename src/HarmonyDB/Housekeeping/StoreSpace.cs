@@ -1,4 +1,4 @@
-namespace HarmonyDB.DataFolder;
+namespace HarmonyDB.Housekeeping;
 
 /// <summary>The size of a store and the space around it, in bytes.</summary>
 /// <param name="FileBytes">The length of its file.</param>
