@@ -11,6 +11,7 @@ using HarmonyDB.Faults.IoErrors;
 using HarmonyDB.Faults.Journal;
 using HarmonyDB.Faults.KillLeader;
 using HarmonyDB.Faults.Kills;
+using HarmonyDB.Faults.LargeEntries;
 using HarmonyDB.Faults.Membership;
 using HarmonyDB.Faults.Partitions;
 using HarmonyDB.Faults.Pauses;
@@ -60,6 +61,8 @@ const string Usage = """
                     --rounds N (50)
       journal       sharded persistent actors under kills, pauses and partitions; no event may be lost, repeated or skipped
                     --rounds N (30)  --seed N (random)
+      large-entries deletes, revokes and compacts all keys at once under 512 MiB, with a kill in each (needs prlimit)
+                    --count N (5000000) keys
       clock-steps   wall clocks step back and forward during an outage; a leader must emerge within 5 s (needs root and cc)
                     --rounds N (4)
       upgrade       replaces three nodes of release 0.1.0 one by one under clients, with leader kills and a rollback
@@ -143,6 +146,8 @@ try
                 arguments.Text("--case", "") == "founder",
                 arguments.Text("--folder", ""),
                 seed);
+        case "large-entries":
+            return await LargeEntriesRun.RunAsync(arguments.Number("--count", 5_000_000, 1_000, 100_000_000), stopping.Token);
         case "clock-steps":
             return await ClockStepsProgram.RunAsync(arguments.Number("--rounds", 4, 1, 1_000), stopping.Token);
         case "upgrade":
