@@ -122,7 +122,8 @@ public sealed partial class JournalTests(RealCluster cluster) : IClassFixture<Re
             {
                 StreamEvent odd = new(sequence, Bytes(sequence - 1)) { Timestamp = long.MaxValue - sequence };
                 StreamEvent even = new(
-                    sequence + 1, Encoding.UTF8.GetBytes($"e{sequence + 1}")) { Tags = ["even", "ü\n"] };
+                    sequence + 1, Encoding.UTF8.GetBytes($"e{sequence + 1}"))
+                { Tags = ["even", "ü\n"] };
                 await streams.AppendAsync(new($"s{stream}", [odd, even]));
             }
         }

@@ -455,7 +455,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
             Version = HttpVersion.Version20,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Content = new ByteArrayContent(ServerFixture.Frame(
-                message?.ToByteArray() ?? [])) { Headers = { { "Content-Type", "application/grpc" } } },
+                message?.ToByteArray() ?? []))
+            { Headers = { { "Content-Type", "application/grpc" } } },
         };
         if (token is not null)
         {

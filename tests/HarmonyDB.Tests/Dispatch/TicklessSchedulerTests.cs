@@ -19,13 +19,13 @@ public sealed class TicklessSchedulerTests() : TestKit("""
     public void Tasks_RunInOrderAndNotEarly_UnlessCancelled()
     {
         IScheduler scheduler = Assert.IsType<TicklessScheduler>(Sys.Scheduler);
-        scheduler.ScheduleTellOnce(TimeSpan.FromDays(1), TestActor, "late", null);
-        scheduler.ScheduleTellOnce(Soon, TestActor, "cancelled", null, Cancelable.CreateCanceled());
+        scheduler.ScheduleTellOnce(TimeSpan.FromDays(1), TestActor, "late", ActorRefs.NoSender);
+        scheduler.ScheduleTellOnce(Soon, TestActor, "cancelled", ActorRefs.NoSender, Cancelable.CreateCanceled());
         TimeSpan start = scheduler.MonotonicClock;
         scheduler.Advanced.ScheduleOnce(Soon, () => TestActor.Tell(scheduler.MonotonicClock - start));
         for (int i = 0; i < 5; i++)
         {
-            scheduler.ScheduleTellOnce(Soon, TestActor, i, null);
+            scheduler.ScheduleTellOnce(Soon, TestActor, i, ActorRefs.NoSender);
         }
 
         Assert.InRange(ExpectMsg<TimeSpan>(), Soon, TimeSpan.MaxValue);
@@ -39,7 +39,7 @@ public sealed class TicklessSchedulerTests() : TestKit("""
         var cancelable = new Cancelable(Sys.Scheduler);
         Sys.Scheduler.Advanced.ScheduleRepeatedly(TimeSpan.Zero, Soon, Run, cancelable);
         Assert.Equal([2, 3], ReceiveN(2).Cast<int>());
-        Sys.Scheduler.ScheduleTellOnce(3 * Soon, TestActor, "over", null);
+        Sys.Scheduler.ScheduleTellOnce(3 * Soon, TestActor, "over", ActorRefs.NoSender);
         ExpectMsg("over");
 
         void Run()
@@ -68,19 +68,21 @@ public sealed class TicklessSchedulerTests() : TestKit("""
     [Fact]
     public void Dispose_RunsWhatIsLeft_AndRejectsMore()
     {
-        var scheduler = new TicklessScheduler(Config.Empty, NoLogger.Instance);
-        scheduler.ScheduleTellRepeatedly(TimeSpan.FromDays(1), Soon, TestActor, "left", null);
-        scheduler.Dispose();
+        var tickless = new TicklessScheduler(Config.Empty, NoLogger.Instance);
+        IScheduler scheduler = tickless;
+        scheduler.ScheduleTellRepeatedly(TimeSpan.FromDays(1), Soon, TestActor, "left", ActorRefs.NoSender);
+        tickless.Dispose();
 
         ExpectMsg("left");
-        Assert.Throws<SchedulerException>(() => scheduler.ScheduleTellOnce(Soon, TestActor, "more", null));
+        Assert.Throws<SchedulerException>(
+            () => scheduler.ScheduleTellOnce(Soon, TestActor, "more", ActorRefs.NoSender));
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private WeakReference ScheduleCancelled()
     {
         object message = new();
-        Sys.Scheduler.ScheduleTellOnceCancelable(TimeSpan.FromDays(1), TestActor, message, null).Cancel();
+        Sys.Scheduler.ScheduleTellOnceCancelable(TimeSpan.FromDays(1), TestActor, message, ActorRefs.NoSender).Cancel();
         return new WeakReference(message);
     }
 }
