@@ -14,6 +14,9 @@ internal static class DeleteAdmission
     // Kept for the compaction, beside one log segment.
     private const long CompactionBytes = 1 << 20;
 
+    // Even where that much is not left, a delete may take this fraction of the rest.
+    private const int SmallDeleteDivisor = 64;
+
     /// <exception cref="DiskSpaceException">The command deletes more than fits.</exception>
     public static void Check(LocalNode node, Command command)
     {
@@ -26,7 +29,7 @@ internal static class DeleteAdmission
         {
             StoreSpace space = files.MeasureSpace();
             long room = space.CapacityBytes - space.UsedBytes + files.Reserve.HeldBytes;
-            room = Math.Max(0, room - node.Settings.LogSegmentBytes - CompactionBytes);
+            room = Math.Max(room / SmallDeleteDivisor, room - node.Settings.LogSegmentBytes - CompactionBytes);
             room -= command.LeaseRevoke is { } revoke ? HistorySize.OfRevoke(read, revoke.Id, room) : 0;
             foreach (DeleteRangeCommand delete in CommandSpace.Deletes(command))
             {

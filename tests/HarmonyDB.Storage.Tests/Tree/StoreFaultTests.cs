@@ -257,7 +257,7 @@ public sealed class StoreFaultTests
         file.Seal(leaf);
         using SimulatedDisk disk = file.OnDisk();
         using Store store = StoreFixture.Open(disk, checks: false);
-        Assert.Contains(store.Check().Problems, problem => problem.Contains("B23", StringComparison.Ordinal));
+        Assert.Contains(store.Check().Problems, problem => problem.Contains("newer than", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -48,7 +48,9 @@ public sealed class CommitNoticeTests : RaftScenario
         Propose(4, isSecondOwn);
         Commit(4);
 
-        AssertNotice(4);
+        // The leader's own flushes may commit the two one by one.
+        ulong forwarded = isSecondOwn ? 3ul : 4ul;
+        Assert.True(Expect<AppendEntries>(PeerTwo, append => append.LeaderCommit.Value >= forwarded).IsNotice);
     }
 
     private void Lead(TimeSpan delay)

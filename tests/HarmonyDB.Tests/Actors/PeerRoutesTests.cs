@@ -70,13 +70,17 @@ public sealed class PeerRoutesTests : TestKit
     }
 
     [Fact]
-    public void A5_Heartbeats_AlwaysGoByName_SoThatAPeerBegunAnewIsFound()
+    public void A5_Heartbeats_GoByNameWhileThePeerIsSilent_SoThatItsNextIncarnationIsFound()
     {
+        TestProbe stopped = CreateTestProbe();
         _routes.Send(Address, Heartbeat, TestActor);
-        _routes.Heard(Address, CreateTestProbe().Ref);
-        _routes.Send(Address, Heartbeat, TestActor);
-
         _byName.ExpectMsg(Heartbeat);
+
+        _routes.Heard(Address, stopped.Ref);
+        _routes.Send(Address, Heartbeat, TestActor);
+        stopped.ExpectMsg(Heartbeat);
+
+        _routes.Send(Address, Heartbeat, TestActor);
         _byName.ExpectMsg(Heartbeat);
     }
 }
