@@ -158,6 +158,9 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
             await node.PutAsync(key, Value);
             Interlocked.Increment(ref _written);
             Volatile.Write(ref _rejectedInARow, 0);
+
+            // A member that falls behind the leader's log needs a snapshot, for which its disk has no room.
+            await Task.WhenAll(_cluster.Nodes.Select(member => member.GetAsync("none")));
             return true;
         }
         catch (HarmonyException e) when (e is DiskSpaceException or OutcomeUnknownException)
