@@ -63,8 +63,8 @@ internal static class CommandBatchDecoder
             case Command.OperationOneofCase.DeleteRange:
                 return command.DeleteRange.Key.IsEmpty ? "with a key of 0 bytes" : null;
             case Command.OperationOneofCase.Txn:
-                var badKey = TxnRules.Keys(command.Txn).FirstOrDefault(k => k.Key.IsEmpty || (k.IsPut && k.Key.Length > KeyspaceLayout.KeyBytesMax));
-                return badKey.Key is not null ? $"with a key of {badKey.Key.Length} bytes"
+                return TxnRules.InvalidKey(command.Txn, KeyspaceLayout.KeyBytesMax) is { } key
+                    ? $"with a key of {key.Length} bytes"
                     : TxnWrites.AnyTwice(command.Txn) ? "that writes a key twice"
                     : Problem(TxnRules.Problem(command.Txn));
             case Command.OperationOneofCase.Compact:

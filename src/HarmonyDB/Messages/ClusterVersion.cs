@@ -34,5 +34,5 @@ internal static class ClusterVersion
     public static uint ToWire(int version) => version == V1 ? 0 : (uint)version;
 
     private static bool PutsLongKey(PutCommand? put, TxnCommand? txn) => put?.Key.Length > MaxV1KeyBytes
-        || (txn is not null && txn.Success.Concat(txn.Failure).Any(static op => PutsLongKey(op.Put, op.Txn)));
+        || (txn is not null && new TxnOperations(txn).Any(static op => PutsLongKey(op.Put, op.Txn)));
 }

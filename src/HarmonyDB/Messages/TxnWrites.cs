@@ -33,6 +33,12 @@ internal sealed class TxnWrites
     /// <summary>Whether there is such a key.</summary>
     public static bool AnyTwice(TxnCommand txn, int clusterVersion = ClusterVersion.Newest)
     {
+        // As in most transactions: one operation a branch, and none of them a transaction.
+        if (txn.Success.Count <= 1 && txn.Failure.Count <= 1 && !new TxnOperations(txn).Any(o => o.Txn is not null))
+        {
+            return false;
+        }
+
         var writes = new TxnWrites(clusterVersion);
         writes.Collect(txn, around: null);
         return writes.AnyTwice();

@@ -102,7 +102,8 @@ internal static class CommandLimits
                 $"The transaction has {operations} operations or comparisons; at most {limits.TxnOperationsMaximum} are allowed (harmony.limits.max-txn-operations).");
         }
 
-        return TxnRules.Keys(txn).Select(k => KeyProblem(k.Key, k.IsPut, limits)).FirstOrDefault(p => p is not null)
+        ByteString? invalidKey = TxnRules.InvalidKey(txn, limits.KeyBytesMaximum);
+        return (invalidKey is null ? null : KeyProblem(invalidKey, isPut: true, limits))
             ?? RuleProblem(TxnRules.Problem(txn))
             ?? (TxnWrites.AnyTwice(txn)
                 ? new InvalidRequestException(InvalidRequestReason.DuplicateKey, "The transaction would put a key twice, or put it and delete it.")

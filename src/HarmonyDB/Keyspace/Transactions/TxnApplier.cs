@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using HarmonyDB.Client;
 using HarmonyDB.Messages;
 
@@ -10,15 +11,15 @@ namespace HarmonyDB.Keyspace;
 /// </summary>
 internal sealed class TxnApplier
 {
-    private readonly Func<KeyspaceView> _view;
+    private readonly KeyspaceView _before;
     private readonly KeyspaceWriter? _writer;
     private readonly AnswerShare? _share;
     private readonly CommandResult _result = new();
-    private readonly Dictionary<TxnCommand, bool> _taken = new(ReferenceEqualityComparer.Instance);
+    private HashSet<TxnCommand>? _failed;
 
-    private TxnApplier(Func<KeyspaceView> view, KeyspaceWriter? writer, AnswerShare? share)
+    private TxnApplier(KeyspaceView before, KeyspaceWriter? writer, AnswerShare? share)
     {
-        _view = view;
+        _before = before;
         _writer = writer;
         _share = share;
     }
@@ -27,45 +28,66 @@ internal sealed class TxnApplier
     /// <param name="txn">A transaction without anything that <see cref="TxnRules"/> finds wrong.</param>
     /// <param name="writer">Where it writes.</param>
     /// <returns>Its result or refusal; without the revision.</returns>
-    public static CommandResult Apply(TxnCommand txn, KeyspaceWriter writer) => new TxnApplier(() => writer.View, writer, share: null).Run(txn);
+    public static CommandResult Apply(TxnCommand txn, KeyspaceWriter writer) =>
+        new TxnApplier(writer.View, writer, share: null).Run(txn);
 
     /// <summary>Carries out a transaction that cannot write anything, on a snapshot.</summary>
     /// <param name="txn">A transaction that <see cref="TxnRules.Writes"/> is false of.</param>
     /// <param name="view">The snapshot.</param>
     /// <param name="share">What the answer's memory counts in; null for nothing.</param>
     /// <exception cref="TooManyRequestsException">There is not enough left of it.</exception>
-    public static CommandResult Read(TxnCommand txn, KeyspaceView view, AnswerShare? share = null) => new TxnApplier(() => view, writer: null, share).Run(txn);
+    public static CommandResult Read(TxnCommand txn, KeyspaceView view, AnswerShare? share = null) =>
+        new TxnApplier(view, writer: null, share).Run(txn);
+
+    private KeyspaceView View => _writer?.View ?? _before;
 
     private CommandResult Run(TxnCommand txn)
     {
-        var view = _view();
-        Decide(txn, view);
-        _result.Refusal = Refusal(txn, view);
+        Decide(txn);
+        _result.Refusal = Refusal(txn);
         if (_result.Refusal == CommandRefusal.NotRefused)
         {
             _result.Txn = Execute(txn);
         }
 
-        _result.Revision = _view().State.Revision;
-
+        _result.Revision = View.State.Revision;
         return _result;
     }
 
-    private void Decide(TxnCommand txn, KeyspaceView view)
+    private bool Succeeds(TxnCommand txn) => _failed?.Contains(txn) != true;
+
+    private RepeatedField<OperationCommand> Branch(TxnCommand txn) => Succeeds(txn) ? txn.Success : txn.Failure;
+
+    private void Decide(TxnCommand txn)
     {
-        var holds = txn.Compares.All(c => Holds(c, view));
-        _taken.Add(txn, holds);
-        foreach (var operation in holds ? txn.Success : txn.Failure)
+        for (var i = 0; i < txn.Compares.Count; i++)
         {
-            if (operation.OperationCase == OperationCommand.OperationOneofCase.Txn)
+            if (!Holds(txn.Compares[i], _before))
             {
-                Decide(operation.Txn, view);
+                (_failed ??= new(ReferenceEqualityComparer.Instance)).Add(txn);
+                break;
+            }
+        }
+
+        var branch = Branch(txn);
+        for (var i = 0; i < branch.Count; i++)
+        {
+            if (branch[i].Txn is { } inner)
+            {
+                Decide(inner);
             }
         }
     }
 
-    private static bool Holds(CompareCommand compare, KeyspaceView view)
+    private static bool Holds(CompareCommand compare, in KeyspaceView view)
     {
+        if (compare.RangeEnd.IsEmpty)
+        {
+            return view.TryGet(compare.Key.Span, view.State.Revision, out var record)
+                ? Holds(compare, record)
+                : HoldsWithoutKey(compare);
+        }
+
         var range = RangeBounds.Of(compare.Key.Span, compare.RangeEnd.Span);
         var scan = new KeyScan(view, range, view.State.Revision);
         var any = false;
@@ -77,10 +99,12 @@ internal sealed class TxnApplier
         }
 
         scan.Dispose();
-
-        // A key that is not there has version, revisions and lease 0, but no value that anything could be said of.
-        return any ? holds : compare.Target != CompareCommand.Types.Target.Value && Holds(compare, default(KeyRecord));
+        return any ? holds : HoldsWithoutKey(compare);
     }
+
+    // A key that does not exist has version, revisions and lease 0, but no value to compare.
+    private static bool HoldsWithoutKey(CompareCommand compare) =>
+        compare.Target != CompareCommand.Types.Target.Value && Holds(compare, default(KeyRecord));
 
     private static bool Holds(CompareCommand compare, KeyRecord record)
     {
@@ -101,15 +125,22 @@ internal sealed class TxnApplier
         };
     }
 
-    private CommandRefusal Refusal(TxnCommand txn, KeyspaceView view) => (_taken[txn] ? txn.Success : txn.Failure)
-        .Select(operation => operation.OperationCase switch
+    private CommandRefusal Refusal(TxnCommand txn)
+    {
+        var (branch, refusal) = (Branch(txn), CommandRefusal.NotRefused);
+        for (var i = 0; i < branch.Count && refusal == CommandRefusal.NotRefused; i++)
         {
-            OperationCommand.OperationOneofCase.Put => _writer?.Refusal(operation.Put) ?? CommandRefusal.NotRefused,
-            OperationCommand.OperationOneofCase.Range => Refusal(operation.Range, view.State),
-            OperationCommand.OperationOneofCase.Txn => Refusal(operation.Txn, view),
-            _ => CommandRefusal.NotRefused,
-        })
-        .FirstOrDefault(refusal => refusal != CommandRefusal.NotRefused);
+            refusal = branch[i] switch
+            {
+                { Put: { } put } when _writer is not null => _writer.Refusal(put),
+                { Range: { } range } => Refusal(range, _before.State),
+                { Txn: { } inner } => Refusal(inner),
+                _ => refusal,
+            };
+        }
+
+        return refusal;
+    }
 
     private CommandRefusal Refusal(RangeCommand range, KeyspaceState state)
     {
@@ -121,11 +152,10 @@ internal sealed class TxnApplier
 
     private TxnCommandResult Execute(TxnCommand txn)
     {
-        var succeeded = _taken[txn];
-        var result = new TxnCommandResult { Succeeded = succeeded };
-        foreach (var operation in succeeded ? txn.Success : txn.Failure)
+        var (branch, result) = (Branch(txn), new TxnCommandResult { Succeeded = Succeeds(txn) });
+        for (var i = 0; i < branch.Count; i++)
         {
-            var given = Execute(operation);
+            var given = Execute(branch[i]);
             if (_writer is null || _writer.Answer.TryTake(0))
             {
                 result.Results.Add(given);
@@ -140,9 +170,9 @@ internal sealed class TxnApplier
         switch (operation.OperationCase)
         {
             case OperationCommand.OperationOneofCase.Put:
-                var previous = new Google.Protobuf.Collections.RepeatedField<StoredKeyValue>();
-                Writer.Put(operation.Put, operation.Put.PreviousKeyValue ? previous : null);
-                return new OperationCommandResult { Put = new PutOperationResult { Previous = previous.Count == 0 ? null : previous[0] } };
+                var previous = operation.Put.PreviousKeyValue ? new RepeatedField<StoredKeyValue>() : null;
+                Writer.Put(operation.Put, previous);
+                return new OperationCommandResult { Put = new() { Previous = previous?.FirstOrDefault() } };
             case OperationCommand.OperationOneofCase.DeleteRange:
                 var delete = operation.DeleteRange;
                 var deleted = new DeleteRangeOperationResult();
@@ -163,8 +193,8 @@ internal sealed class TxnApplier
     {
         var result = new RangeOperationResult();
         var found = _writer is null
-            ? RangeReader.Range(_view(), ToRequest(range, _share), default)
-            : _writer.Answer.Read(share => RangeReader.Range(_view(), ToRequest(range, share), default));
+            ? RangeReader.Range(View, ToRequest(range, _share), default)
+            : _writer.Answer.Read(share => RangeReader.Range(View, ToRequest(range, share), default));
         if (found is null)
         {
             return result;

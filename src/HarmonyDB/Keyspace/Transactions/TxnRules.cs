@@ -18,13 +18,17 @@ internal static class TxnRules
     /// <summary>Most comparisons, or operations of one branch, that there are in the transaction and, on one way down, in those inside it.</summary>
     public static int Operations(TxnCommand txn)
     {
-        var own = Math.Max(txn.Compares.Count, Math.Max(txn.Success.Count, txn.Failure.Count));
-        var inner = txn.Success.Concat(txn.Failure).Where(o => o.OperationCase == OperationCommand.OperationOneofCase.Txn).Select(o => Operations(o.Txn));
-        return own + inner.DefaultIfEmpty(0).Max();
+        var inner = 0;
+        foreach (var operation in new TxnOperations(txn))
+        {
+            inner = Math.Max(inner, operation.Txn is null ? 0 : Operations(operation.Txn));
+        }
+
+        return inner + Math.Max(txn.Compares.Count, Math.Max(txn.Success.Count, txn.Failure.Count));
     }
 
     /// <summary>Whether a transaction can write something.</summary>
-    public static bool Writes(TxnCommand txn) => txn.Success.Concat(txn.Failure).Any(o =>
+    public static bool Writes(TxnCommand txn) => new TxnOperations(txn).Any(o =>
         o.OperationCase is OperationCommand.OperationOneofCase.Put or OperationCommand.OperationOneofCase.DeleteRange
         || (o.OperationCase == OperationCommand.OperationOneofCase.Txn && Writes(o.Txn)));
 
@@ -36,37 +40,29 @@ internal static class TxnRules
         _ => 0,
     };
 
-    /// <summary>All keys in a transaction and those inside it, without the ends of ranges.</summary>
-    /// <returns>Each with whether it is to be put.</returns>
-    public static IEnumerable<(ByteString Key, bool IsPut)> Keys(TxnCommand txn)
+    /// <summary>The first key, at any depth, that is empty or is put and too long; null if there is none.</summary>
+    public static ByteString? InvalidKey(TxnCommand txn, int maxPutKeyBytes)
     {
-        foreach (var compare in txn.Compares)
+        if (txn.Compares.Any(c => c.Key.IsEmpty))
         {
-            yield return (compare.Key, false);
+            return ByteString.Empty;
         }
 
-        foreach (var operation in txn.Success.Concat(txn.Failure))
+        foreach (var operation in new TxnOperations(txn))
         {
-            switch (operation.OperationCase)
+            var key = operation.Put?.Key ?? operation.DeleteRange?.Key ?? operation.Range?.Key;
+            if (key is { IsEmpty: true } || operation.Put?.Key.Length > maxPutKeyBytes)
             {
-                case OperationCommand.OperationOneofCase.Put:
-                    yield return (operation.Put.Key, true);
-                    break;
-                case OperationCommand.OperationOneofCase.DeleteRange:
-                    yield return (operation.DeleteRange.Key, false);
-                    break;
-                case OperationCommand.OperationOneofCase.Range:
-                    yield return (operation.Range.Key, false);
-                    break;
-                default:
-                    foreach (var inner in operation.Txn is null ? [] : Keys(operation.Txn))
-                    {
-                        yield return inner;
-                    }
+                return key;
+            }
 
-                    break;
+            if (operation.Txn is { } inner && InvalidKey(inner, maxPutKeyBytes) is { } innerKey)
+            {
+                return innerKey;
             }
         }
+
+        return null;
     }
 
     /// <summary>What is wrong with an operation of a transaction, or of one inside it, apart from its keys; null when nothing is.</summary>
@@ -77,7 +73,7 @@ internal static class TxnRules
             return TxnRuleProblem.Malformed;
         }
 
-        foreach (var operation in txn.Success.Concat(txn.Failure))
+        foreach (var operation in new TxnOperations(txn))
         {
             TxnRuleProblem? problem = operation.OperationCase switch
             {
@@ -109,8 +105,16 @@ internal static class TxnRules
         _ => Enumerable.Empty<long>(),
     });
 
-    private static bool IsDeeper(TxnCommand txn, int levels) =>
-        levels == 0 || txn.Success.Concat(txn.Failure).Any(o => o.OperationCase == OperationCommand.OperationOneofCase.Txn && IsDeeper(o.Txn, levels - 1));
+    private static bool IsDeeper(TxnCommand txn, int levels)
+    {
+        var isDeeper = levels == 0;
+        foreach (var operation in new TxnOperations(txn))
+        {
+            isDeeper = isDeeper || (operation.Txn is { } inner && IsDeeper(inner, levels - 1));
+        }
+
+        return isDeeper;
+    }
 }
 
 /// <summary>What can be wrong with a put or a transaction, apart from its keys.</summary>
