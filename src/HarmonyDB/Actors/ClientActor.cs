@@ -190,6 +190,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         if (outcome == BatchOutcome.Applied && _writes.Find(batchId) is { } batch)
         {
             TimeSpan now = _clock();
+            _writes.RoundTrip = now - batch.HandedOverAt;
             _slow.Applied(batch, results, times, now);
             NodeActivities.Applied(batch, times, now);
         }

@@ -1,18 +1,30 @@
 namespace HarmonyDB.Requests;
 
-/// <summary>When a leader's own commands become a batch: an entry of the log costs every member a message, an answer and a flush, however little is in it.</summary>
+/// <summary>
+/// Decides when a leader's own commands become a batch. A log entry costs every member two messages and an fsync,
+/// however few commands it has.
+/// </summary>
 internal static class Batching
 {
-    // From so many commands under way on, processors are short before time is.
+    // A batch of this size has amortized those costs, and need not wait for the one in flight.
+    private const int MinPipelinedCommands = 64;
+
+    // With this many commands in flight, CPU time matters more than latency.
     private const int ManyCommands = 128;
 
-    // What is under way may be so many times what waits. Of few commands it is eight, so that hardly any waits for a round trip of the others; of many two, which still lets the members
-    // work on one batch while the next travels.
-    private const int TimesOfFew = 8;
-    private const int TimesOfMany = 2;
+    // How many times the waiting commands may be in flight. Two still lets members apply one batch while the next is
+    // replicated.
+    private const int MaxRatioOfFew = 8;
+    private const int MaxRatioOfMany = 2;
 
-    /// <summary>Whether enough commands wait to be worth a batch of their own. With nothing under way a single one is.</summary>
+    // On a slower network or disk, waiting for the batch in flight would add more latency than it saves.
+    private static readonly TimeSpan MaxAwaitedRoundTrip = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Whether the waiting commands go now. With nothing in flight, a single one does.</summary>
     /// <param name="waiting">Commands that wait.</param>
-    /// <param name="underWay">Commands that were handed over and have no answer yet.</param>
-    public static bool IsWorthBatch(int waiting, int underWay) => (long)waiting * (underWay < ManyCommands ? TimesOfFew : TimesOfMany) >= underWay;
+    /// <param name="inFlight">Commands that were proposed and have no result yet.</param>
+    /// <param name="roundTrip">How long the last batch took from its proposal to its result.</param>
+    public static bool IsWorthBatch(int waiting, int inFlight, TimeSpan roundTrip) => inFlight == 0
+        || ((waiting >= MinPipelinedCommands || roundTrip > MaxAwaitedRoundTrip)
+            && (long)waiting * (inFlight < ManyCommands ? MaxRatioOfFew : MaxRatioOfMany) >= inFlight);
 }

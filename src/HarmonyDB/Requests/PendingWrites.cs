@@ -44,7 +44,11 @@ internal sealed class PendingWrites
 
     /// <summary>Whether enough waits to be worth a batch of its own while others are under way. One that is full gains nothing by waiting.</summary>
     public bool IsWorthBatch =>
-        _waiting.Count >= _limits.BatchCommandsMaximum || _waitingBytes >= _limits.BatchBytesMaximum || Batching.IsWorthBatch(_waiting.Count, _inflightCommands);
+        _waiting.Count >= _limits.BatchCommandsMaximum || _waitingBytes >= _limits.BatchBytesMaximum
+        || Batching.IsWorthBatch(_waiting.Count, _inflightCommands, RoundTrip);
+
+    /// <summary>How long the last applied batch was in flight.</summary>
+    public TimeSpan RoundTrip { get; set; } = TimeSpan.MaxValue;
 
     private long HeldBytes => _waitingBytes + _inflightBytes;
 

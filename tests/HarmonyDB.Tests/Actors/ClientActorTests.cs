@@ -212,6 +212,31 @@ public sealed class ClientActorTests : ClientScenario
     }
 
     [Theory]
+    [InlineData(10, true)]
+    [InlineData(11, false)]
+    public void Write_OneIsInFlight_WaitsForItOnlyAfterAShortRoundTrip(int roundTripMilliseconds, bool waits)
+    {
+        Lead();
+        Submit("a");
+        ProposeBatch first = Raft.ExpectMsg<ProposeBatch>();
+        Pass(TimeSpan.FromMilliseconds(roundTripMilliseconds));
+        AnswerApplied(Client, first);
+        Submit("b");
+        ProposeBatch second = Raft.ExpectMsg<ProposeBatch>();
+
+        // Reads are handed over after writes, so the order of the two shows whether the write waited.
+        Submit("c");
+        Read();
+        if (waits)
+        {
+            Raft.ExpectMsg<AskReadIndex>();
+            AnswerApplied(Client, second);
+        }
+
+        Assert.Equal(["c"], Keys(Raft.ExpectMsg<ProposeBatch>().Payload));
+    }
+
+    [Theory]
     [InlineData("max-batch-commands = 4", 1)]
     [InlineData("", 300_000)]
     public void Write_FillsABatch_WaitsForNothing(string limits, int valueBytes)
