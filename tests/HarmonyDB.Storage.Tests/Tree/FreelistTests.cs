@@ -14,7 +14,7 @@ public sealed class FreelistTests
         using IDiskFile diskFile = disk.Open("/data/file", DiskFileMode.CreateNew);
         diskFile.Allocate(PageCount * 4096L);
         using var file = new StoreFile(diskFile, 4096);
-        var freelist = new Freelist(2, 4096);
+        var freelist = new Freelist(2, 4096) { Capacity = static () => PageCount };
         freelist.Allocate(PageCount - 2);
         freelist.Apply(3, [], new RetiredList());
         freelist.Commit();
@@ -79,6 +79,23 @@ public sealed class FreelistTests
         SpaceMap empty = SpaceMap.Empty(4096);
         freelist.UndoMap(freelist.CreateMap(3, empty), empty);
         Assert.Equal((1002ul, 0), (freelist.PageCount, freelist.FreeCount));
+    }
+
+    [Theory]
+    [InlineData(32, true)]
+    [InlineData(31, false)]
+    public void AllocateRoot_FreePagesAreScattered_TakesNeighboursFromTheHeadroom(ulong headroom, bool areNeighbours)
+    {
+        var freelist = new Freelist(2, 4096) { Capacity = () => 2002 + headroom };
+        freelist.Allocate(2000);
+        freelist.Commit();
+        for (ulong page = 2; page < 2002; page += 10)
+        {
+            freelist.Release(page, 1);
+        }
+
+        ulong[] roots = [freelist.AllocateRoot(), freelist.AllocateRoot(), freelist.AllocateRoot()];
+        Assert.Equal<ulong[]>(areNeighbours ? [2002, 2003, 2004] : [2, 12, 22], roots);
     }
 
     [Fact]

@@ -375,19 +375,13 @@ internal sealed partial class Freelist
 
     private bool TryTakeWindow(out ulong first)
     {
-        int taken = _free.TakeNeighbours(CommitWindow.PageCount, out first);
-        if (taken == CommitWindow.PageCount)
+        if (_free.TryTakeRun(CommitWindow.PageCount, ulong.MaxValue, out first))
         {
             return true;
         }
 
-        for (ulong i = first; i < first + (ulong)taken; i++)
-        {
-            _free.Add(i);
-        }
-
-        // Where next to nothing is free the store is growing, and would take these pages soon. No reason to make the file longer.
-        if (_free.Count >= CommitWindow.PageCount || PageCount + CommitWindow.PageCount > Capacity())
+        // Random writes leave free pages scattered. The file's headroom will do, but the file does not grow for this.
+        if (PageCount + CommitWindow.PageCount > Capacity())
         {
             return false;
         }
