@@ -73,17 +73,11 @@ public unsafe ref struct Cursor
     /// <exception cref="StoreDamagedException">The value is corrupt.</exception>
     public ReadOnlySpan<byte> Value
     {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         get
         {
             ThrowIfNotOnEntry();
-            if (!IsStale)
-            {
-                return _pages.GetValue(Leaf, Top.Index);
-            }
-
-            return _pages.TryFind(Root, _keyBuffer.AsSpan(0, _keyBytes), out NodePage leaf, out int index)
-                ? _pages.GetValue(leaf, index)
-                : throw new InvalidOperationException("The entry under the cursor was deleted. Move the cursor first.");
+            return IsStale ? FindValue() : _pages.GetValue(Leaf, Top.Index);
         }
     }
 
@@ -160,27 +154,11 @@ public unsafe ref struct Cursor
     /// <exception cref="InvalidOperationException">
     /// An earlier move met corruption, and the cursor was not placed again since.
     /// </exception>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Next()
     {
         ThrowIfEnded();
-        switch (_place)
-        {
-            case Place.Nowhere:
-            case Place.BeforeFirst:
-                return SeekFirst();
-            case Place.AfterLast:
-                return false;
-            case Place.Broken:
-                throw new InvalidOperationException(BrokenMessage);
-        }
-
-        if (!IsStale)
-        {
-            return StepForward();
-        }
-
-        bool isOnEntry = SeekAtOrAfter(_keyBuffer.AsSpan(0, _keyBytes), isExactOnly: false, out bool isExact);
-        return isOnEntry && (!isExact || StepForward());
+        return _place == Place.OnEntry && !IsStale ? StepForward() : SeekNext();
     }
 
     /// <summary>Moves to the preceding entry; to the last if the cursor has not been placed yet.</summary>
@@ -309,6 +287,21 @@ public unsafe ref struct Cursor
         return index < node.Count ? Settle() : ClimbForward();
     }
 
+    private readonly ReadOnlySpan<byte> FindValue() =>
+        _pages.TryFind(Root, _keyBuffer.AsSpan(0, _keyBytes), out NodePage leaf, out int index)
+            ? _pages.GetValue(leaf, index)
+            : throw new InvalidOperationException("The entry under the cursor was deleted. Move the cursor first.");
+
+    private bool SeekNext() => _place switch
+    {
+        Place.Nowhere or Place.BeforeFirst => SeekFirst(),
+        Place.AfterLast => false,
+        Place.Broken => throw new InvalidOperationException(BrokenMessage),
+        _ => SeekAtOrAfter(_keyBuffer.AsSpan(0, _keyBytes), isExactOnly: false, out bool isExact)
+            && (!isExact || StepForward()),
+    };
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool StepForward()
     {
         ref Frame top = ref _frames[_depth - 1];

@@ -157,6 +157,15 @@ internal readonly unsafe struct NodePage
         return *(ushort*)(cell + sizeof(ushort)) < OverflowMark ? payload : payload + sizeof(uint);
     }
 
+    /// <summary>The value of a leaf's slot, unless it lies in an overflow run.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal bool TryGetInlineValue(int index, out ReadOnlySpan<byte> value)
+    {
+        ushort* cell = (ushort*)(_page + ((ushort*)(Heads + Count))[index]);
+        value = new ReadOnlySpan<byte>((byte*)cell + LeafCellBytes + RestBytes(cell[0]), cell[1]);
+        return cell[1] < OverflowMark;
+    }
+
     /// <summary>Whether the value lies in an overflow run, and in which.</summary>
     internal bool TryGetOverflow(int index, out OverflowReference reference, out int valueBytes)
     {

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>Where the pages of one transaction's view of the store are.</summary>
@@ -27,13 +29,9 @@ internal abstract unsafe class PageSource
     /// <exception cref="StoreDamagedException">The run is damaged.</exception>
     internal abstract ReadOnlySpan<byte> GetOverflow(OverflowReference reference, int valueBytes);
 
-    internal ReadOnlySpan<byte> GetValue(NodePage leaf, int index)
-    {
-        uint header = leaf.ValueHeader(index);
-        return (header & NodePage.OverflowFlag) == 0
-            ? new ReadOnlySpan<byte>(leaf.Payload(index), (int)header)
-            : GetOverflow(OverflowReference.Read(leaf.Payload(index)), (int)(header & ~NodePage.OverflowFlag));
-    }
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal ReadOnlySpan<byte> GetValue(NodePage leaf, int index) =>
+        leaf.TryGetInlineValue(index, out ReadOnlySpan<byte> value) ? value : GetLargeValue(leaf, index);
 
     /// <summary>Descends to the leaf of a key.</summary>
     internal abstract bool TryFind(ulong root, ReadOnlySpan<byte> key, out NodePage leaf, out int index);
@@ -56,6 +54,12 @@ internal abstract unsafe class PageSource
     internal byte[] KeyToArray(NodePage node, int index) => node.TryGetLongKey(index, out OverflowReference run, out int keyBytes)
         ? GetOverflow(run, keyBytes).ToArray()
         : node.StoredKeyToArray(index);
+
+    private ReadOnlySpan<byte> GetLargeValue(NodePage leaf, int index)
+    {
+        leaf.TryGetOverflow(index, out OverflowReference run, out int valueBytes);
+        return GetOverflow(run, valueBytes);
+    }
 
     private int LongLowerBound(NodePage node, ReadOnlySpan<byte> key, int from, out bool found)
     {
