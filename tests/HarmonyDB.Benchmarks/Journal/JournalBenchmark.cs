@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime;
 using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
@@ -13,6 +14,8 @@ namespace HarmonyDB.Benchmarks.Journal;
 internal sealed class JournalBenchmark(Arguments arguments, string[] only, CancellationToken cancellationToken)
 {
     private const string Verb = "journal";
+    private const int MaxWarmUpRounds = 12;
+    private const double MaxCompilingShare = 0.05;
     private const string Tag = "bench";
 
     private static readonly ClusterFigure[] All =
@@ -99,30 +102,51 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
     private bool Wants(params string[] figures) =>
         only.Length == 0 || only.Any(part => figures.Any(figure => Selects(part, figure)));
 
-    // Round 0 is a warm-up. The order alternates.
+    // The JIT compiler shares the CPUs, and is busy long after the first round.
+    private static async Task WarmUpAsync(JournalSystems journal, Func<JournalSystems, Task<double>> measure)
+    {
+        for (int round = 0; round < MaxWarmUpRounds; round++)
+        {
+            (TimeSpan compiled, long started) = (JitInfo.GetCompilationTime(), Stopwatch.GetTimestamp());
+            await measure(journal);
+            if (JitInfo.GetCompilationTime() - compiled < Stopwatch.GetElapsedTime(started) * MaxCompilingShare)
+            {
+                return;
+            }
+        }
+    }
+
+    // The order alternates.
     private async Task CompareAsync(
         string figure, JournalSystems harmony, JournalSystems? sql, Func<JournalSystems, Task<double>> measure)
     {
+        if (!Wants(figure))
+        {
+            return;
+        }
+
+        foreach (JournalSystems journal in new[] { sql, harmony }.OfType<JournalSystems>())
+        {
+            await WarmUpAsync(journal, measure);
+        }
+
         List<(double Ours, double Peer)> rates = [];
-        for (int round = 0; round <= _rounds && Wants(figure); round++)
+        for (int round = 1; round <= _rounds; round++)
         {
             double peer = sql is not null && round % 2 == 0 ? await measure(sql) : double.NaN;
             double ours = await measure(harmony);
             peer = sql is not null && round % 2 == 1 ? await measure(sql) : peer;
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{figure}, {(round == 0 ? "warm-up" : $"round {round}")}: {ours:N0} events/s{(sql is null ? "" : $", PostgreSQL {peer:N0}")}"));
+                $"{figure}, round {round}: {ours:N0} events/s{(sql is null ? "" : $", PostgreSQL {peer:N0}")}"));
             rates.Add((ours, peer));
         }
 
-        if (rates is [_, .. var counted])
+        _figures.Add($"{figure}-rate", Quantile.Median(rates.Select(rate => rate.Ours)), "events/s");
+        if (sql is not null)
         {
-            _figures.Add($"{figure}-rate", Quantile.Median(counted.Select(rate => rate.Ours)), "events/s");
-            if (sql is not null)
-            {
-                _figures.Add($"{figure}-peer-rate", Quantile.Median(counted.Select(rate => rate.Peer)), "events/s");
-                _figures.Add(figure, Quantile.Median(counted.Select(rate => rate.Ours / rate.Peer)), "x");
-            }
+            _figures.Add($"{figure}-peer-rate", Quantile.Median(rates.Select(rate => rate.Peer)), "events/s");
+            _figures.Add(figure, Quantile.Median(rates.Select(rate => rate.Ours / rate.Peer)), "x");
         }
     }
 
