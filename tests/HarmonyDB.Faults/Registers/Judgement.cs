@@ -6,7 +6,8 @@ namespace HarmonyDB.Faults.Registers;
 /// <summary>The last part of a run that hurt a cluster under writers and register clients: what became of what they were told.</summary>
 internal static class Judgement
 {
-    private const int AnsweredMinimum = 100;
+    /// <summary>With fewer answered calls, a run proves nothing.</summary>
+    public const int AnsweredMinimum = 100;
 
     /// <summary>Reads all nodes, judges the histories, prints the figures and the verdict.</summary>
     /// <returns>The exit code: 1 when a promise was broken, or when the run proved nothing.</returns>

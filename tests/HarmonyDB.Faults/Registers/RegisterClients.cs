@@ -18,6 +18,7 @@ internal sealed class RegisterClients : IAsyncDisposable
 {
     private const int Registers = 8;
     private const int Roaming = 3;
+    private static readonly TimeSpan MaxStopDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RoamingTimeout = TimeSpan.FromSeconds(3);
 
     private readonly RegisterHistory _history;
@@ -51,9 +52,16 @@ internal sealed class RegisterClients : IAsyncDisposable
         }
     }
 
-    /// <summary>Lets each finish the call it is at.</summary>
+    /// <summary>Stops the clients after their current calls, once the history is long enough to be judged.</summary>
     public async Task StopAsync()
     {
+        // A short run may have had no quorum for nearly all of its time.
+        var waited = Stopwatch.StartNew();
+        while (_history.AnsweredCount < Judgement.AnsweredMinimum && waited.Elapsed < MaxStopDelay)
+        {
+            await Task.Delay(_pause);
+        }
+
         await _stopping.CancelAsync();
         await Task.WhenAll(_tasks);
     }

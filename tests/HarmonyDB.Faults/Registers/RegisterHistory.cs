@@ -11,7 +11,16 @@ internal sealed class RegisterHistory
     private long _lastValue;
 
     /// <summary>Number of calls that were answered.</summary>
-    public int AnsweredCount => _calls.Count(c => c.End != long.MaxValue);
+    public int AnsweredCount
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _calls.Count(c => c.End != long.MaxValue);
+            }
+        }
+    }
 
     /// <summary>Number of writes without an answer.</summary>
     public int UnknownCount => _calls.Count(c => c is { Writes: true, End: long.MaxValue, IsRefused: false });
