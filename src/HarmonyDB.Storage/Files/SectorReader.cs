@@ -3,7 +3,8 @@ namespace HarmonyDB.Storage.Files;
 /// <summary>Reads of files that may have sectors which the device cannot give back.</summary>
 internal static class SectorReader
 {
-    private const int BlockBytes = 4096;
+    /// <summary>The unit in which a file is found to be unreadable.</summary>
+    public const int BlockBytes = 4096;
 
     private static readonly TimeSpan[] PausesBetweenTries =
         [TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(400), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2.5)];

@@ -5,6 +5,9 @@ namespace HarmonyDB.Storage.Log;
 /// <summary>A log that does not open, as something that had been flushed cannot be read back.</summary>
 public static class DamagedLog
 {
+    // Retrying an unreadable block takes four seconds, so a segment with many is given up.
+    private const int UnreadableBlocksMaximum = 8;
+
     /// <summary>
     /// Reads the intact entries before and after the corruption, for diagnosis only. Changes nothing on disk.
     /// </summary>
@@ -13,8 +16,8 @@ public static class DamagedLog
     /// <param name="ownerId">As in <see cref="LogOptions.OwnerId"/>.</param>
     /// <param name="kind">Which entries are wanted: <see cref="LogEntry.Kind"/>.</param>
     /// <returns>
-    /// Entries in the order in which they were written: some are missing, and some may have been replaced by others later. Of a segment with a sector that the device cannot read only what lies well
-    /// before that.
+    /// Entries in the order in which they were written. Some are missing, and some may have been replaced later. A
+    /// segment with many unreadable blocks is read only in part.
     /// </returns>
     /// <exception cref="NotSupportedException">The log has a format version that this code does not know.</exception>
     public static IEnumerable<LogEntry> ReadEntries(Disk disk, string directory, UInt128 ownerId, byte kind)
@@ -38,7 +41,7 @@ public static class DamagedLog
 
         foreach (var segment in replay.Index.Segments)
         {
-            using var reader = new SegmentReader(segment, segment.Header.LengthBytes);
+            using var reader = new SegmentReader(segment, segment.Header.LengthBytes, UnreadableBlocksMaximum);
             for (long offset = SegmentHeader.Bytes; TryFindEntry(reader, segment, kind, ref offset, out var entry);)
             {
                 yield return entry;

@@ -1,4 +1,5 @@
 using System.Buffers;
+using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Log;
 
@@ -13,11 +14,17 @@ internal sealed class SegmentReader : IDisposable
     private byte[] _window = ArrayPool<byte>.Shared.Rent(WindowBytes);
     private long _windowOffset;
     private int _windowLength;
+    private int _blocksToSkip;
 
-    public SegmentReader(Segment segment, long limit)
+    /// <summary>Creates a reader.</summary>
+    /// <param name="segment">The segment.</param>
+    /// <param name="limit">The offset at which reading ends.</param>
+    /// <param name="blocksToSkip">How many unreadable blocks read as zeros before one is an error.</param>
+    public SegmentReader(Segment segment, long limit, int blocksToSkip = 0)
     {
         _segment = segment;
         _limit = limit;
+        _blocksToSkip = blocksToSkip;
     }
 
     /// <summary>Bytes from an offset; fewer than asked only where the segment ends. Valid until the next call.</summary>
@@ -33,7 +40,7 @@ internal sealed class SegmentReader : IDisposable
             }
 
             _windowOffset = offset;
-            _windowLength = SegmentFile.Read(_segment.File, offset, _window.AsSpan(0, (int)Math.Min(_window.Length, _limit - offset)));
+            _windowLength = Read(offset, _window.AsSpan(0, (int)Math.Min(_window.Length, _limit - offset)));
         }
 
         var start = (int)(offset - _windowOffset);
@@ -66,5 +73,22 @@ internal sealed class SegmentReader : IDisposable
         ArrayPool<byte>.Shared.Return(_window);
         _window = [];
         _windowLength = 0;
+    }
+
+    private int Read(long offset, Span<byte> destination)
+    {
+        for (var done = 0; ; _blocksToSkip--)
+        {
+            try
+            {
+                return done + SegmentFile.Read(_segment.File, offset + done, destination[done..]);
+            }
+            catch (LogDamagedException damage) when (_blocksToSkip > 0)
+            {
+                var nextBlock = ((damage.Offset / SectorReader.BlockBytes) + 1) * SectorReader.BlockBytes;
+                done = (int)Math.Min(destination.Length, nextBlock - offset);
+                destination[(int)(damage.Offset - offset)..done].Clear();
+            }
+        }
     }
 }

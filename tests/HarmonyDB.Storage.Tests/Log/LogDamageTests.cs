@@ -149,6 +149,25 @@ public sealed class LogDamageTests
         Assert.Contains("cannot read", Assert.Throws<LogDamagedException>(() => ReadAll(log)).Finding, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(8, new ulong[] { 5, 6, 7, 8, 9, 10, 11 })]
+    [InlineData(17, new ulong[] { 1, 2, 3, 4, 9, 10, 11 })]
+    public void ReadEntries_UnreadableSector_ReturnsTheEntriesAroundItsBlock(int sector, ulong[] expected)
+    {
+        using var disk = CreateDisk();
+        using (var log = Open(disk))
+        {
+            log.Append(null, [.. Enumerable.Range(1, 11).Select(i => new LogEntry((ulong)i, 1, 0, new byte[1_000]))]);
+            log.Flush();
+        }
+
+        disk.MakeUnreadable(OnlySegment(disk), sector);
+
+        var found = DamagedLog.ReadEntries(disk, Folder, Options.OwnerId, kind: 0);
+
+        Assert.Equal(expected, found.Select(entry => entry.Index));
+    }
+
     [Fact]
     public void Open_ReadThatFailsOnce_IsTriedAgain()
     {
