@@ -25,6 +25,9 @@ public static class NodeActorSystem
         }
         """;
 
+    // The closed port carries no system messages. By default each connection checks for their acks every 150 ms.
+    private const string NoSystemMessages = "akka.remote.system-message-ack-piggyback-timeout = 20s";
+
     // No application's messages use remoting's thread here, so Raft can: that saves two handoffs for each message.
     private const string RaftOnRemotingThread = """
         akka.actor.deployment { "/harmony/raft" { dispatcher = "akka.remote.default-remote-dispatcher" } }
@@ -79,7 +82,8 @@ public static class NodeActorSystem
         Config resolved = HarmonyConfig.Parse(
             $$"""{{HarmonyConfig.Tcp}} { hostname = "{{listen}}", public-hostname = "{{advertised}}" }""");
         Config defaults = HarmonyConfig.Parse(
-            $"{ClosedPort}\n{RaftOnRemotingThread}\n{HarmonyConfig.Tcp}.dns-use-ipv6 = {(isIpv6 ? "on" : "off")}");
+            $"{ClosedPort}\n{NoSystemMessages}\n{RaftOnRemotingThread}\n"
+            + $"{HarmonyConfig.Tcp}.dns-use-ipv6 = {(isIpv6 ? "on" : "off")}");
         return HarmonyConfig.CreateActorSystem(resolved.WithFallback(config).WithFallback(defaults));
     }
 }
