@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Samples;
 
-/// <summary>What three nodes need to share one process: free loopback ports, and directories that are deleted at the end.</summary>
+/// <summary>
+/// What three nodes need to share one process: free loopback ports, and directories that are deleted at the end.
+/// </summary>
 internal sealed class SampleNodes : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("harmony-sample-").FullName;

@@ -56,7 +56,8 @@ async Task CountAsync(IHost host)
     for (int i = 0; i < CountsPerWorker; i++)
     {
         Counted result = await counter.Ask<Counted>(new Count("visits"), TimeSpan.FromSeconds(60));
-        Interlocked.Increment(ref result.Failure is null ? ref counted : ref result.Failure.MayHaveHappened ? ref unknown : ref rejected);
+        Interlocked.Increment(
+            ref result.Failure is null ? ref counted : ref result.Failure.MayHaveHappened ? ref unknown : ref rejected);
     }
 }
 

@@ -9,7 +9,9 @@ namespace HarmonyDB.Client;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AnswerBudget
 {
-    /// <summary>Requests up to this size go ahead of those that wait, so point reads do not queue behind scans.</summary>
+    /// <summary>
+    /// Requests up to this size go ahead of those that wait, so point reads do not queue behind scans.
+    /// </summary>
     internal const long MaxSmallBytes = 8 * 1024;
 
     private readonly LinkedList<Waiter> _waiters = [];
@@ -31,7 +33,9 @@ public sealed class AnswerBudget
     public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>Begins a response, which takes no memory yet.</summary>
-    /// <param name="copies">How many times its keys and values will be in memory until they are sent; at least 1.</param>
+    /// <param name="copies">
+    /// How many times its keys and values will be in memory until they are sent; at least 1.
+    /// </param>
     /// <returns>The response's share. Dispose it when the response is no longer held.</returns>
     public AnswerShare Begin(int copies = 1)
     {

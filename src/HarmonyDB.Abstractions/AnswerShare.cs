@@ -44,7 +44,9 @@ public sealed class AnswerShare : IDisposable
     /// <summary>For implementations of <see cref="IHarmonyDb"/>, before they copy keys into the response.</summary>
     /// <param name="keys">How many.</param>
     /// <param name="dataBytes">What is copied of keys and values, once.</param>
-    /// <exception cref="TooManyRequestsException">There is not as much left. What was taken before stays taken until this is disposed.</exception>
+    /// <exception cref="TooManyRequestsException">
+    /// There is not as much left. What was taken before stays taken until this is disposed.
+    /// </exception>
     public void Take(long keys, long dataBytes)
     {
         long bytes = (_copies * dataBytes) + (keys * KeyOverheadBytes);

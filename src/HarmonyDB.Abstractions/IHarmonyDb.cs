@@ -5,9 +5,11 @@ namespace HarmonyDB.Client;
 /// Writes through a node itself are requests of that node's session: when a leader falls, or is silent, they are given to the next one until their deadline, are carried out once, and get
 /// their first answer. Safe for use from any thread. Memory passed in is copied before a method returns its task. Every failure is a
 /// <see cref="HarmonyException"/>, whose <see cref="HarmonyException.MayHaveHappened"/> says whether a write may have taken effect.
-/// A cancellation token gives up waiting: a write that was on its way may happen all the same. <c>HarmonyDb</c> is a node in this process; a client of nodes
-/// elsewhere has the same methods. Besides what each method names, any may fail with a <see cref="NodeStoppedException"/>, a <see cref="TooManyRequestsException"/> (nothing happened; again in a
-/// moment), and for writes with a <see cref="DiskSpaceException"/> or <see cref="CorruptClusterException"/>; nothing happened then, either. A cancelled write may or may not have happened.
+/// A cancellation token gives up waiting: a write that was on its way may happen all the same. <c>HarmonyDb</c> is a
+/// node in this process; a client of nodes elsewhere has the same methods. Besides what each method names, any may fail
+/// with a <see cref="NodeStoppedException"/>, a <see cref="TooManyRequestsException"/> (nothing happened; again in a
+/// moment), and for writes with a <see cref="DiskSpaceException"/> or <see cref="CorruptClusterException"/>; nothing
+/// happened then, either. A cancelled write may or may not have happened.
 /// <para>
 /// After an <see cref="OutcomeUnknownException"/> a new call is a new request, and may be the second to happen. What the node itself repeats within the deadline of one call is carried out
 /// once: so the safe way to retry is to let it, with a longer <see cref="WithTimeout"/>. Without a session, as over the network, nothing is repeated that may have happened. Safe there, too, is a

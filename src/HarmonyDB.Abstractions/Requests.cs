@@ -167,11 +167,17 @@ public sealed record TimeToLiveRequest(long Id)
     public AnswerShare? Share { get; init; }
 }
 
-/// <summary>Gives a lease its whole time to live again: <see cref="IHarmonyDb.KeepAliveAsync"/> as a message to a <c>HarmonyDbActor</c>.</summary>
+/// <summary>
+/// Gives a lease its whole time to live again: <see cref="IHarmonyDb.KeepAliveAsync"/> as a message to a
+/// <c>HarmonyDbActor</c>.
+/// </summary>
 /// <param name="Id">The lease.</param>
 public sealed record KeepAliveRequest(long Id);
 
-/// <summary>Ends a lease, and deletes every key attached to it: <see cref="IHarmonyDb.RevokeLeaseAsync"/> as a message to a <c>HarmonyDbActor</c>.</summary>
+/// <summary>
+/// Ends a lease, and deletes every key attached to it: <see cref="IHarmonyDb.RevokeLeaseAsync"/> as a message to a
+/// <c>HarmonyDbActor</c>.
+/// </summary>
 /// <param name="Id">The lease.</param>
 public sealed record RevokeLeaseRequest(long Id);
 

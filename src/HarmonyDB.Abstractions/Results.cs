@@ -153,7 +153,9 @@ public sealed record NodeStatus
     /// <summary>The part of it that holds live pages, in bytes.</summary>
     public required long StoreBytesInUse { get; init; }
 
-    /// <summary>The replicated cluster version, as far as this node has applied the log; 0 if it does not say.</summary>
+    /// <summary>
+    /// The replicated cluster version, as far as this node has applied the log; 0 if it does not say.
+    /// </summary>
     public int ClusterVersion { get; init; }
 
     /// <summary>The newest cluster version that this node supports; 0 if it does not say.</summary>

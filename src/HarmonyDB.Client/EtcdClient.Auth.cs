@@ -6,7 +6,9 @@ namespace HarmonyDB.Server.Client;
 // etcd's Auth service. While authentication is enabled, most of it needs the role root.
 public sealed partial class EtcdClient
 {
-    /// <summary>Returns a token for other tools. This client logs in by <see cref="EtcdClientOptions.Credentials"/>.</summary>
+    /// <summary>
+    /// Returns a token for other tools. This client logs in by <see cref="EtcdClientOptions.Credentials"/>.
+    /// </summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<AuthenticateResponse> AuthenticateAsync(
         AuthenticateRequest request, CancellationToken cancellationToken = default) =>
@@ -106,7 +108,8 @@ public sealed partial class EtcdClient
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
     public Task<AuthRoleRevokePermissionResponse> RoleRevokePermissionAsync(
         AuthRoleRevokePermissionRequest request, CancellationToken cancellationToken = default) =>
-        WriteAsync(EtcdMethods.RoleRevokePermission, request, AuthRoleRevokePermissionResponse.Parser, cancellationToken);
+        WriteAsync(
+            EtcdMethods.RoleRevokePermission, request, AuthRoleRevokePermissionResponse.Parser, cancellationToken);
 
     private Task<TResponse> QueryAsync<TResponse>(
         string path, IMessage request, MessageParser<TResponse> parser, CancellationToken cancellationToken)

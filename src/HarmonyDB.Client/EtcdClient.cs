@@ -87,7 +87,13 @@ public sealed partial class EtcdClient : IDisposable
     /// <summary>Reads a key or a range.</summary>
     /// <exception cref="EtcdException">The call failed on every node that could be asked.</exception>
     public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
-        => CallAsync(EtcdMethods.Range, request, RangeResponse.Parser, isWrite: false, needsLeader: request is { Serializable: false }, cancellationToken);
+        => CallAsync(
+            EtcdMethods.Range,
+            request,
+            RangeResponse.Parser,
+            isWrite: false,
+            needsLeader: request is { Serializable: false },
+            cancellationToken);
 
     /// <summary>Stores a value under a key. Cancelling leaves the outcome open.</summary>
     /// <exception cref="EtcdException">
@@ -125,7 +131,8 @@ public sealed partial class EtcdClient : IDisposable
             try
             {
                 using var stream = await _transport.OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
-                    endpoint, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, deadline.Remaining, deadline.Token, request, needsLeader: true);
+                    endpoint, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, deadline.Remaining,
+                    deadline.Token, request, needsLeader: true);
                 return await stream.ReadAsync(deadline.Token)
                     ?? throw new EtcdException(GrpcStatusCode.Internal,
                         "the node responded without a message", endpoint, mayHaveHappened: false);
@@ -141,12 +148,24 @@ public sealed partial class EtcdClient : IDisposable
     /// <summary>Gets the remaining TTL and the keys of a lease; the TTL is -1 if it does not exist.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<LeaseTimeToLiveResponse> LeaseTimeToLiveAsync(LeaseTimeToLiveRequest request, CancellationToken cancellationToken = default)
-        => CallAsync(EtcdMethods.LeaseTimeToLive, request, LeaseTimeToLiveResponse.Parser, isWrite: false, needsLeader: true, cancellationToken);
+        => CallAsync(
+            EtcdMethods.LeaseTimeToLive,
+            request,
+            LeaseTimeToLiveResponse.Parser,
+            isWrite: false,
+            needsLeader: true,
+            cancellationToken);
 
     /// <summary>All leases.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<LeaseLeasesResponse> LeaseLeasesAsync(LeaseLeasesRequest request, CancellationToken cancellationToken = default)
-        => CallAsync(EtcdMethods.LeaseLeases, request, LeaseLeasesResponse.Parser, isWrite: false, needsLeader: true, cancellationToken);
+        => CallAsync(
+            EtcdMethods.LeaseLeases,
+            request,
+            LeaseLeasesResponse.Parser,
+            isWrite: false,
+            needsLeader: true,
+            cancellationToken);
 
     /// <summary>
     /// Executes a transaction. Cancelling leaves the outcome unknown. A read-only transaction fails over like any read.
@@ -160,7 +179,13 @@ public sealed partial class EtcdClient : IDisposable
 
         // As in etcd, reads that all do without a quorum do so together, too.
         var isLocal = request.Success.Count + request.Failure.Count > 0 && request.Success.Concat(request.Failure).All(o => o.RequestRange is { Serializable: true });
-        return CallAsync(EtcdMethods.Txn, request, TxnResponse.Parser, isWrite: Writes(request), needsLeader: !isLocal, cancellationToken);
+        return CallAsync(
+            EtcdMethods.Txn,
+            request,
+            TxnResponse.Parser,
+            isWrite: Writes(request),
+            needsLeader: !isLocal,
+            cancellationToken);
     }
 
     /// <summary>Lets the history before a revision go. Cancelling leaves the outcome open.</summary>
@@ -197,7 +222,13 @@ public sealed partial class EtcdClient : IDisposable
     /// <summary>The members of the cluster.</summary>
     /// <exception cref="EtcdException">The call failed on every node that could be asked.</exception>
     public Task<MemberListResponse> MemberListAsync(MemberListRequest request, CancellationToken cancellationToken = default)
-        => CallAsync(EtcdMethods.MemberList, request, MemberListResponse.Parser, isWrite: false, needsLeader: request is { Linearizable: true }, cancellationToken);
+        => CallAsync(
+            EtcdMethods.MemberList,
+            request,
+            MemberListResponse.Parser,
+            isWrite: false,
+            needsLeader: request is { Linearizable: true },
+            cancellationToken);
 
     /// <summary>Adds a member. Cancelling leaves the outcome open.</summary>
     /// <exception cref="EtcdException">
@@ -226,7 +257,8 @@ public sealed partial class EtcdClient : IDisposable
     public async Task<MoveLeaderResponse> MoveLeaderAsync(Uri leader, MoveLeaderRequest request, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
-        return await _transport.CallAsync(leader, EtcdMethods.MoveLeader, request, MoveLeaderResponse.Parser, isWrite: true, deadline);
+        return await _transport.CallAsync(
+            leader, EtcdMethods.MoveLeader, request, MoveLeaderResponse.Parser, isWrite: true, deadline);
     }
 
     /// <summary>What one node says of itself. Asks no other in its place.</summary>
@@ -234,13 +266,20 @@ public sealed partial class EtcdClient : IDisposable
     public async Task<StatusResponse> StatusAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
-        return await _transport.CallAsync(endpoint, EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, deadline);
+        return await _transport.CallAsync(
+            endpoint, EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, deadline);
     }
 
     /// <summary>Gets the status of the node that responded last, or of the next one that responds.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     public Task<StatusResponse> StatusAsync(CancellationToken cancellationToken = default)
-        => CallAsync(EtcdMethods.Status, new StatusRequest(), StatusResponse.Parser, isWrite: false, needsLeader: false, cancellationToken);
+        => CallAsync(
+            EtcdMethods.Status,
+            new StatusRequest(),
+            StatusResponse.Parser,
+            isWrite: false,
+            needsLeader: false,
+            cancellationToken);
 
     /// <summary>The alarms of all members, as one node knows them, or a change of one. Asks no other in its place.</summary>
     /// <exception cref="EtcdException">The call failed.</exception>
@@ -248,7 +287,13 @@ public sealed partial class EtcdClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         using var deadline = new CallDeadline(_timeout, cancellationToken);
-        return await _transport.CallAsync(endpoint, EtcdMethods.Alarm, request, AlarmResponse.Parser, isWrite: request.Action != AlarmRequest.Types.AlarmAction.Get, deadline);
+        return await _transport.CallAsync(
+            endpoint,
+            EtcdMethods.Alarm,
+            request,
+            AlarmResponse.Parser,
+            isWrite: request.Action != AlarmRequest.Types.AlarmAction.Get,
+            deadline);
     }
 
     /// <summary>Lists, raises or clears alarms, through any node.</summary>
@@ -257,7 +302,8 @@ public sealed partial class EtcdClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         var isWrite = request.Action != AlarmRequest.Types.AlarmAction.Get;
-        return CallAsync(EtcdMethods.Alarm, request, AlarmResponse.Parser, isWrite, needsLeader: isWrite, cancellationToken);
+        return CallAsync(
+            EtcdMethods.Alarm, request, AlarmResponse.Parser, isWrite, needsLeader: isWrite, cancellationToken);
     }
 
     /// <summary>Makes the store file of one node shorter. Asks no other in its place. Takes as long as it takes, up to a day.</summary>
@@ -265,7 +311,13 @@ public sealed partial class EtcdClient : IDisposable
     public async Task<DefragmentResponse> DefragmentAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(MaintenanceTimeout, cancellationToken);
-        return await _transport.CallAsync(endpoint, EtcdMethods.Defragment, new DefragmentRequest(), DefragmentResponse.Parser, isWrite: false, deadline);
+        return await _transport.CallAsync(
+            endpoint,
+            EtcdMethods.Defragment,
+            new DefragmentRequest(),
+            DefragmentResponse.Parser,
+            isWrite: false,
+            deadline);
     }
 
     /// <summary>The hash of all that is replicated, on one node. Asks no other in its place.</summary>
@@ -273,7 +325,8 @@ public sealed partial class EtcdClient : IDisposable
     public async Task<HashResponse> HashAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
-        return await _transport.CallAsync(endpoint, EtcdMethods.Hash, new HashRequest(), HashResponse.Parser, isWrite: false, deadline);
+        return await _transport.CallAsync(
+            endpoint, EtcdMethods.Hash, new HashRequest(), HashResponse.Parser, isWrite: false, deadline);
     }
 
     /// <summary>The hash of what one node can read at a revision, 0 for its newest. Asks no other in its place. It reads everything: takes as long as it takes, up to a day.</summary>
@@ -282,7 +335,8 @@ public sealed partial class EtcdClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         using var deadline = new CallDeadline(MaintenanceTimeout, cancellationToken);
-        return await _transport.CallAsync(endpoint, EtcdMethods.HashKV, request, HashKVResponse.Parser, isWrite: false, deadline);
+        return await _transport.CallAsync(
+            endpoint, EtcdMethods.HashKV, request, HashKVResponse.Parser, isWrite: false, deadline);
     }
 
     /// <summary>A snapshot of one node, part by part; the last part is the SHA-256 of all others, and has no bytes remaining. Asks no other in its place.</summary>
@@ -292,7 +346,8 @@ public sealed partial class EtcdClient : IDisposable
     public async IAsyncEnumerable<SnapshotResponse> SnapshotAsync(Uri endpoint, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         using var stream = await _transport.OpenAsync<SnapshotRequest, SnapshotResponse>(
-            endpoint, EtcdMethods.Snapshot, SnapshotResponse.Parser, _timeout, cancellationToken, new SnapshotRequest());
+            endpoint, EtcdMethods.Snapshot, SnapshotResponse.Parser, _timeout, cancellationToken,
+            new SnapshotRequest());
         while (await stream.ReadAsync(cancellationToken) is { } part)
         {
             yield return part;
@@ -361,7 +416,8 @@ public sealed partial class EtcdClient : IDisposable
     private static bool Writes(TxnRequest request) => request.Success.Concat(request.Failure).Any(
         o => o.RequestPut is not null || o.RequestDeleteRange is not null || (o.RequestTxn is { } inner && Writes(inner)));
 
-    internal Task<TResponse> WriteAsync<TResponse>(string path, IMessage request, MessageParser<TResponse> parser, CancellationToken cancellationToken)
+    internal Task<TResponse> WriteAsync<TResponse>(
+        string path, IMessage request, MessageParser<TResponse> parser, CancellationToken cancellationToken)
         where TResponse : class, IMessage<TResponse> => CallAsync(path, request, parser, isWrite: true, needsLeader: true, cancellationToken);
 
     internal Task<TResponse> CallAsync<TResponse>(
@@ -369,10 +425,13 @@ public sealed partial class EtcdClient : IDisposable
         where TResponse : class, IMessage<TResponse>
     {
         ArgumentNullException.ThrowIfNull(request);
-        return OnAnyNodeAsync((endpoint, deadline) => _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader), cancellationToken);
+        return OnAnyNodeAsync(
+            (endpoint, deadline) => _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader),
+            cancellationToken);
     }
 
-    internal async Task<TResponse> OnAnyNodeAsync<TResponse>(Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
+    internal async Task<TResponse> OnAnyNodeAsync<TResponse>(
+        Func<Uri, CallDeadline, Task<TResponse>> call, CancellationToken cancellationToken)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
         var first = Volatile.Read(ref _current.Value);

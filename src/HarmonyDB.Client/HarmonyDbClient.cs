@@ -6,7 +6,8 @@ using Wire = HarmonyDB.Server.Etcd;
 namespace HarmonyDB.Server.Client;
 
 /// <summary>
-/// The database over the network: what <c>HarmonyDb</c> is inside a node, through the etcd API of nodes elsewhere. Works against any etcd.
+/// The database over the network: what <c>HarmonyDb</c> is inside a node, through the etcd API of nodes elsewhere.
+/// Works against any etcd.
 /// </summary>
 /// <remarks>
 /// Safe for use from any thread; keep one for the life of the program. Requests go to the node that responded last, and

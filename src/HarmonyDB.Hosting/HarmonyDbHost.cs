@@ -36,7 +36,9 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     /// <exception cref="DataFolder.DataFolderException">The data folder is another node's, or damaged.</exception>
     public HarmonyDb Database => _database.Value;
 
-    /// <summary>False if <c>WithHarmonyDb</c> starts and stops the databases of the host's ActorSystem instead.</summary>
+    /// <summary>
+    /// False if <c>WithHarmonyDb</c> starts and stops the databases of the host's ActorSystem instead.
+    /// </summary>
     public bool IsUsed => _hostSystem is null || HostedDatabases.Of(_hostSystem) is null;
 
     /// <summary>The ActorSystem of the database, which is started if need be.</summary>

@@ -52,7 +52,8 @@ public static class HarmonyDbHostingExtensions
     /// <param name="builder">The ActorSystem's builder.</param>
     /// <param name="option">The options. Bad ones fail the host's start.</param>
     /// <returns>The same builder.</returns>
-    public static AkkaConfigurationBuilder WithHarmonyLease(this AkkaConfigurationBuilder builder, HarmonyLeaseOption option)
+    public static AkkaConfigurationBuilder WithHarmonyLease(
+        this AkkaConfigurationBuilder builder, HarmonyLeaseOption option)
     {
         ArgumentNullException.ThrowIfNull(option);
         option.Apply(builder);

@@ -26,7 +26,9 @@ public sealed class HarmonyDbOptions
     /// </summary>
     public IReadOnlyList<string> Members { get; set; } = [];
 
-    /// <summary><c>cluster.role</c>: the Akka.Cluster role of the nodes that hold data. Default: <c>harmony</c>.</summary>
+    /// <summary>
+    /// <c>cluster.role</c>: the Akka.Cluster role of the nodes that hold data. Default: <c>harmony</c>.
+    /// </summary>
     public string? Role { get; set; }
 
     /// <summary>

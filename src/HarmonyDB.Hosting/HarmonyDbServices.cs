@@ -16,7 +16,9 @@ public static class HarmonyDbServices
     /// leadership, pending requests complete, and the data directory is released. The node logs to the host's loggers,
     /// under the category <c>HarmonyDB</c>.
     /// </summary>
-    /// <remarks>If the host's ActorSystem uses <c>WithHarmonyDb</c>, this only registers the services of its databases.</remarks>
+    /// <remarks>
+    /// If the host's ActorSystem uses <c>WithHarmonyDb</c>, this only registers the services of its databases.
+    /// </remarks>
     /// <exception cref="InvalidOperationException">It was called before.</exception>
     /// <param name="services">The host's services.</param>
     /// <param name="configure">Says how; without it the node lives in the <see cref="ActorSystem"/> among the services.</param>

@@ -25,7 +25,9 @@ public sealed class HarmonyLeaseOption : LeaseOptionBase
     /// </summary>
     public TimeSpan? HeartbeatTimeout { get; set; }
 
-    /// <summary><c>heartbeat-interval</c>: the time between renewals, under half of the timeout. Default: 2 s.</summary>
+    /// <summary>
+    /// <c>heartbeat-interval</c>: the time between renewals, under half of the timeout. Default: 2 s.
+    /// </summary>
     public TimeSpan? HeartbeatInterval { get; set; }
 
     /// <summary><c>lease-operation-timeout</c>: the longest that acquiring or releasing takes. Default: 10 s.</summary>

@@ -13,7 +13,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Hosting;
 
-/// <summary>The databases that <c>WithHarmonyDb</c> added to one ActorSystem: checks them together, and starts them.</summary>
+/// <summary>
+/// The databases that <c>WithHarmonyDb</c> added to one ActorSystem: checks them together, and starts them.
+/// </summary>
 internal sealed class HostedDatabases : Setup, IExtension
 {
     private static readonly TimeSpan TerminateTimeout = TimeSpan.FromSeconds(10);

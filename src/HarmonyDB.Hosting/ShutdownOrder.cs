@@ -3,7 +3,9 @@ using Akka.Actor;
 
 namespace HarmonyDB.Hosting;
 
-/// <summary>Two phases at the end of the coordinated shutdown: the application's actors stop, and then the databases.</summary>
+/// <summary>
+/// Two phases at the end of the coordinated shutdown: the application's actors stop, and then the databases.
+/// </summary>
 /// <remarks>The databases are under <c>/user</c> too, so Akka.NET alone would stop all of them at once.</remarks>
 internal static class ShutdownOrder
 {

@@ -79,7 +79,8 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
                 "a pause of this process or a step of its clock closes healthy connections"),
         ];
         return rules.Where(rule => rule.Conflicts).Select(rule =>
-            $"{rule.Path} is {reader.Text(rule.Path)}, which conflicts with HarmonyDB: {rule.Reason}. Remove the setting.");
+            $"{rule.Path} is {reader.Text(rule.Path)}, which conflicts with HarmonyDB: {rule.Reason}. Remove the "
+            + "setting.");
     }
 
     private static IEnumerable<(string Path, string Value)> Leaves(string path, HoconValue value) => value.IsObject()
@@ -90,7 +91,8 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
     {
         string strategy = reader.Text($"{Resolver}.active-strategy");
         if (strategy is not ("keep-majority" or "lease-majority")
-            || !reader.Text("akka.cluster.downing-provider-class").Contains("SplitBrainResolver", StringComparison.Ordinal))
+            || !reader.Text("akka.cluster.downing-provider-class")
+                .Contains("SplitBrainResolver", StringComparison.Ordinal))
         {
             yield break;
         }

@@ -63,7 +63,8 @@ public sealed partial class RaftNode
     /// <summary>Whether <see cref="TakeReady"/> would return anything.</summary>
     public bool HasReady =>
         _behavior.HasWork || !Outbox.IsEmpty || Log.EmittedIndex < Log.LastIndex || CurrentHardState != _emittedHardState ||
-        _applyQueue.HasEntries || _applyQueue.NeedsRead || CurrentRole != _emittedRole || _snapshot is not null || IsRemoved != _removalEmitted;
+        _applyQueue.HasEntries || _applyQueue.NeedsRead || CurrentRole != _emittedRole || _snapshot is not null
+            || IsRemoved != _removalEmitted;
 
     internal RaftOptions Options { get; }
 

@@ -29,7 +29,8 @@ public static class EtcdApiHostingExtensions
         if (clientUrl is not null && DatabaseSetup.ProblemOfName(database) is null)
         {
             string path = $"{HarmonyDbOptions.SectionOf(database)}.server.client-urls";
-            builder.AddHocon(HarmonyConfig.Parse($"{path} = [{HarmonyDbOptions.Quote(clientUrl)}]"), HoconAddMode.Prepend);
+            builder.AddHocon(
+                HarmonyConfig.Parse($"{path} = [{HarmonyDbOptions.Quote(clientUrl)}]"), HoconAddMode.Prepend);
         }
 
         return builder.AddStartup((system, _) => ServeAsync(system, database));

@@ -79,7 +79,8 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(database);
         ArgumentNullException.ThrowIfNull(options);
         var methods = EtcdApi.CreateMethods(
-            database, new AnswerBudget(options.MaxAnswerBytes), options.SendTimeout, options.MaxWatches, options.Auth, options.Tls);
+            database, new AnswerBudget(options.MaxAnswerBytes), options.SendTimeout, options.MaxWatches, options.Auth,
+            options.Tls);
         return StartAsync(database, methods, options, cancellationToken);
     }
 

@@ -190,7 +190,8 @@ public sealed record HarmonyServerOptions
         ThrowUnless(MaxStreams is >= 1 and <= 1_000_000, nameof(MaxStreams), "1 to 1,000,000");
         ThrowUnless(MaxAnswerBytes is >= 1L << 20 and <= 1L << 40, nameof(MaxAnswerBytes), "1 MiB to 1 TiB");
         ThrowUnless(MaxConnections is >= 1 and <= 100_000, nameof(MaxConnections), "1 to 100,000");
-        ThrowUnless(MaxStreamsPerConnection is >= 1 and <= 1_000_000, nameof(MaxStreamsPerConnection), "1 to 1,000,000");
+        ThrowUnless(
+            MaxStreamsPerConnection is >= 1 and <= 1_000_000, nameof(MaxStreamsPerConnection), "1 to 1,000,000");
         ThrowUnless(MaxWatches is >= 1 and <= 10_000_000, nameof(MaxWatches), "1 to 10,000,000");
         ThrowUnless(MaxUnpacedCalls is >= 1 and <= 1_000_000, nameof(MaxUnpacedCalls), "1 to 1,000,000");
         ThrowUnless(IsWithin(RequestHeadersTimeout, TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(10)), nameof(RequestHeadersTimeout), "10 ms to 10 min");

@@ -60,7 +60,8 @@ internal sealed class KestrelSetup(
         // One stream that is not read must not end the others of its connection. Pings end the connection of a peer that is not there.
         kestrel.Limits.MinResponseDataRate = null;
 
-        // Nor one whose message comes slowly, which Kestrel counts for a connection as a whole. PartialMessageBudget has a limit for each.
+        // Nor one whose message comes slowly, which Kestrel counts for a connection as a whole. PartialMessageBudget
+        // has a limit for each.
         kestrel.Limits.MinRequestBodyDataRate = null;
 
         // A peer that vanished without a word gives its connection back within a minute.

@@ -89,7 +89,9 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Ends the partition.</summary>
     public void Heal() => Partition();
 
-    /// <summary>Starts a node that was stopped or crashed, at its address and with its data. It catches up later.</summary>
+    /// <summary>
+    /// Starts a node that was stopped or crashed, at its address and with its data. It catches up later.
+    /// </summary>
     /// <param name="name">The node.</param>
     /// <param name="hocon">Settings of this incarnation alone.</param>
     /// <exception cref="InvalidOperationException">The node is running.</exception>
@@ -134,7 +136,9 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops a node gracefully: its coordinated shutdown runs, and a leader transfers leadership first.</summary>
+    /// <summary>
+    /// Stops a node gracefully: its coordinated shutdown runs, and a leader transfers leadership first.
+    /// </summary>
     /// <inheritdoc cref="this[string]" path="/exception"/>
     public Task StopAsync(string name) => Remove(name).StopAsync();
 
@@ -221,12 +225,15 @@ public sealed class TestCluster : IAsyncDisposable
         return leader!;
     }
 
-    /// <summary>Waits until all running members have applied the same log, and serve serializable reads of it.</summary>
+    /// <summary>
+    /// Waits until all running members have applied the same log, and serve serializable reads of it.
+    /// </summary>
     /// <param name="database">The database's name; null for the unnamed one.</param>
     public Task ConvergeAsync(string? database = null) => UntilAsync("all members have applied the same log", async () =>
     {
         (TestNode Node, NodeStatus Status)[] all = await StatusesAsync(database).ConfigureAwait(false);
-        if (!all.All(m => m.Status.AppliedIndex == all[0].Status.AppliedIndex && m.Status.AppliedIndex == m.Status.RaftIndex))
+        if (!all.All(
+            m => m.Status.AppliedIndex == all[0].Status.AppliedIndex && m.Status.AppliedIndex == m.Status.RaftIndex))
         {
             return false;
         }
@@ -278,7 +285,8 @@ public sealed class TestCluster : IAsyncDisposable
 
     private Task<(TestNode, NodeStatus)[]> StatusesAsync(string? database) => Task.WhenAll(Members
         .Where(node => node.IsRunning)
-        .Select(async node => (node, await HarmonyDb.Connect(node.System, database).StatusAsync().ConfigureAwait(false))));
+        .Select(
+            async node => (node, await HarmonyDb.Connect(node.System, database).StatusAsync().ConfigureAwait(false))));
 
     private async Task UntilAsync(string what, Func<Task<bool>> condition)
     {

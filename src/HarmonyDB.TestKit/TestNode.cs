@@ -51,19 +51,25 @@ public sealed class TestNode
     /// <summary>The node's ActorSystem. The cluster terminates it.</summary>
     public ActorSystem System { get; }
 
-    /// <summary>The unnamed database; a <see cref="HarmonyDb"/> on a member. <see cref="HarmonyDb.Connect"/> gives others.</summary>
+    /// <summary>
+    /// The unnamed database; a <see cref="HarmonyDb"/> on a member. <see cref="HarmonyDb.Connect"/> gives others.
+    /// </summary>
     public IHarmonyDb Database { get; }
 
     /// <summary>The address of the node's remoting.</summary>
     public Address Address => ((ExtendedActorSystem)System).Provider.DefaultAddress;
 
-    /// <summary>False once its ActorSystem shuts down, whether the test or a split brain resolver caused that.</summary>
+    /// <summary>
+    /// False once its ActorSystem shuts down, whether the test or a split brain resolver caused that.
+    /// </summary>
     public bool IsRunning => _shutdown.ShutdownReason is null && !System.WhenTerminated.IsCompleted;
 
     /// <inheritdoc/>
     public override string ToString() => Name;
 
-    /// <summary>Starts a node whose remoting listens at <c>host:port</c>. After a failure its system has ended.</summary>
+    /// <summary>
+    /// Starts a node whose remoting listens at <c>host:port</c>. After a failure its system has ended.
+    /// </summary>
     internal static async Task<TestNode> StartAsync(
         string name, string systemName, string address, Config config, TestNetwork network)
     {

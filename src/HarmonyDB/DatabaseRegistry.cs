@@ -32,7 +32,8 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
     /// <exception cref="ConfigurationProblemException">This node holds none.</exception>
     public static HarmonyDb OpenMember(ActorSystem system, string? database, ILoggerFactory? loggers) =>
         Open(system, database, loggers).Database as HarmonyDb ?? throw new ConfigurationProblemException(
-            $"This node holds no data, because {DatabaseSetup.From((ExtendedActorSystem)system, database).WhyDataless}. "
+            "This node holds no data, "
+            + $"because {DatabaseSetup.From((ExtendedActorSystem)system, database).WhyDataless}. "
             + "Use HarmonyDb.Connect, or IHarmonyDb, which work on every node.");
 
     /// <summary>The names of the databases' root actors, under <c>/user</c>.</summary>

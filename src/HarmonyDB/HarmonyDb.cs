@@ -50,7 +50,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         _options = options;
         _limits = node.Settings.Limits;
         _watches = other?._watches ?? new NodeWatches(
-            node.Settings.Watch.ToLimits(), node.Read, node.Header, message => node.Incarnation.TellWatch(message), () => node.ServingIncarnation)
+            node.Settings.Watch.ToLimits(), node.Read, node.Header, message => node.Incarnation.TellWatch(message),
+            () => node.ServingIncarnation)
         {
             Metrics = NodeMetrics.For(node.Settings.DatabaseName),
         };
@@ -94,7 +95,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         _writes.WriteAsync,
         (query, cancellationToken) =>
         {
-            IAsyncEnumerable<StreamPage> pages = NodeStreams.ReadAsync(_node, query, _options.Timeout, cancellationToken);
+            IAsyncEnumerable<StreamPage> pages =
+                NodeStreams.ReadAsync(_node, query, _options.Timeout, cancellationToken);
             return _guard?.Guard(pages) ?? pages;
         });
 
@@ -126,8 +128,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// same guarantees: writes are applied exactly once, and watches and scans continue after a failover.
     /// </summary>
     /// <remarks>
-    /// If <c>harmony.name</c> is not set, a node holds data if <c>harmony.cluster.members</c> lists its address; without
-    /// a list, if it has the Akka.Cluster role <c>harmony.cluster.role</c>, or is in no Akka.Cluster.
+    /// If <c>harmony.name</c> is not set, a node holds data if <c>harmony.cluster.members</c> lists its address;
+    /// without a list, if it has the Akka.Cluster role <c>harmony.cluster.role</c>, or is in no Akka.Cluster.
     /// </remarks>
     /// <param name="system">The ActorSystem. The database stops in its coordinated shutdown.</param>
     /// <param name="database">As for <see cref="GetNamed"/>; null for the unnamed database.</param>
@@ -141,7 +143,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     /// permission. The server must guard the rest, such as snapshots.
     /// </summary>
     /// <param name="currentCaller">Returns the client that the current request is for.</param>
-    internal HarmonyDb OnBehalfOf(Func<Caller> currentCaller) => new(_node, _options with { Caller = currentCaller }, this);
+    internal HarmonyDb OnBehalfOf(Func<Caller> currentCaller) =>
+        new(_node, _options with { Caller = currentCaller }, this);
 
     /// <summary>
     /// Stops the node: completes pending requests, checkpoints the store and releases the data directory.
@@ -247,7 +250,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         ArgumentNullException.ThrowIfNull(request);
         ThrowIfStopped();
         request.ThrowIfInvalid();
-        return _guard?.WatchAsync(request, _watches, cancellationToken) ?? _watches.WatchAsync(request, cancellationToken);
+        return _guard?.WatchAsync(request, _watches, cancellationToken)
+            ?? _watches.WatchAsync(request, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -258,7 +262,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     }
 
     /// <inheritdoc/>
-    public Task<RevokeLeaseResult> RevokeLeaseAsync(long id, CancellationToken cancellationToken = default) => _writes.RevokeLeaseAsync(id, cancellationToken);
+    public Task<RevokeLeaseResult> RevokeLeaseAsync(long id, CancellationToken cancellationToken = default) =>
+        _writes.RevokeLeaseAsync(id, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken = default)

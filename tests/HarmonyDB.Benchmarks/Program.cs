@@ -69,7 +69,8 @@ try
     var arguments = new Arguments(
         [.. args.Where(argument => argument is not (Check or CheckAllocation))],
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib", "--entries", "--peer",
-        "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events", "--scale-events");
+        "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
+        "--scale-events");
     string[] only = arguments.Text("--only", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     switch (arguments.Verb)
     {

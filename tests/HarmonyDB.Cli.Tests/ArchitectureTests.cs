@@ -8,8 +8,10 @@ namespace HarmonyDB.Cli.Tests;
 public sealed class ArchitectureTests
 {
     [Theory]
-    [InlineData(typeof(HarmonyServer), "", "Http", "Json", "WebConsole", "Services", "Grpc", "Rpc", "Metrics", "Connections")]
-    [InlineData(typeof(HarmonyCommandLine), "", "Playground", "Import", "Commands", "CommandLine", "Input", "Output", "Errors")]
+    [InlineData(
+        typeof(HarmonyServer), "", "Http", "Json", "WebConsole", "Services", "Grpc", "Rpc", "Metrics", "Connections")]
+    [InlineData(
+        typeof(HarmonyCommandLine), "", "Playground", "Import", "Commands", "CommandLine", "Input", "Output", "Errors")]
     public void Folders_ReferenceOnlyFoldersBelowThem(Type inRoot, params string[] layers)
     {
         using var module = ModuleDefinition.ReadModule(inRoot.Assembly.Location);

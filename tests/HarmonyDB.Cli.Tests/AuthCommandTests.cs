@@ -32,7 +32,8 @@ public sealed class AuthCommandTests(RealCluster cluster) : IClassFixture<RealCl
         Assert.Contains("permission denied", (await RunAsync("put b v --user ann:first", ExitCode.Failed)).Error,
             StringComparison.Ordinal);
         Assert.Matches(
-            @"readwrite +prefix app/\s+read +\[b, d\)\s+write +from x", (await RunAsync("role get app --user ann:first")).Output);
+            @"readwrite +prefix app/\s+read +\[b, d\)\s+write +from x",
+            (await RunAsync("role get app --user ann:first")).Output);
 
         await RunAsync("user passwd ann --user ann --password first", input: "second\n");
         CommandRun status = cluster.Command(node: 1);

@@ -106,7 +106,11 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_PrefixOnATerminal_PrintsATable()
     {
-        var run = new CommandRun { IsInteractive = true, ClientFor = _ => new FakeCluster().With("a1", "[red]x").With("a2", "y") };
+        var run = new CommandRun
+        {
+            IsInteractive = true,
+            ClientFor = _ => new FakeCluster().With("a1", "[red]x").With("a2", "y"),
+        };
         await run.RunAsync("get", "--prefix", "a");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
@@ -118,7 +122,8 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_EmptyPrefix_IsEveryKey()
     {
-        var run = await CommandRun.OfAsync(new FakeCluster().With("a", "1").With("b", "2"), "get", "--prefix", "", "--keys-only");
+        var run = await CommandRun.OfAsync(
+            new FakeCluster().With("a", "1").With("b", "2"), "get", "--prefix", "", "--keys-only");
 
         Assert.Equal("a\nb\n", run.Output);
     }
@@ -126,7 +131,8 @@ public sealed class CommandTests
     [Fact]
     public async Task Get_CountOnly_PrintsANumber()
     {
-        var run = await CommandRun.OfAsync(new FakeCluster().With("a", "1").With("ab", "2"), "get", "--prefix", "a", "--count-only");
+        var run = await CommandRun.OfAsync(
+            new FakeCluster().With("a", "1").With("ab", "2"), "get", "--prefix", "a", "--count-only");
 
         Assert.Equal("2\n", run.Output);
     }
@@ -199,7 +205,8 @@ public sealed class CommandTests
     }
 
     [Theory]
-    [InlineData(GrpcStatusCode.Unavailable, "etcdserver: request timed out, leader transfer took too long", 4, "harmony status")]
+    [InlineData(
+        GrpcStatusCode.Unavailable, "etcdserver: request timed out, leader transfer took too long", 4, "harmony status")]
     [InlineData(GrpcStatusCode.Unavailable, "etcdserver: server stopped", 5, "read the key")]
     [InlineData(GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests", 1, "again in a moment")]
     [InlineData(GrpcStatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded", 1, "free space")]
@@ -227,7 +234,10 @@ public sealed class CommandTests
     [Fact]
     public async Task Status_OneEndpointDown_ShowsItAndExitsWith4()
     {
-        var run = new CommandRun { ClientFor = uri => uri.Port == 1 ? new FakeCluster() : new FakeCluster { Status = null } };
+        var run = new CommandRun
+        {
+            ClientFor = uri => uri.Port == 1 ? new FakeCluster() : new FakeCluster { Status = null },
+        };
         await run.RunAsync("status", "--endpoints", "http://h:1,http://h:2");
 
         Assert.Equal(ExitCode.Unavailable, run.ExitCode);
@@ -263,7 +273,10 @@ public sealed class CommandTests
     [Fact]
     public async Task Status_Json_TellsErrorsToo()
     {
-        var run = new CommandRun { ClientFor = uri => uri.Port == 1 ? new FakeCluster() : new FakeCluster { Status = null } };
+        var run = new CommandRun
+        {
+            ClientFor = uri => uri.Port == 1 ? new FakeCluster() : new FakeCluster { Status = null },
+        };
         await run.RunAsync("-w", "json", "status", "--endpoints", "http://h:1,http://h:2");
 
         var endpoints = JsonDocument.Parse(run.Output).RootElement.GetProperty("endpoints");
@@ -329,7 +342,8 @@ public sealed class CommandTests
 
         Assert.Equal(ExitCode.Failed, run.ExitCode);
         Assert.StartsWith("2 records written", run.Output, StringComparison.Ordinal);
-        Assert.Contains("1 line could not be written:\n  line 2: has only 1 field\n", run.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "1 line could not be written:\n  line 2: has only 1 field\n", run.Error, StringComparison.Ordinal);
         Assert.Equal("x:a", client.ValueOf("p/a"));
         Assert.Equal("y:b", client.ValueOf("p/b"));
     }

@@ -70,7 +70,8 @@ public sealed class EtcdDeploymentTests : IDisposable
         await UntilOkAsync(Probe(0, "/readyz"));
         await local.PutAsync(new PutRequest { Key = Key, Value = Key });
 
-        MemberAddResponse added = await advertised.MemberAddAsync(new() { PeerURLs = { PeerUrl(1) }, IsLearner = true });
+        MemberAddResponse added =
+            await advertised.MemberAddAsync(new() { PeerURLs = { PeerUrl(1) }, IsLearner = true });
         Assert.Equal([PeerUrl(0), PeerUrl(1)], added.Members.SelectMany(member => member.PeerURLs));
         StartPod(1, $"--initial-cluster=cp1={PeerUrl(1)},cp0={PeerUrl(0)}", "--initial-cluster-state=existing");
         await UntilOkAsync(Probe(1, "/readyz?exclude=non_learner"));
@@ -122,7 +123,8 @@ public sealed class EtcdDeploymentTests : IDisposable
     {
         string[] urls = [.. FreePorts.Take(2).Select(port => $"http://127.0.0.1:{port}")];
         await new CommandRun().RunAsync(
-            "config", "init", "-o", $"{_directory}/harmony.conf", "--listen-client-urls", urls[0], "--listen-peer-urls", urls[1]);
+            "config", "init", "-o", $"{_directory}/harmony.conf", "--listen-client-urls", urls[0], "--listen-peer-urls",
+            urls[1]);
         using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         systemd.Bind(new UnixDomainSocketEndPoint($"{_directory}/notify"));
 
@@ -165,7 +167,8 @@ public sealed class EtcdDeploymentTests : IDisposable
             RedirectStandardError = true,
             Environment = { ["DOTNET_ROOT"] = Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory()) },
         };
-        foreach (string name in start.Environment.Keys.Where(n => n.StartsWith("ETCD_", StringComparison.Ordinal)).ToArray())
+        foreach (string name in start.Environment.Keys.Where(n => n.StartsWith("ETCD_", StringComparison.Ordinal))
+            .ToArray())
         {
             start.Environment.Remove(name);
         }

@@ -80,7 +80,8 @@ public sealed class EtcdFlagsTests : IDisposable
     [InlineData("--peer-client-cert-auth", "needs --peer-cert-file")]
     [InlineData("--peer-cert-file c --peer-key-file k --peer-trusted-ca-file t", "is clear text")]
     [InlineData("--name n1 --initial-cluster n2=http://localhost:1", "must list this member")]
-    [InlineData("--initial-cluster default=http://localhost:1 --initial-advertise-peer-urls http://localhost:2", "must list")]
+    [InlineData(
+        "--initial-cluster default=http://localhost:1 --initial-advertise-peer-urls http://localhost:2", "must list")]
     [InlineData("--initial-cluster http://localhost:1", "must be NAME=")]
     [InlineData("--initial-cluster-state existing", "lists no other member")]
     [InlineData("--auth-token opaque", "(See --auth-token.)")]
@@ -145,7 +146,8 @@ public sealed class EtcdFlagsTests : IDisposable
 
     [Fact]
     public async Task FlagAndItsVariable_AreAnError() => Assert.Contains(
-        "--name and ETCD_NAME are both set", (await ShowAsync("--name a", "ETCD_NAME=b")).Error, StringComparison.Ordinal);
+        "--name and ETCD_NAME are both set", (await ShowAsync("--name a", "ETCD_NAME=b")).Error,
+        StringComparison.Ordinal);
 
     [Fact]
     public async Task DataDirectoryOfEtcd_IsNotTakenForAnEmptyOne()
@@ -217,7 +219,8 @@ public sealed class EtcdFlagsTests : IDisposable
         // A HOCON file is not mixed with etcd's variables.
         CommandRun shown = await RunAsync(["config", "show", "--changed", "-c", file], "ETCD_MAX_TXN_OPS=7");
         Assert.Equal((await ShowAsync(Flags)).Output, shown.Output);
-        Assert.Contains("name     n\"1", (await RunAsync(["config", "check", "-c", file])).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "name     n\"1", (await RunAsync(["config", "check", "-c", file])).Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -242,7 +245,8 @@ public sealed class EtcdFlagsTests : IDisposable
     }
 
     private static Task<CommandRun> ShowAsync(string flags, params string[] variables) =>
-        RunAsync(["config", "show", "--changed", .. flags.Split(' ', StringSplitOptions.RemoveEmptyEntries)], variables);
+        RunAsync(
+            ["config", "show", "--changed", .. flags.Split(' ', StringSplitOptions.RemoveEmptyEntries)], variables);
 
     private static async Task<CommandRun> RunAsync(string[] arguments, params string[] variables)
     {

@@ -248,7 +248,14 @@ internal sealed class FakeCluster : HttpMessageHandler
     {
         var granted = (long)Leases.GetValueOrDefault(request.ID).TotalSeconds;
         ByteString[] keys = request.Keys ? [ByteString.CopyFromUtf8("a"), ByteString.CopyFromUtf8("b")] : [];
-        return new() { Header = Header.ToWire(), ID = request.ID, TTL = granted - 1, GrantedTTL = granted, Keys = { keys } };
+        return new()
+        {
+            Header = Header.ToWire(),
+            ID = request.ID,
+            TTL = granted - 1,
+            GrantedTTL = granted,
+            Keys = { keys },
+        };
     }
 
     private Etcd.LeaseLeasesResponse ListLeases() =>
@@ -298,6 +305,7 @@ internal sealed class FakeCluster : HttpMessageHandler
     private List<KeyValue> Find(byte[] key, byte[] end) => [.. _keys.Where(pair =>
         end.Length == 0
             ? pair.Key.AsSpan().SequenceEqual(key)
-            : pair.Key.AsSpan().SequenceCompareTo(key) >= 0 && (end is [0] || pair.Key.AsSpan().SequenceCompareTo(end) < 0))
+            : pair.Key.AsSpan().SequenceCompareTo(key) >= 0
+                && (end is [0] || pair.Key.AsSpan().SequenceCompareTo(end) < 0))
         .Select(pair => pair.Value)];
 }

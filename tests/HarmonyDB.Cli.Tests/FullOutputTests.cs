@@ -53,7 +53,8 @@ public sealed class FullOutputTests : IDisposable
         await run.RunAsync("lease", "keep-alive", "77");
 
         Assert.Equal((ExitCode.NotFound, 4), (run.ExitCode, client.Attempts));
-        Assert.Equal($"renewing the lease anyway: the output cannot be written: {Problem}\nerror: 127.0.0.1:2379: etcdserver: requested lease not found\n", run.Error);
+        Assert.Equal($"renewing the lease anyway: the output cannot be written: {Problem}\nerror: 127.0.0.1:2379: "
+            + "etcdserver: requested lease not found\n", run.Error);
     }
 
     [Fact]

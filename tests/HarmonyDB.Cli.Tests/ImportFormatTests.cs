@@ -51,7 +51,8 @@ public sealed class ImportFormatTests
     [InlineData("{\"id\":\"p\",\"n\":1}\n", "--key-field id", "p={\"id\":\"p\",\"n\":1}")]
     [InlineData("[\n {\"key\":\"p\",\n\"value\":\"1\"},\n {\"key\":\"q\",\"value\":\"2\"}\n]\n", "", "p=1|q=2")]
     [InlineData("{\n \"key\": \"p\",\n \"value\": \"1\"\n}\n", "", "p=1")]
-    [InlineData("{\"header\":{},\"kvs\":[{\"key\":\"cA==\",\"value\":\"Nw==\"},{\"key\":\"cQ==\"}],\"count\":2}", "", "p=7|q=")]
+    [InlineData("{\"header\":{},\"kvs\":[{\"key\":\"cA==\",\"value\":\"Nw==\"},{\"key\":\"cQ==\"}],\"count\":2}",
+        "", "p=7|q=")]
     [InlineData("{\"header\":{\"revision\":1}}\n", "", "")]
     public async Task Input_IsRecognized(string input, string options, string keys)
     {
@@ -102,7 +103,8 @@ public sealed class ImportFormatTests
     [InlineData("p;\"1\n1\"\n;2\nq;3\n", "", "line 3: field 1 is empty")]
     [InlineData("id,n\np,1\nx,1,5\nq,2\n", "--value-field n", "line 3: has 3 fields, but the header has 2")]
     [InlineData("{\"key\":\"p\",\"value\":1}\n{\"key\n{\"key\":\"q\",\"value\":1}", "", "line 2: invalid JSON")]
-    [InlineData("{\"key\":\"p\",\"value\":1}\n{\"key\":\"\\ud800\"}\n{\"key\":\"q\",\"value\":1}", "", "line 2: has half")]
+    [InlineData(
+        "{\"key\":\"p\",\"value\":1}\n{\"key\":\"\\ud800\"}\n{\"key\":\"q\",\"value\":1}", "", "line 2: has half")]
     public async Task BadRecord_IsReportedAndTheOthersAreWritten(string input, string options, string problem)
     {
         CommandRun run = await ImportAsync(input, options);
@@ -165,8 +167,10 @@ public sealed class ImportFormatTests
     public void RandomQuotedFields_AreReadBackAcrossReads(int seed, string delimiter, string lineBreak)
     {
         var random = new Random(seed);
-        string[] values = [.. Enumerable.Range(0, 8000).Select(_ => random.GetString("ab\"\n\r,;\t ", random.Next(90)))];
-        string text = string.Concat(values.Select((value, i) => $"k{i}{delimiter}\"{value.Replace("\"", "\"\"")}\"{lineBreak}"));
+        string[] values = [.. Enumerable.Range(0, 8000)
+            .Select(_ => random.GetString("ab\"\n\r,;\t ", random.Next(90)))];
+        string text = string.Concat(
+            values.Select((value, i) => $"k{i}{delimiter}\"{value.Replace("\"", "\"\"")}\"{lineBreak}"));
         var source = new ImportSource(
             () => new MemoryStream(Encoding.UTF8.GetBytes(text)),
             new ImportOptions { ValueField = "2" },

@@ -62,7 +62,8 @@ public sealed class ImporterTests
         var failure = await Assert.ThrowsAsync<CommandException>(() => RunAsync("a;1\nb;2\n", 1));
 
         Assert.Equal(ExitCode.Unavailable, failure.ExitCode);
-        Assert.Equal("line 1 could not be written after 5 attempts: 127.0.0.1:2379: connection refused", failure.Message);
+        Assert.Equal(
+            "line 1 could not be written after 5 attempts: 127.0.0.1:2379: connection refused", failure.Message);
         Assert.Equal(4, _pauses.Count);
     }
 
@@ -74,7 +75,8 @@ public sealed class ImporterTests
         var failure = await Assert.ThrowsAsync<CommandException>(() => RunAsync(text, 4));
 
         Assert.Equal(ExitCode.Failed, failure.ExitCode);
-        Assert.EndsWith("written: 127.0.0.1:2379: etcdserver: key is not provided", failure.Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "written: 127.0.0.1:2379: etcdserver: key is not provided", failure.Message, StringComparison.Ordinal);
         Assert.Empty(_pauses);
         Assert.InRange(_client.Attempts, 1, 4);
     }
@@ -86,11 +88,13 @@ public sealed class ImporterTests
         var summary = await RunAsync("a;1\nb;22\n;x\nc;3\n", 1);
         Assert.Equal((1, 0, 3), (summary.Written, summary.Retries, summary.BadLineCount));
         Assert.Equal([2, 3, 4], summary.FirstBadLines.Select(bad => bad.LineNumber));
-        Assert.Equal("a key of 1 bytes with a value of 4 bytes exceeds the cluster's limits", summary.FirstBadLines[0].Problem);
+        Assert.Equal(
+            "a key of 1 bytes with a value of 4 bytes exceeds the cluster's limits", summary.FirstBadLines[0].Problem);
 
         summary = await RunAsync(string.Concat(Enumerable.Range(0, 100).Select(i => $"k{i};v\n")), 8);
         Assert.Equal(100, summary.BadLineCount);
-        Assert.Equal(Enumerable.Range(1, Importer.MaxBadLinesKept), summary.FirstBadLines.Select(bad => (int)bad.LineNumber));
+        Assert.Equal(
+            Enumerable.Range(1, Importer.MaxBadLinesKept), summary.FirstBadLines.Select(bad => (int)bad.LineNumber));
         Assert.Empty(_pauses);
     }
 

@@ -57,7 +57,8 @@ public sealed class LeaseCommandTests
     public async Task KeepAlive_LeaseOfCenturies_IsRenewedEachDay()
     {
         var (run, time) = await KeepAliveAsync(
-            TimeSpan.FromSeconds(9_000_000_000), attempt => attempt < 3 ? null : EtcdErrors.ToStatus(LeaseRefusal.NotFound));
+            TimeSpan.FromSeconds(9_000_000_000),
+            attempt => attempt < 3 ? null : EtcdErrors.ToStatus(LeaseRefusal.NotFound));
 
         Assert.Equal(ExitCode.NotFound, run.ExitCode);
         Assert.Equal(TimeSpan.FromDays(2), time.Elapsed);
@@ -96,7 +97,8 @@ public sealed class LeaseCommandTests
         Assert.Equal((7L, true), (sent.Revision, sent.Physical));
     }
 
-    private static async Task<(CommandRun Run, HurriedTime Time)> KeepAliveAsync(TimeSpan timeToLive, Func<int, GrpcStatus?> failAttempt)
+    private static async Task<(CommandRun Run, HurriedTime Time)> KeepAliveAsync(
+        TimeSpan timeToLive, Func<int, GrpcStatus?> failAttempt)
     {
         var client = new FakeCluster { Leases = { [0x77] = timeToLive }, FailAttempt = failAttempt };
         var time = new HurriedTime();

@@ -31,7 +31,9 @@ public sealed class MemberCommandTests
 
     [Fact]
     public async Task Add_HostNameWithCapitals_IsAnAddress() =>
-        Assert.Equal(ExitCode.Success, (await CommandRun.OfAsync(new FakeCluster(), "member", "add", "Node4.example:4053")).ExitCode);
+        Assert.Equal(
+            ExitCode.Success,
+            (await CommandRun.OfAsync(new FakeCluster(), "member", "add", "Node4.example:4053")).ExitCode);
 
     [Theory]
     [InlineData("10.0.0.4")]

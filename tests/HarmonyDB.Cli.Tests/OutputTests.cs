@@ -42,14 +42,17 @@ public sealed class OutputTests
         var cluster = new FakeCluster();
         string[] keys = [.. Enumerable.Range(0, 700).Select(i => $"p/{i:000}")];
         Array.ForEach(keys, key => cluster.With(key, ""));
-        CommandRun text = await CommandRun.OfAsync(cluster, "get", "--prefix", "p/", "--keys-only", "--limit", $"{limit}");
-        CommandRun json = await CommandRun.OfAsync(cluster, "get", "--prefix", "p/", "-w", "json", "--limit", $"{limit}");
+        CommandRun text = await CommandRun.OfAsync(
+            cluster, "get", "--prefix", "p/", "--keys-only", "--limit", $"{limit}");
+        CommandRun json = await CommandRun.OfAsync(
+            cluster, "get", "--prefix", "p/", "-w", "json", "--limit", $"{limit}");
 
         Assert.Equal(keys[..printed], text.Output.TrimEnd().Split('\n'));
         JsonElement root = JsonDocument.Parse(json.Output).RootElement;
         Assert.Equal(
             (printed, more, "700"),
-            (root.GetProperty("kvs").GetArrayLength(), root.GetProperty("more").GetBoolean(), root.GetProperty("count").GetString()));
+            (root.GetProperty("kvs").GetArrayLength(), root.GetProperty("more").GetBoolean(),
+                root.GetProperty("count").GetString()));
         Assert.All(cluster.RangeRequests, page => Assert.InRange(page.Limit, 1, 512));
     }
 

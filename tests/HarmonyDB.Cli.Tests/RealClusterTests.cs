@@ -45,7 +45,8 @@ public sealed class RealClusterTests(RealCluster cluster) : IClassFixture<RealCl
     {
         const string Script = "test \"$HARMONY_LOCK_REV\" -gt 1 && test \"${ETCD_LOCK_KEY%/*}\" = job && exit 7";
         Assert.Equal(7, (await cluster.RunAsync("lock", "job", "--", "sh", "-c", Script)).ExitCode);
-        Assert.Contains("cannot run", (await cluster.RunAsync("lock", "job", "/no/such")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "cannot run", (await cluster.RunAsync("lock", "job", "/no/such")).Error, StringComparison.Ordinal);
         Assert.Equal(0, await CountAsync("job/"));
     }
 
@@ -53,14 +54,16 @@ public sealed class RealClusterTests(RealCluster cluster) : IClassFixture<RealCl
     public async Task Lock_KeyIsDeleted_KillsTheProgram()
     {
         string file = Path.Combine(cluster.Root.FullName, "pid");
-        var owner = cluster.Start("lock", "lost", "--ttl", "600", "--", "sh", "-c", $"echo $$ >{file}.new; mv {file}.new {file}; sleep 100");
+        var owner = cluster.Start(
+            "lock", "lost", "--ttl", "600", "--", "sh", "-c", $"echo $$ >{file}.new; mv {file}.new {file}; sleep 100");
         await RealCluster.UntilAsync(() => Task.FromResult(File.Exists(file)));
         await cluster.RunAsync("del", "--prefix", "lost/");
 
         (int exitCode, string error) = await owner.EndAsync(interrupt: false);
         Assert.Equal(ExitCode.Failed, exitCode);
         Assert.Contains("lost lost: its key was deleted", error, StringComparison.Ordinal);
-        await RealCluster.UntilAsync(() => Task.FromResult(!Directory.Exists($"/proc/{File.ReadAllText(file).Trim()}")));
+        await RealCluster.UntilAsync(
+            () => Task.FromResult(!Directory.Exists($"/proc/{File.ReadAllText(file).Trim()}")));
     }
 
     [Fact]
@@ -117,7 +120,8 @@ public sealed class RealClusterTests(RealCluster cluster) : IClassFixture<RealCl
     [Fact]
     public async Task Bench_MeasuresBothOperationsAndLeavesNoKeys()
     {
-        CommandRun run = await cluster.RunAsync("bench", "--duration", "50ms", "--keys", "8", "--clients", "2", "-w", "json");
+        CommandRun run = await cluster.RunAsync(
+            "bench", "--duration", "50ms", "--keys", "8", "--clients", "2", "-w", "json");
 
         var results = JsonDocument.Parse(run.Output).RootElement.GetProperty("results").EnumerateArray();
         Assert.Equal(["put", "get"], results.Select(result => result.GetProperty("operation").GetString()));

@@ -28,7 +28,8 @@ public sealed class ReleasedInterfaceTests
         Assert.All(Released("settings.txt"), setting => Assert.True(HarmonyConfig.Reference.HasPath(setting)));
 
     private static IEnumerable<string> Released(string file) =>
-        File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Released", file)).Where(line => !line.StartsWith('#'));
+        File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Released", file))
+            .Where(line => !line.StartsWith('#'));
 
     private static IEnumerable<string> Names(Option option) => option.Aliases.Append(option.Name);
 

@@ -41,7 +41,8 @@ public sealed class SignalTests : IDisposable
             """);
         Start(redirection);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        while (await Record.ExceptionAsync(() => http.GetStringAsync($"http://127.0.0.1:{ports[0]}/health")) is not null)
+        while (await Record.ExceptionAsync(() => http.GetStringAsync($"http://127.0.0.1:{ports[0]}/health"))
+            is not null)
         {
             await Task.Delay(50, _deadline.Token);
         }

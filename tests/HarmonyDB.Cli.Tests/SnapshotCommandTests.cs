@@ -40,8 +40,12 @@ public sealed class SnapshotCommandTests : IDisposable
         Assert.Equal(ExitCode.Failed, status.ExitCode);
         Assert.Contains("corrupt", status.Error, StringComparison.Ordinal);
         string[] restore = ["--data-dir", data, "--name", "n1", "--raft-address", "127.0.0.1:4053"];
-        Assert.Equal(ExitCode.Failed, (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path, .. restore])).ExitCode);
-        Assert.Equal(ExitCode.Failed, (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path + ".none", .. restore])).ExitCode);
+        Assert.Equal(
+            ExitCode.Failed,
+            (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path, .. restore])).ExitCode);
+        Assert.Equal(
+            ExitCode.Failed,
+            (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path + ".none", .. restore])).ExitCode);
         Assert.False(Directory.Exists(data));
     }
 
@@ -52,7 +56,8 @@ public sealed class SnapshotCommandTests : IDisposable
         await File.WriteAllBytesAsync(backup, new byte[100]);
 
         var recover = await CommandRun.OfAsync(new FakeCluster(), "recover", "--data-dir", _folder);
-        var restore = await CommandRun.OfAsync(new FakeCluster(), "store", "restore", Path.Combine(_folder, "new.hdb"), backup);
+        var restore = await CommandRun.OfAsync(
+            new FakeCluster(), "store", "restore", Path.Combine(_folder, "new.hdb"), backup);
 
         Assert.Equal((ExitCode.Failed, ExitCode.Failed), (recover.ExitCode, restore.ExitCode));
         Assert.Contains("not a data directory", recover.Error, StringComparison.Ordinal);

@@ -194,7 +194,9 @@ public sealed class StoreCommandTests : IDisposable
         Assert.Equal((await RunAsync("store", "dump", _file)).Bytes.ToArray(), (await RunAsync("store", "dump", restored)).Bytes.ToArray());
         Assert.Equal(ExitCode.Success, (await RunAsync("store", "check", restored)).ExitCode);
         Assert.Equal(ExitCode.Usage, (await RunAsync("store", "restore", restored, backup)).ExitCode);
-        Assert.Equal(["restored.hdb", "s.backup", "s.hdb", "s.hdb.lock"], Directory.GetFiles(_folder).Select(Path.GetFileName).Order());
+        Assert.Equal(
+            ["restored.hdb", "s.backup", "s.hdb", "s.hdb.lock"],
+            Directory.GetFiles(_folder).Select(Path.GetFileName).Order());
     }
 
     [Theory]

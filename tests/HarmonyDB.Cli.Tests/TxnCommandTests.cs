@@ -61,13 +61,17 @@ public sealed class TxnCommandTests
     [Fact]
     public async Task Txn_AsJson_HasEtcdsNames()
     {
-        var client = new FakeCluster { TxnAnswer = header => new TxnResult(header, false, [new DeleteRangeResult(header, 2, [])]) };
+        var client = new FakeCluster
+        {
+            TxnAnswer = header => new TxnResult(header, false, [new DeleteRangeResult(header, 2, [])]),
+        };
         var run = new CommandRun { ClientFor = _ => client, Input = "\n\ndel a\n\n" };
         await run.RunAsync("txn", "-w", "json");
         const string Header = """{"cluster_id":"1","member_id":"161","revision":"1","raft_term":"3"}""";
         const string Nested = """{"cluster_id":"0","member_id":"0","revision":"1","raft_term":"0"}""";
         Assert.Equal(
-            $$$"""{"header":{{{Header}}},"succeeded":false,"responses":[{"response_delete_range":{"header":{{{Nested}}},"deleted":"2"}}]}""" + "\n", run.Output);
+            $$$"""{"header":{{{Header}}},"succeeded":false,"responses":[{"response_delete_range":{"header":{{{Nested}}},"deleted":"2"}}]}"""
+                + "\n", run.Output);
     }
 
     [Fact]

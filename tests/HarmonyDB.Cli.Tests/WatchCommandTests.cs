@@ -67,7 +67,8 @@ public sealed class WatchCommandTests
     [Theory]
     [InlineData("watch", "")]
     [InlineData("watch", "a", "--rev", "-1")]
-    public async Task Watch_OfNothing_IsRefused(params string[] arguments) => Assert.Equal(ExitCode.Usage, (await CommandRun.OfAsync(Client(), arguments)).ExitCode);
+    public async Task Watch_OfNothing_IsRefused(params string[] arguments) =>
+        Assert.Equal(ExitCode.Usage, (await CommandRun.OfAsync(Client(), arguments)).ExitCode);
 
     private static FakeCluster Client()
     {

@@ -41,7 +41,10 @@ public sealed class OutcomeTests
     public async Task Put_ResponseIsUnusable_OutcomeIsUnknown(
         string body, string? status, string contentType, GrpcStatusCode expected)
     {
-        var content = new ByteArrayContent(Convert.FromHexString(body)) { Headers = { ContentType = new(contentType) } };
+        var content = new ByteArrayContent(Convert.FromHexString(body))
+        {
+            Headers = { ContentType = new(contentType) },
+        };
         using var response = new HttpResponseMessage { Version = HttpVersion.Version20, Content = content };
         if (status is not null)
         {

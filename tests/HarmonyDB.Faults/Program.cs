@@ -147,7 +147,8 @@ try
                 arguments.Text("--folder", ""),
                 seed);
         case "large-entries":
-            return await LargeEntriesRun.RunAsync(arguments.Number("--count", 5_000_000, 1_000, 100_000_000), stopping.Token);
+            return await LargeEntriesRun.RunAsync(
+                arguments.Number("--count", 5_000_000, 1_000, 100_000_000), stopping.Token);
         case "clock-steps":
             return await ClockStepsProgram.RunAsync(arguments.Number("--rounds", 4, 1, 1_000), stopping.Token);
         case "upgrade":

@@ -15,7 +15,9 @@ using Microsoft.Extensions.Hosting;
 
 namespace HarmonyDB.Hosting.Faults;
 
-/// <summary>A node: an Akka.NET application that prints <see cref="Report"/>s, and ends when its input closes.</summary>
+/// <summary>
+/// A node: an Akka.NET application that prints <see cref="Report"/>s, and ends when its input closes.
+/// </summary>
 internal sealed class Application(ActorSystem system, IHarmonyDb database)
 {
     public const string Verb = "application";
@@ -60,7 +62,9 @@ internal sealed class Application(ActorSystem system, IHarmonyDb database)
             {
                 SeedNodes = settings.Seeds,
                 Roles = [settings.HoldsData ? "harmony" : "web"],
-                SplitBrainResolver = settings.UsesLeases ? new LeaseMajorityOption { LeaseImplementation = lease } : null,
+                SplitBrainResolver = settings.UsesLeases
+                    ? new LeaseMajorityOption { LeaseImplementation = lease }
+                    : null,
             })
             .WithHarmonyDb(db => db.DataDirectory = settings.Directory);
         return !settings.UsesLeases ? akka : akka
@@ -117,7 +121,8 @@ internal sealed class Application(ActorSystem system, IHarmonyDb database)
 
     private async Task CompeteAsync(string name)
     {
-        Lease lease = LeaseProvider.Get(system).GetLease(name, HarmonyLease.ConfigPath, $"{Cluster.Get(system).SelfAddress}");
+        Lease lease = LeaseProvider.Get(system)
+            .GetLease(name, HarmonyLease.ConfigPath, $"{Cluster.Get(system).SelfAddress}");
         while (true)
         {
             try

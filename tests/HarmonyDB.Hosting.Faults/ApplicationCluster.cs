@@ -3,7 +3,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Hosting.Faults;
 
-/// <summary>The nodes of a run, of which the first three hold data. Disposing it kills them and deletes their data.</summary>
+/// <summary>
+/// The nodes of a run, of which the first three hold data. Disposing it kills them and deletes their data.
+/// </summary>
 internal sealed class ApplicationCluster : IDisposable
 {
     public const int Members = 3;
@@ -16,7 +18,9 @@ internal sealed class ApplicationCluster : IDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("harmony-application-").FullName;
 
-    /// <summary>Creates the nodes: one in each namespace, with leases; or without a network, three on the loopback.</summary>
+    /// <summary>
+    /// Creates the nodes: one in each namespace, with leases; or without a network, three on the loopback.
+    /// </summary>
     public ApplicationCluster(NetworkNamespaces? network, string hocon, Action<ApplicationProcess, Report> reported) => Nodes =
     [
         .. Enumerable.Range(0, network?.Count ?? Members).Select(i => new ApplicationProcess(
@@ -37,7 +41,8 @@ internal sealed class ApplicationCluster : IDisposable
 
     /// <summary>Whether all these nodes have reported, after a time, that they alone are the Akka.Cluster.</summary>
     public static bool AreCluster(IReadOnlyList<ApplicationProcess> nodes, long since) => nodes.All(
-        node => node is { IsRunning: true, Status: { AreAllUp: true } status } && status.At > since && status.Members == nodes.Count);
+        node => node is { IsRunning: true, Status: { AreAllUp: true } status } && status.At > since
+            && status.Members == nodes.Count);
 
     /// <summary>Starts the nodes that do not run, and waits until all are up and the database has a leader.</summary>
     /// <param name="starting">Called before a node is started.</param>
@@ -54,7 +59,9 @@ internal sealed class ApplicationCluster : IDisposable
             }
 
             // An unreachable mark that is still being gossiped would make the resolver misjudge the next fault.
-            unsettled = AreCluster(Nodes, since) && Nodes.Any(node => node.Status!.Leads) ? unsettled : Stopwatch.GetTimestamp();
+            unsettled = AreCluster(Nodes, since) && Nodes.Any(node => node.Status!.Leads)
+                ? unsettled
+                : Stopwatch.GetTimestamp();
             return Stopwatch.GetElapsedTime(unsettled) > TimeSpan.FromSeconds(1.5);
         });
     }
@@ -71,7 +78,8 @@ internal sealed class ApplicationCluster : IDisposable
         }
     }
 
-    public InvalidOperationException Failure(string text) => new(string.Join('\n', [text, .. Nodes.Select(n => n.Diagnosis)]));
+    public InvalidOperationException Failure(string text) =>
+        new(string.Join('\n', [text, .. Nodes.Select(n => n.Diagnosis)]));
 
     public void Dispose()
     {

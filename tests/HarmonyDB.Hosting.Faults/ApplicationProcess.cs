@@ -50,7 +50,9 @@ internal sealed class ApplicationProcess(
 
     public void BlockPool(int tasks) => _process!.StandardInput.WriteLine(tasks);
 
-    /// <summary>Suspends the process while an action runs. A shell resumes it, even if this process is killed.</summary>
+    /// <summary>
+    /// Suspends the process while an action runs. A shell resumes it, even if this process is killed.
+    /// </summary>
     public async Task PauseAsync(Func<Task> meanwhile)
     {
         const string Script = "trap '' INT TERM HUP; kill -STOP \"$0\"; echo; read -r _; kill -CONT \"$0\"";

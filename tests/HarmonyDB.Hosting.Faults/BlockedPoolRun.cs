@@ -3,12 +3,15 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Hosting.Faults;
 
-/// <summary><c>blocked-pool</c>: the application blocks the leader's thread pool, which must cause no election.</summary>
+/// <summary>
+/// <c>blocked-pool</c>: the application blocks the leader's thread pool, which must cause no election.
+/// </summary>
 internal static class BlockedPoolRun
 {
     public static async Task<int> RunAsync(int rounds, int tasks, string? minPoolThreads)
     {
-        Console.WriteLine($"blocked-pool: {tasks} tasks block the leader's pool for {Application.BlockTime.TotalSeconds} s, {rounds} times");
+        Console.WriteLine($"blocked-pool: {tasks} tasks block the leader's pool for "
+            + $"{Application.BlockTime.TotalSeconds} s, {rounds} times");
         int unblocked = 0, elections = 0;
         using var cluster = new ApplicationCluster(
             network: null,
@@ -29,7 +32,8 @@ internal static class BlockedPoolRun
         var figures = new Figures();
         figures.Add("rounds-with-an-election", elections, "rounds");
         figures.Print(Console.Out);
-        Console.WriteLine(elections == 0 ? "ok: no election" : $"FAILED: {elections} of {rounds} rounds had an election.");
+        Console.WriteLine(
+            elections == 0 ? "ok: no election" : $"FAILED: {elections} of {rounds} rounds had an election.");
         return elections == 0 ? 0 : 1;
     }
 
@@ -43,7 +47,8 @@ internal static class BlockedPoolRun
         {
             all = [.. cluster.Nodes.Select(node => node.Status!)];
             return all.Count(status => status.Leads) == 1
-                && all.Index().All(s => s.Item.At > since && s.Item.Term == all[0].Term && s.Item.Writes >= writes[s.Index]);
+                && all.Index()
+                    .All(s => s.Item.At > since && s.Item.Term == all[0].Term && s.Item.Writes >= writes[s.Index]);
         });
         return (cluster.Nodes[Array.FindIndex(all, status => status.Leads)], all[0].Term);
     }

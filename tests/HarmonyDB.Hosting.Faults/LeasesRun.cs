@@ -22,7 +22,8 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
 
     public static async Task<int> RunAsync(int rounds, int splits, int nodes, int seed)
     {
-        Console.WriteLine($"leases: {rounds} + {splits} rounds, {nodes} nodes of an Akka.Cluster in network namespaces, seed {seed}");
+        Console.WriteLine(
+            $"leases: {rounds} + {splits} rounds, {nodes} nodes of an Akka.Cluster in network namespaces, seed {seed}");
         if (NetworkNamespaces.Obstacle() is { } obstacle)
         {
             return Skip.Because($"leases needs network namespaces: {obstacle}");
@@ -75,7 +76,8 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
     }
 
     // Waits until the singleton runs on one of these nodes, and they hold all leases.
-    private async Task<(ApplicationProcess Singleton, ApplicationProcess Holder)> HoldersAsync(IReadOnlyList<ApplicationProcess> nodes)
+    private async Task<(ApplicationProcess Singleton, ApplicationProcess Holder)> HoldersAsync(
+        IReadOnlyList<ApplicationProcess> nodes)
     {
         long since = Now;
         ApplicationProcess?[] found = [];
@@ -95,10 +97,12 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
     {
         // At most one member is cut off: the singleton's node, else the holder, else any.
         ApplicationProcess member =
-            new[] { singleton, holder, cluster.Nodes[random.Next(ApplicationCluster.Members)] }.First(node => node.HoldsData);
+            new[] { singleton, holder, cluster.Nodes[random.Next(ApplicationCluster.Members)] }.First(
+                node => node.HoldsData);
         ApplicationProcess[] losers =
         [
-            .. cluster.Nodes.Where(n => n == member || (!n.HoldsData && (n == singleton || n == holder || random.Next(2) == 0))),
+            .. cluster.Nodes.Where(
+                n => n == member || (!n.HoldsData && (n == singleton || n == holder || random.Next(2) == 0))),
         ];
         ApplicationProcess[] winners = [.. cluster.Nodes.Except(losers)];
         network.Partition(PositionsOf(winners), PositionsOf(losers));
@@ -109,7 +113,8 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
                 : throw cluster.Failure("A node ended on the side that has the quorum."));
         await HoldersAsync(winners);
         network.Heal();
-        return $"the side of {string.Join(", ", losers.AsEnumerable())} ended; the others have the singleton and the leases";
+        return $"the side of {string.Join(", ", losers.AsEnumerable())} ended; the others have the singleton and "
+            + "the leases";
     }
 
     private async Task<string> PauseAsync(ApplicationProcess holder)
@@ -121,7 +126,8 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
             return AnotherHolderAsync(holder);
         });
         await cluster.UntilAsync(
-            $"the singleton of {holder} has stopped", () => singleton == 0 || !holder.IsRunning || ledger.SingletonOn(holder) != singleton);
+            $"the singleton of {holder} has stopped",
+            () => singleton == 0 || !holder.IsRunning || ledger.SingletonOn(holder) != singleton);
         return $"{holder} was paused until another node had its lease";
     }
 
@@ -135,7 +141,8 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
 
     private async Task<string> SplitAllAsync()
     {
-        network.Partition([.. Enumerable.Range(0, cluster.Nodes.Count).GroupBy(i => i % 3).Select(side => side.ToArray())]);
+        network.Partition(
+            [.. Enumerable.Range(0, cluster.Nodes.Count).GroupBy(i => i % 3).Select(side => side.ToArray())]);
         await cluster.UntilAsync("all nodes have ended", () => cluster.Nodes.All(node => !node.IsRunning));
         if (cluster.Nodes.FirstOrDefault(node => node.HoldsData && node.ExitCode == 0) is { } member)
         {

@@ -23,7 +23,8 @@ internal sealed class Ledger
             {
                 Tenure tenure = _tenures.GetValueOrDefault((held.Lease, held.Token)) ?? new Tenure(node, held.After, 0);
                 _tenures[(held.Lease, held.Token)] = tenure with { Until = held.Before };
-                _problems.AddRange(tenure.Node == node ? [] : [$"{node} and {tenure.Node} had the token {held.Token}."]);
+                _problems.AddRange(
+                    tenure.Node == node ? [] : [$"{node} and {tenure.Node} had the token {held.Token}."]);
             }
             else if (report is SingletonReport singleton)
             {
@@ -57,10 +58,12 @@ internal sealed class Ledger
     public long SingletonOn(ApplicationProcess node) => EndSingleton(node, long.MaxValue);
 
     /// <summary>The node of the latest singleton, if that runs.</summary>
-    public ApplicationProcess? SingletonNode() => Of(Singleton) is [.., { Until: long.MaxValue } last] ? last.Node : null;
+    public ApplicationProcess? SingletonNode() =>
+        Of(Singleton) is [.., { Until: long.MaxValue } last] ? last.Node : null;
 
     /// <summary>The latest holder of a lease, if it has held it after a time.</summary>
-    public ApplicationProcess? HolderOf(string lease, long since) => Of(lease) is [.., var last] && last.Until > since ? last.Node : null;
+    public ApplicationProcess? HolderOf(string lease, long since) =>
+        Of(lease) is [.., var last] && last.Until > since ? last.Node : null;
 
     public int Singletons => Of(Singleton).Length;
 
@@ -82,7 +85,8 @@ internal sealed class Ledger
                    let later = pair.Second.Value
                    where pair.First.Key.Lease == pair.Second.Key.Lease && earlier.Until > later.From
                    select $"{earlier.Node} still had {pair.First.Key.Lease} "
-                       + $"{Stopwatch.GetElapsedTime(later.From, earlier.Until).TotalMilliseconds:F0} ms after {later.Node} got it.",
+                       + $"{Stopwatch.GetElapsedTime(later.From, earlier.Until).TotalMilliseconds:F0} ms after "
+                       + $"{later.Node} got it.",
             ];
         }
     }

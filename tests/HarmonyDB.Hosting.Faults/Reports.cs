@@ -6,7 +6,9 @@ namespace HarmonyDB.Hosting.Faults;
 internal sealed record NodeSettings(
     string Host, int Port, bool HoldsData, string Directory, string[] Seeds, bool UsesLeases, string Hocon);
 
-/// <summary>A line that a node prints. Times are of the monotonic clock, which all processes of a machine share.</summary>
+/// <summary>
+/// A line that a node prints. Times are of the monotonic clock, which all processes of a machine share.
+/// </summary>
 [JsonDerivedType(typeof(StatusReport), "status")]
 [JsonDerivedType(typeof(HeldReport), "held")]
 [JsonDerivedType(typeof(SingletonReport), "singleton")]

@@ -58,7 +58,8 @@ internal sealed class TestHosts : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_hosts
-            .Where(host => host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted.IsCancellationRequested)
+            .Where(host =>
+                host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted.IsCancellationRequested)
             .Select(host => host.StopAsync()));
         _hosts.ForEach(host => host.Dispose());
         Log.Dispose();

@@ -60,7 +60,8 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
             Directory.GetDirectories(_hosts.Root).Select(Path.GetFileName).Order());
         Assert.Equal(HealthStatus.Healthy, (await HealthAsync(host, "akka.harmonydb.orders")).Status);
         Assert.Contains(_hosts.Log.Events, e => e.Category == "HarmonyDB.orders");
-        var unknown = Assert.Throws<InvalidOperationException>(() => host.Services.GetKeyedService<IHarmonyDb>("order"));
+        var unknown = Assert.Throws<InvalidOperationException>(
+            () => host.Services.GetKeyedService<IHarmonyDb>("order"));
         Assert.Contains("\"orders\"", unknown.Message, StringComparison.Ordinal);
     }
 
@@ -77,7 +78,8 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
             + "harmony.cluster.expected-members = 1";
         await Poll.UntilAsync("both health checks name the shortage", async () =>
             (await Task.WhenAll(HealthAsync(first), HealthAsync(web))).All(health =>
-                health.Status == HealthStatus.Degraded && health.Description!.Contains(Shortage, StringComparison.Ordinal)));
+                health.Status == HealthStatus.Degraded
+                    && health.Description!.Contains(Shortage, StringComparison.Ordinal)));
         await Poll.UntilAsync("the log does", () => _hosts.Log.Events.Any(e => e.Id.Name == "WaitsForMembers"));
 
         await Task.WhenAll(StartAsync(1, "harmony"), StartAsync(2, "harmony"));
@@ -140,7 +142,8 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
         await PostAsync(0, "auth/enable", "{}");
 
         await Poll.UntilAsync("the node without data rejects clients", async () =>
-            (await PostAsync(1, "kv/range", """{"key":"aw=="}""")).Contains("connect to a member", StringComparison.Ordinal));
+            (await PostAsync(1, "kv/range", """{"key":"aw=="}"""))
+                .Contains("connect to a member", StringComparison.Ordinal));
         foreach (IHost host in nodes)
         {
             await Database(host).PutAsync(Key, Key);
@@ -235,7 +238,8 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
         await Database(host).PutAsync(Key, Key);
         try
         {
-            host.Services.GetRequiredService<ActorSystem>().ActorSelection("/user/harmony/log").Tell(PoisonPill.Instance);
+            host.Services.GetRequiredService<ActorSystem>().ActorSelection("/user/harmony/log")
+                .Tell(PoisonPill.Instance);
             await host.WaitForShutdownAsync();
 
             Assert.Equal(1, Environment.ExitCode);
@@ -272,7 +276,8 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
     [Fact]
     public void Hosting_DoesNotNeedAspNetCore() => Assert.DoesNotContain(
         typeof(HarmonyDbOptions).Assembly.GetReferencedAssemblies(),
-        assembly => assembly.Name is "HarmonyDB.Server" || assembly.Name!.Contains("AspNetCore", StringComparison.Ordinal));
+        assembly =>
+            assembly.Name is "HarmonyDB.Server" || assembly.Name!.Contains("AspNetCore", StringComparison.Ordinal));
 
     private static IHarmonyDb Database(IHost host) => host.Services.GetRequiredService<IHarmonyDb>();
 

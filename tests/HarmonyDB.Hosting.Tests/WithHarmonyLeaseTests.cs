@@ -39,18 +39,21 @@ public sealed class WithHarmonyLeaseTests : IAsyncLifetime
         FencingToken shard = await actors.Get<Entity>().Ask<FencingToken>("7", Timeout);
 
         Assert.Equal(("/l/shop-singleton-akka://shop/user/one", "/l/shop-shard-cart-7"), (singleton.Key, shard.Key));
-        Assert.True((await database.TxnAsync(new() { Compares = [singleton.ToCompare(), shard.ToCompare()] })).Succeeded);
+        Assert.True(
+            (await database.TxnAsync(new() { Compares = [singleton.ToCompare(), shard.ToCompare()] })).Succeeded);
 
         await web.StopAsync();
 
-        Assert.Empty((await database.RangeAsync(keys)).KeyValues.Select(key => System.Text.Encoding.UTF8.GetString(key.Key.Span)));
+        Assert.Empty((await database.RangeAsync(keys)).KeyValues.Select(
+            key => System.Text.Encoding.UTF8.GetString(key.Key.Span)));
 
         Task<IHost> StartAsync(int node, string role) => _hosts.StartAsync(akka => TestHosts
             .InCluster(akka, ports[node], ports[0], role)
             .WithClustering(new() { SplitBrainResolver = new LeaseMajorityOption { LeaseImplementation = lease } })
             .WithHarmonyDb(_hosts.In($"{node}", db => db.ExpectedMembers = 1))
             .WithHarmonyLease(lease)
-            .WithSingleton<Singleton>("one", Props.Create<Singleton>(), new() { Role = "web", LeaseImplementation = lease })
+            .WithSingleton<Singleton>(
+                "one", Props.Create<Singleton>(), new() { Role = "web", LeaseImplementation = lease })
             .WithShardRegion<Entity>(
                 "cart",
                 id => Props.Create(() => new Entity(id)),
@@ -80,7 +83,8 @@ public sealed class WithHarmonyLeaseTests : IAsyncLifetime
 
     private sealed class Entity : ReceiveActor
     {
-        public Entity(string id) => ReceiveAny(_ => Sender.Tell(HarmonyLease.TokenOf(Context.System, $"shop-shard-cart-{id}")));
+        public Entity(string id) =>
+            ReceiveAny(_ => Sender.Tell(HarmonyLease.TokenOf(Context.System, $"shop-shard-cart-{id}")));
     }
 
     private sealed class ById() : HashCodeMessageExtractor(1)

@@ -122,7 +122,8 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
     }
 
     private static string Text(EventEnvelope e) =>
-        $"{e.PersistenceId} {e.SequenceNr} {e.Event} {e.Timestamp} {string.Join(',', e.Tags.Order(StringComparer.Ordinal))}";
+        $"{e.PersistenceId} {e.SequenceNr} {e.Event} {e.Timestamp} "
+        + $"{string.Join(',', e.Tags.Order(StringComparer.Ordinal))}";
 
     private static async Task<string[]> DescribeAsync(Plugins plugins, string id)
     {

@@ -36,7 +36,8 @@ public sealed class AuthNode : IAsyncLifetime
 
     internal RecordingLoggerFactory Log { get; } = new();
 
-    private string Member => $$"""{ name = n{{_ports[0]}}, raft-address = "{{RaftAddress}}", client-urls = ["{{Url}}"] }""";
+    private string Member =>
+        $$"""{ name = n{{_ports[0]}}, raft-address = "{{RaftAddress}}", client-urls = ["{{Url}}"] }""";
 
     public static string PasswordOf(string user) => $"secret-of-{user}";
 

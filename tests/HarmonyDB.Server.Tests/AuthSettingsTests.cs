@@ -16,7 +16,8 @@ public sealed class AuthSettingsTests
                 TokenTimeToLive = TimeSpan.FromHours(1),
                 BcryptCost = 12,
             },
-            Read("token = jwt, token-ttl = 1h, bcrypt-cost = 12, jwt { sign-method = ES256, public-key-file = jwt.pem }"));
+            Read("token = jwt, token-ttl = 1h, bcrypt-cost = 12, jwt { sign-method = ES256, public-key-file = "
+                + "jwt.pem }"));
     }
 
     [Theory]

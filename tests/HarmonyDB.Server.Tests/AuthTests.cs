@@ -57,7 +57,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
 
         foreach ((string path, string method) in JsonRoute.All.Where(route => paths.Contains(route.Method)))
         {
-            (HttpStatusCode status, string body) = await JsonAsync(path, method == EtcdMethods.Watch ? """{"create_request":{"key":"YQ=="}}""" : "{}");
+            (HttpStatusCode status, string body) =
+                await JsonAsync(path, method == EtcdMethods.Watch ? """{"create_request":{"key":"YQ=="}}""" : "{}");
             Assert.Equal((path, guarded.Contains(method) || method == EtcdMethods.Watch),
                 (path, body.Contains(NoIdentity, StringComparison.Ordinal)));
             Assert.True(!guarded.Contains(method) || status == HttpStatusCode.BadRequest, path);
@@ -131,7 +132,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
             ("user/add", """{"name":"j","password":"p"}""", "header"),
             ("user/add", """{"name":"j","password":"p"}""", "etcdserver: user name already exists"),
             ("user/add", """{"name":"cert","options":{"no_password":true}}""", "header"),
-            ("authenticate", """{"name":"cert"}""", "auth: authentication failed, password was given for no password user"),
+            ("authenticate", """{"name":"cert"}""", "auth: authentication failed, password was given for no "
+                + "password user"),
             ("authenticate", """{"name":"j","password":"q"}""", BadPassword),
             ("authenticate", """{"name":"nobody","password":"p"}""", BadPassword),
             ("user/changepw", """{"name":"j","password":"q"}""", "header"),
@@ -140,7 +142,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
             ("role/add", """{"name":"jr"}""", "header"),
             ("role/add", """{"name":"jr"}""", "etcdserver: role name already exists"),
             ("role/grant", """{"name":"jr"}""", "etcdserver: permission not given"),
-            ("role/grant", """{"name":"jr","perm":{"key":"Yg==","range_end":"YQ=="}}""", "etcdserver: invalid auth management"),
+            ("role/grant", """{"name":"jr","perm":{"key":"Yg==","range_end":"YQ=="}}""",
+                "etcdserver: invalid auth management"),
             ("role/grant", """{"name":"jr","perm":{"permType":"WRITE","key":"Yg=="}}""", "header"),
             ("role/grant", """{"name":"jr","perm":{"key":"YQ=="}}""", "header"),
             ("role/get", """{"role":"jr"}""", """perm":[{"key":"YQ=="},{"permType":"WRITE","key":"Yg=="}]"""),

@@ -53,8 +53,10 @@ public sealed class BackupTests : IDisposable
         }
 
         string first = Directory.GetFiles(Backups)[0];
-        Assert.True(OperatingSystem.IsWindows() || File.GetUnixFileMode(first) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
-        string earlier = FormattableString.Invariant($"{first[..^25]}{DateTime.UtcNow.AddHours(-5):yyyyMMdd'T'HHmmss}Z.snapshot");
+        Assert.True(OperatingSystem.IsWindows()
+            || File.GetUnixFileMode(first) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
+        string earlier = FormattableString.Invariant(
+            $"{first[..^25]}{DateTime.UtcNow.AddHours(-5):yyyyMMdd'T'HHmmss}Z.snapshot");
         File.Move(first, earlier);
 
         await using (HarmonyNode node = await StartAsync("interval = 1d"))

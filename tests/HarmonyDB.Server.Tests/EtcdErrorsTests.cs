@@ -12,7 +12,8 @@ public sealed class EtcdErrorsTests : ServerFixture
     public static TheoryData<Exception, GrpcStatusCode, string, bool> Failures => new()
     {
         { Invalid(InvalidRequestReason.EmptyKey), GrpcStatusCode.InvalidArgument, "etcdserver: key is not provided", false },
-        { Invalid(InvalidRequestReason.KeyTooLarge), GrpcStatusCode.InvalidArgument, "etcdserver: key is too large: what is wrong", false },
+        { Invalid(InvalidRequestReason.KeyTooLarge), GrpcStatusCode.InvalidArgument, "etcdserver: key is too large: "
+            + "what is wrong", false },
         { Invalid(InvalidRequestReason.RequestTooLarge), GrpcStatusCode.InvalidArgument, "etcdserver: request is too large", false },
         { Invalid(InvalidRequestReason.TooManyOperations), GrpcStatusCode.InvalidArgument, "etcdserver: too many operations in txn request", false },
         { Invalid(InvalidRequestReason.DuplicateKey), GrpcStatusCode.InvalidArgument, "etcdserver: duplicate key given in txn request", false },

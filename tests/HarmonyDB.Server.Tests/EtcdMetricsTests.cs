@@ -64,7 +64,11 @@ public sealed class EtcdMetricsTests : IAsyncLifetime
             RequestTimeout = TimeSpan.FromSeconds(60),
             ConnectTimeout = TimeSpan.FromSeconds(60),
         });
-        var put = new Etcd.PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[1000]) };
+        var put = new Etcd.PutRequest
+        {
+            Key = ByteString.CopyFromUtf8("k"),
+            Value = ByteString.CopyFrom(new byte[1000]),
+        };
         var response = await client.PutAsync(put);
         await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new Etcd.PutRequest()));
 

@@ -20,10 +20,13 @@ public sealed class GrpcWireTests : ServerFixture
     {
         string[] served =
         [
-            EtcdMethods.Range, EtcdMethods.RangeStream, EtcdMethods.Put, EtcdMethods.DeleteRange, EtcdMethods.Txn, EtcdMethods.Compact, EtcdMethods.Status, EtcdMethods.Alarm, EtcdMethods.MoveLeader,
+            EtcdMethods.Range, EtcdMethods.RangeStream, EtcdMethods.Put, EtcdMethods.DeleteRange, EtcdMethods.Txn,
+            EtcdMethods.Compact, EtcdMethods.Status, EtcdMethods.Alarm, EtcdMethods.MoveLeader,
             EtcdMethods.Defragment, EtcdMethods.Hash, EtcdMethods.HashKV, EtcdMethods.Snapshot,
-            EtcdMethods.LeaseGrant, EtcdMethods.LeaseRevoke, EtcdMethods.LeaseKeepAlive, EtcdMethods.LeaseTimeToLive, EtcdMethods.LeaseLeases,
-            EtcdMethods.Watch, EtcdMethods.MemberList, EtcdMethods.MemberAdd, EtcdMethods.MemberRemove, EtcdMethods.MemberUpdate, EtcdMethods.MemberPromote,
+            EtcdMethods.LeaseGrant, EtcdMethods.LeaseRevoke, EtcdMethods.LeaseKeepAlive, EtcdMethods.LeaseTimeToLive,
+            EtcdMethods.LeaseLeases,
+            EtcdMethods.Watch, EtcdMethods.MemberList, EtcdMethods.MemberAdd, EtcdMethods.MemberRemove,
+            EtcdMethods.MemberUpdate, EtcdMethods.MemberPromote,
             EtcdMethods.Authenticate, EtcdMethods.AuthStatus,
         ];
         var data = new TheoryData<string>();
@@ -81,7 +84,9 @@ public sealed class GrpcWireTests : ServerFixture
         const int LimitBytes = 1024 + (512 * 1024);
         var status = await PostAsync(EtcdMethods.Put, Frame([], announcedLength: LimitBytes + 1));
         Assert.Equal(new GrpcStatus(GrpcStatusCode.ResourceExhausted, $"grpc: received message larger than max ({LimitBytes + 1} vs. {LimitBytes})"), status);
-        Assert.Equal(GrpcStatusCode.ResourceExhausted, (await PostAsync(EtcdMethods.Put, Frame([], announcedLength: uint.MaxValue))).Code);
+        Assert.Equal(
+            GrpcStatusCode.ResourceExhausted,
+            (await PostAsync(EtcdMethods.Put, Frame([], announcedLength: uint.MaxValue))).Code);
 
         var largest = new Wire.PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[LimitBytes - 7]) };
         Assert.Equal(LimitBytes, largest.CalculateSize());
@@ -121,7 +126,9 @@ public sealed class GrpcWireTests : ServerFixture
 
     [Fact]
     public async Task Authenticate_IsRefusedInTheWordsAfterWhichClientsGoOnWithoutAToken() =>
-        Assert.Equal(new GrpcStatus(GrpcStatusCode.FailedPrecondition, "etcdserver: authentication is not enabled"), await PostAsync(EtcdMethods.Authenticate, Frame([])));
+        Assert.Equal(
+            new GrpcStatus(GrpcStatusCode.FailedPrecondition, "etcdserver: authentication is not enabled"),
+            await PostAsync(EtcdMethods.Authenticate, Frame([])));
 
     [Theory]
     [InlineData("application/json")]
@@ -140,7 +147,8 @@ public sealed class GrpcWireTests : ServerFixture
     public async Task AuthorityThatIsNoHost_AsOfOlderClients_IsServed(string authority)
     {
         // Header fields of HPACK's static table, the first two with their values: :method POST, :scheme http; :path, :authority, content-type.
-        byte[] headers = [0x83, 0x86, 0x04, .. Text(EtcdMethods.Range), 0x01, .. Text(authority), 0x0F, 0x10, .. Text("application/grpc")];
+        byte[] headers = [0x83, 0x86, 0x04, .. Text(EtcdMethods.Range), 0x01, .. Text(authority), 0x0F, 0x10, .. Text(
+            "application/grpc")];
         using var socket = await ConnectAsync();
         await socket.SendAsync((byte[])
         [
@@ -165,10 +173,12 @@ public sealed class GrpcWireTests : ServerFixture
     public async Task GrpcTimeout_Passes_IsDeadlineExceeded()
     {
         Database.Wait = token => Task.Delay(Timeout.Infinite, token);
-        Assert.Equal(GrpcStatusCode.DeadlineExceeded, (await PostAsync(EtcdMethods.Range, GoodRange, timeout: "5m")).Code);
+        Assert.Equal(
+            GrpcStatusCode.DeadlineExceeded, (await PostAsync(EtcdMethods.Range, GoodRange, timeout: "5m")).Code);
         Database.Wait = _ => Task.CompletedTask;
         Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdMethods.Range, GoodRange, timeout: "99999999H"));
-        Assert.Equal(GrpcStatusCode.Internal, (await PostAsync(EtcdMethods.Range, GoodRange, timeout: "5 minutes")).Code);
+        Assert.Equal(
+            GrpcStatusCode.Internal, (await PostAsync(EtcdMethods.Range, GoodRange, timeout: "5 minutes")).Code);
     }
 
     [Fact]
@@ -215,5 +225,6 @@ public sealed class GrpcWireTests : ServerFixture
 
     private static byte[] Http2Frame(byte type, byte flags, byte stream, byte[] payload) => [0, 0, (byte)payload.Length, type, flags, 0, 0, 0, stream, .. payload];
 
-    private async Task AssertServesAsync() => Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdMethods.Range, GoodRange));
+    private async Task AssertServesAsync() =>
+        Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdMethods.Range, GoodRange));
 }

@@ -30,7 +30,8 @@ public sealed class HarmonyServerOptionsTests : IDisposable
     [Fact(Timeout = 60_000)]
     public async Task From_ANodeWithDefaultSettings_HasTheDefaultStreamLimits()
     {
-        var (options, defaults) = (await OptionsOfAsync("server.listen = \"127.0.0.1:4711\""), new HarmonyServerOptions());
+        var (options, defaults) =
+            (await OptionsOfAsync("server.listen = \"127.0.0.1:4711\""), new HarmonyServerOptions());
         Assert.Equal(
             (defaults.MaxStreams, defaults.MaxStreamsPerConnection, defaults.MaxWatches),
             (options.MaxStreams, options.MaxStreamsPerConnection, options.MaxWatches));

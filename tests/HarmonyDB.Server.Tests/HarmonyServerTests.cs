@@ -35,7 +35,8 @@ public sealed class HarmonyServerTests : ServerFixture
             using var response = await Http.SendAsync(request);
             Assert.Equal((HttpStatusCode.OK, version), (response.StatusCode, response.Version));
             Assert.Equal(
-                "{\"etcdserver\":\"3.5.30\",\"etcdcluster\":\"3.5.0\",\"harmonydb\":\"0.2.0\"}", await response.Content.ReadAsStringAsync());
+                "{\"etcdserver\":\"3.5.30\",\"etcdcluster\":\"3.5.0\",\"harmonydb\":\"0.2.0\"}",
+                await response.Content.ReadAsStringAsync());
         }
     }
 
@@ -77,7 +78,9 @@ public sealed class HarmonyServerTests : ServerFixture
     public async Task LivezAndReadyz_MakeEtcdsChecksAndTellWhichFailed()
     {
         Assert.Equal("200 ok\n", await GetAsync("/livez"));
-        Assert.Equal("200 [+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n", await GetAsync("/readyz?verbose"));
+        Assert.Equal(
+            "200 [+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n",
+            await GetAsync("/readyz?verbose"));
 
         // No leader: this node can only read by itself.
         Database.Wait = token => Database.LastRange!.Serializable ? Task.CompletedTask : Task.Delay(Timeout.Infinite, token);
@@ -89,7 +92,9 @@ public sealed class HarmonyServerTests : ServerFixture
         Database.Alarms.Add(new(8, HarmonyDB.Client.AlarmKind.Corrupt));
         Assert.Equal("200 ok\n", await GetAsync("/readyz/data_corruption"));
         Database.Alarms.Add(new(7, HarmonyDB.Client.AlarmKind.Corrupt));
-        Assert.Equal("503 [-]data_corruption failed: alarm activated: CORRUPT\n[+]serializable_read ok\n[+]non_learner ok\n", await GetAsync("/readyz?exclude=linearizable_read"));
+        Assert.Equal(
+            "503 [-]data_corruption failed: alarm activated: CORRUPT\n[+]serializable_read ok\n[+]non_learner ok\n",
+            await GetAsync("/readyz?exclude=linearizable_read"));
         Assert.Equal("200 ok\n", await GetAsync("/readyz?exclude=linearizable_read&exclude=data_corruption"));
         Assert.StartsWith("404", await GetAsync("/livez/linearizable_read"), StringComparison.Ordinal);
 
@@ -97,7 +102,8 @@ public sealed class HarmonyServerTests : ServerFixture
         Database.Alarms.Clear();
         Database.Wait = _ => throw new HarmonyDB.Client.RequestTimeoutException("not now");
         Assert.Equal("200 ok\n", await GetAsync("/livez"));
-        Assert.Equal("503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: not now\n[+]non_learner ok\n", await GetAsync("/readyz"));
+        Assert.Equal("503 [+]data_corruption ok\n[+]serializable_read ok\n[-]linearizable_read failed: not "
+            + "now\n[+]non_learner ok\n", await GetAsync("/readyz"));
 
         async Task<string> GetAsync(string path)
         {

@@ -41,7 +41,8 @@ public sealed class HealthTests : ServerFixture
     [Fact]
     public async Task GrpcCheck_ReportsTheServerAndKnowsNoOtherService()
     {
-        Assert.Equal(ServingStatus.Serving, HealthCheckResponse.Parser.ParseFrom(await CallAsync(HealthService.Check)).Status);
+        Assert.Equal(
+            ServingStatus.Serving, HealthCheckResponse.Parser.ParseFrom(await CallAsync(HealthService.Check)).Status);
 
         Database.Failure = new RequestTimeoutException("rebuilding");
         var list = HealthListResponse.Parser.ParseFrom(await CallAsync(HealthService.List));

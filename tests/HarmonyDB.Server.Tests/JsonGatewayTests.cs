@@ -126,7 +126,8 @@ public sealed class JsonGatewayTests : ServerFixture
     }
 
     [Theory]
-    [InlineData("kv/txn", """{"compare":[{"result":"greater"}]}""", "result must be one of EQUAL, GREATER, LESS, NOT_EQUAL, not 'greater'")]
+    [InlineData("kv/txn", """{"compare":[{"result":"greater"}]}""",
+        "result must be one of EQUAL, GREATER, LESS, NOT_EQUAL, not 'greater'")]
     [InlineData("kv/txn", """{"compare":[{"target":"1"}]}""", "Compare.target must be one of")]
     [InlineData("kv/txn", """{"compare":[{"key":"YQ==","value":"MQ=="}]}""", "Compare.target must be VALUE")]
     [InlineData("kv/txn", """{"compare":[{"target":"MOD","version":3}]}""", "Compare.target must be VERSION")]
@@ -146,7 +147,8 @@ public sealed class JsonGatewayTests : ServerFixture
     [InlineData("watch", """{"create_request":{"key":"YQ==","filters":[7]}}""", "filters must be one of")]
     [InlineData("maintenance/alarm", """{"action":"disarm"}""", "action must be one of")]
     [InlineData("cluster/member/add", """{"peerURLs":["\ud800"]}""", "not valid Unicode")]
-    public async Task Request_WhoseMeaningIsInDoubt_IsRejectedAndNothingIsExecuted(string path, string body, string error)
+    public async Task Request_WhoseMeaningIsInDoubt_IsRejectedAndNothingIsExecuted(
+        string path, string body, string error)
     {
         using var response = await SendAsync($"/v3/{path}", body);
         Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);

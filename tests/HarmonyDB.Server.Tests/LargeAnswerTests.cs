@@ -52,7 +52,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
             var range = new Etcd.RangeRequest { Key = First, RangeEnd = End, Limit = i % 2 == 0 ? 200 : 300 };
             var response = i % 4 < 2
                 ? await client.RangeAsync(range)
-                : (await client.TxnAsync(new() { Success = { new RequestOp { RequestRange = range } } })).Responses[0].ResponseRange;
+                : (await client.TxnAsync(new() { Success = { new RequestOp { RequestRange = range } } }))
+                    .Responses[0].ResponseRange;
             Assert.Equal(range.Limit, response.Kvs.Count);
         }));
         await UntilFreeAsync(answers);
@@ -82,8 +83,10 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
 
     [Theory(Timeout = TestTimeoutMilliseconds)]
     [InlineData(EtcdMethods.Range, """{"key":"aw==","rangeEnd":"bA=="}""")]
-    [InlineData(EtcdMethods.Range, """{"key":"aw==","rangeEnd":"bA==","sortOrder":"DESCEND","limit":1200,"revision":2000}""")]
-    [InlineData(EtcdMethods.Range, """{"key":"aw==","rangeEnd":"bA==","sortOrder":"DESCEND","sortTarget":"MOD","limit":300}""")]
+    [InlineData(
+        EtcdMethods.Range, """{"key":"aw==","rangeEnd":"bA==","sortOrder":"DESCEND","limit":1200,"revision":2000}""")]
+    [InlineData(
+        EtcdMethods.Range, """{"key":"aw==","rangeEnd":"bA==","sortOrder":"DESCEND","sortTarget":"MOD","limit":300}""")]
     [InlineData(EtcdMethods.Txn, """
         {"success":[{"requestRange":{"key":"aw==","rangeEnd":"bA==","countOnly":true}},{"requestRange":{"key":"eA=="}},
         {"requestTxn":{"success":[{"requestRange":{"key":"aw==","rangeEnd":"bA==","limit":400}}]}},{"requestTxn":{}},
@@ -92,7 +95,9 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     public async Task S1_AResponseFromASnapshot_IsTheOneFromMemory(string path, string json)
     {
         var database = _full.Node!.Database;
-        IMessage request = path == EtcdMethods.Txn ? Etcd.TxnRequest.Parser.ParseJson(json) : Etcd.RangeRequest.Parser.ParseJson(json);
+        IMessage request = path == EtcdMethods.Txn
+            ? Etcd.TxnRequest.Parser.ParseJson(json)
+            : Etcd.RangeRequest.Parser.ParseJson(json);
         IMessage expected = request is Etcd.TxnRequest txn
             ? (await database.TxnAsync(txn.ToRequest())).ToWire()
             : (await database.RangeAsync(((Etcd.RangeRequest)request).ToRequest())).ToWire();
@@ -111,7 +116,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
             Assert.Equal(expected, expected.Descriptor.Parser.ParseFrom(bytes));
             Assert.Equal(expected.CalculateSize(), bytes.Length);
 
-            using var gateway = await AskAsync(server, path == EtcdMethods.Txn ? "/v3/kv/txn" : "/v3/kv/range", request);
+            using var gateway = await AskAsync(
+                server, path == EtcdMethods.Txn ? "/v3/kv/txn" : "/v3/kv/range", request);
             Assert.Equal(Encoding.UTF8.GetString(expectedJson.WrittenSpan), await gateway.Content.ReadAsStringAsync());
         }
     }
@@ -120,16 +126,25 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     public async Task S1_AnAnswerLargerThanTheBudget_ComesFromOneSnapshot()
     {
         var database = _full.Node!.Database;
-        await Task.WhenAll(Enumerable.Range(0, 16).Select(i => database.PutAsync(Encoding.UTF8.GetBytes($"large{i:d2}"), new byte[200 * 1024])));
-        var all = new Etcd.RangeRequest { Key = ByteString.CopyFromUtf8("large"), RangeEnd = ByteString.CopyFromUtf8("largf") };
+        await Task.WhenAll(Enumerable.Range(0, 16).Select(i => database.PutAsync(
+            Encoding.UTF8.GetBytes($"large{i:d2}"), new byte[200 * 1024])));
+        var all = new Etcd.RangeRequest
+        {
+            Key = ByteString.CopyFromUtf8("large"),
+            RangeEnd = ByteString.CopyFromUtf8("largf"),
+        };
         var pieces = await StreamAsync(all);
         var answers = new AnswerBudget(1 << 20);
         await using var server = await ServeAsync(answers, TimeSpan.FromMinutes(1));
-        using var unread = await AskAsync(server, EtcdMethods.Range, new Etcd.RangeRequest(all) { SortTarget = Etcd.RangeRequest.Types.SortTarget.Value });
+        using var unread = await AskAsync(
+            server,
+            EtcdMethods.Range,
+            new Etcd.RangeRequest(all) { SortTarget = Etcd.RangeRequest.Types.SortTarget.Value });
         Assert.InRange(answers.Bytes, 1, 256 * 1024);
         await database.DeleteRangeAsync(new Db.DeleteRangeRequest(all.Key.Memory, all.RangeEnd.Memory));
 
-        var whole = RangeResponse.Parser.ParseFrom((await unread.Content.ReadAsByteArrayAsync()).AsSpan(GrpcFrame.PrefixBytes));
+        var whole = RangeResponse.Parser.ParseFrom(
+            (await unread.Content.ReadAsByteArrayAsync()).AsSpan(GrpcFrame.PrefixBytes));
         Assert.Equal(pieces.SelectMany(piece => piece.Kvs), whole.Kvs);
         Assert.Equal(16, pieces.Sum(p => p.Kvs.Count));
         Assert.All(pieces, p => Assert.InRange(p.CalculateSize(), 0, 256 * 1024));
@@ -269,7 +284,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     public async Task S1_CallersThatStopReadingTheirSnapshots_GiveTheirTurnsBack()
     {
         await using var server = await ServeAsync(new AnswerBudget(3 << 20), TimeSpan.FromMilliseconds(200));
-        var stuck = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => AskAsync(server, EtcdMethods.Snapshot, new SnapshotRequest())));
+        var stuck = await Task.WhenAll(
+            Enumerable.Range(0, 8).Select(_ => AskAsync(server, EtcdMethods.Snapshot, new SnapshotRequest())));
         foreach (var response in stuck)
         {
             await (await response.Content.ReadAsStreamAsync()).ReadExactlyAsync(new byte[1]);
@@ -419,8 +435,10 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
 
     private async Task<List<RangeResponse>> StreamAsync(Etcd.RangeRequest request)
     {
-        using var stream = await new GrpcTransport(_full.Http, 1 << 20).OpenAsync<Etcd.RangeRequest, RangeStreamResponse>(
-            _full.Node!.ClientEndpoint, EtcdMethods.RangeStream, RangeStreamResponse.Parser, TimeSpan.FromSeconds(30), CancellationToken.None, request);
+        using var stream = await new GrpcTransport(_full.Http, 1 << 20)
+            .OpenAsync<Etcd.RangeRequest, RangeStreamResponse>(
+            _full.Node!.ClientEndpoint, EtcdMethods.RangeStream, RangeStreamResponse.Parser, TimeSpan.FromSeconds(30),
+            CancellationToken.None, request);
         var pieces = new List<RangeResponse>();
         while (await stream.ReadAsync() is { } piece)
         {
@@ -434,7 +452,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     {
         var request = new Etcd.WatchRequest { CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFromUtf8(key) } };
         var stream = await new GrpcTransport(_full.Http, int.MaxValue).OpenAsync<Etcd.WatchRequest, Etcd.WatchResponse>(
-            _full.Node!.ClientEndpoint, EtcdMethods.Watch, Etcd.WatchResponse.Parser, TimeSpan.FromSeconds(30), CancellationToken.None, request, goesOn: true);
+            _full.Node!.ClientEndpoint, EtcdMethods.Watch, Etcd.WatchResponse.Parser, TimeSpan.FromSeconds(30),
+            CancellationToken.None, request, goesOn: true);
         Assert.True((await stream.ReadAsync())!.Created);
         return stream;
     }

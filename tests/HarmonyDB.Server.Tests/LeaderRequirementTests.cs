@@ -106,7 +106,8 @@ public sealed class LeaderRequirementTests : ServerFixture
 
     private async Task<GrpcStatus> CallAsync(string? header)
     {
-        using var request = GrpcRequest(EtcdMethods.Range, Frame(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }.ToByteArray()));
+        using var request = GrpcRequest(
+            EtcdMethods.Range, Frame(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }.ToByteArray()));
         if (header is not null)
         {
             request.Headers.Add(HeaderName, header);

@@ -67,7 +67,8 @@ public sealed class ListenerTests : IDisposable
 
         async Task<HttpStatusCode> SendAsync(Uri url, string path, string? type = null)
         {
-            using var request = new HttpRequestMessage(type is null ? HttpMethod.Get : HttpMethod.Post, new Uri(url, path))
+            using var request = new HttpRequestMessage(
+                type is null ? HttpMethod.Get : HttpMethod.Post, new Uri(url, path))
             {
                 Version = Version.Parse(version),
                 VersionPolicy = HttpVersionPolicy.RequestVersionExact,
@@ -89,7 +90,8 @@ public sealed class ListenerTests : IDisposable
             MetricsUrls = [AnyClear],
         };
 
-        var failure = await Assert.ThrowsAsync<ListenException>(() => HarmonyServer.StartAsync(new FakeDatabase(), options));
+        var failure = await Assert.ThrowsAsync<ListenException>(
+            () => HarmonyServer.StartAsync(new FakeDatabase(), options));
 
         Assert.Contains($"{other.LocalEndpoint}", failure.Message, StringComparison.Ordinal);
     }

@@ -23,12 +23,14 @@ public sealed class MutatedRequestTests
     private static readonly MessageDescriptor[] RequestTypes =
     [
         .. new[] { RpcReflection.Descriptor, LockReflection.Descriptor, ElectionReflection.Descriptor }
-            .SelectMany(file => file.Services).SelectMany(service => service.Methods).Select(method => method.InputType),
+            .SelectMany(file => file.Services).SelectMany(service => service.Methods)
+            .Select(method => method.InputType),
     ];
 
     private static readonly byte[][] Insertions =
     [
-        .. "{ } [ ] \" \\ , : null 1e999999999999 -0 .5 \\ud800 \\u0000 = {} \"key\":".Split(' ').Select(Encoding.ASCII.GetBytes),
+        .. "{ } [ ] \" \\ , : null 1e999999999999 -0 .5 \\ud800 \\u0000 = {} \"key\":".Split(' ')
+        .Select(Encoding.ASCII.GetBytes),
         .. "00 ff c3 0b 0c 0affffffff07 0affffffff0f ffffffffffffffffffff".Split(' ').Select(Convert.FromHexString),
     ];
 
@@ -87,10 +89,13 @@ public sealed class MutatedRequestTests
     private static Task<List<IMessage>> ReadAllAsync(Random random, bool isJson, byte[] body, IMessage like)
     {
         var http = new DefaultHttpContext();
-        var reader = PipeReader.Create(new MemoryStream(body), new(bufferSize: 1 << random.Next(4, 13), minimumReadSize: 1));
+        var reader = PipeReader.Create(
+            new MemoryStream(body), new(bufferSize: 1 << random.Next(4, 13), minimumReadSize: 1));
         http.Features.Set<IRequestBodyPipeFeature>(new Body(reader));
         var budget = new PartialMessageBudget(MaxMessageBytes, TimeSpan.FromMinutes(1));
-        RpcCall call = isJson ? new JsonCall(http, true, MaxMessageBytes, budget) : new GrpcCall(http, MaxMessageBytes, budget);
+        RpcCall call = isJson
+            ? new JsonCall(http, true, MaxMessageBytes, budget)
+            : new GrpcCall(http, MaxMessageBytes, budget);
         return ReadAsAsync(call, (dynamic)like.Descriptor.Parser);
     }
 

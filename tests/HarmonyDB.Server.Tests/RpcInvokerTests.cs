@@ -128,7 +128,8 @@ public sealed class RpcInvokerTests
         }
     }
 
-    private sealed class Call() : RpcCall(new DefaultHttpContext(), new PartialMessageBudget(1024, System.Threading.Timeout.InfiniteTimeSpan))
+    private sealed class Call()
+        : RpcCall(new DefaultHttpContext(), new PartialMessageBudget(1024, System.Threading.Timeout.InfiniteTimeSpan))
     {
         public GrpcStatus? End { get; private set; }
 

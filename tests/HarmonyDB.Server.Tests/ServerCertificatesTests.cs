@@ -89,7 +89,8 @@ public sealed class ServerCertificatesTests : IDisposable
             "has no certificate");
 
         var ed25519 = new PublicKey(new Oid("1.3.101.112"), null, new AsnEncodedData(new byte[32]));
-        using var unsupported = new CertificateRequest(certificate.SubjectName, ed25519, HashAlgorithmName.SHA256).Create(
+        using var unsupported = new CertificateRequest(certificate.SubjectName, ed25519, HashAlgorithmName.SHA256)
+            .Create(
             certificate.SubjectName,
             X509SignatureGenerator.CreateForECDsa(certificate.GetECDsaPrivateKey()!),
             certificate.NotBefore,

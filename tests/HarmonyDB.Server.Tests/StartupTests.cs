@@ -18,7 +18,8 @@ public sealed class StartupTests : IDisposable
     public async Task Calls_BeforeTheClusterHasFormed_WaitUnlessTheyFailFast()
     {
         await using var first = await StartAsync(0);
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = first.ClientEndpoint };
+        using var http =
+            new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = first.ClientEndpoint };
         var put = PostAsync(http, "kv/put", EtcdMethods.RequireLeaderHeader);
         var members = PostAsync(http, "cluster/member/list");
 

@@ -57,7 +57,8 @@ public sealed class ThirdPartyClientTests : ServerFixture
     public async Task Error_IsTrailersOnly_UnlessAWriteMayHaveHappened(string method, bool mayHaveHappened)
     {
         Database.Failure = mayHaveHappened ? new OutcomeUnknownException("lost") : new RequestTimeoutException("none");
-        using var request = GrpcRequest(method, Frame(new Wire.PutRequest { Key = ByteString.CopyFrom(1) }.ToByteArray()));
+        using var request = GrpcRequest(
+            method, Frame(new Wire.PutRequest { Key = ByteString.CopyFrom(1) }.ToByteArray()));
 
         using var response = await Http.SendAsync(request);
 
@@ -77,7 +78,8 @@ public sealed class ThirdPartyClientTests : ServerFixture
         };
         using var socket = await ConnectAsync();
         (string Name, string Value)[] fields =
-            [(":method", "POST"), (":scheme", "http"), (":path", EtcdMethods.Watch), ("content-type", "application/grpc")];
+            [(":method", "POST"), (":scheme", "http"), (":path", EtcdMethods.Watch),
+                ("content-type", "application/grpc")];
         var headers = Encoding.ASCII.GetBytes(string.Concat(
             fields.Select(field => $"\0{(char)field.Name.Length}{field.Name}{(char)field.Value.Length}{field.Value}")));
         var data = Frame(Create.ToByteArray());

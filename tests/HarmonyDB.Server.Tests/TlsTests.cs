@@ -77,7 +77,8 @@ public sealed class TlsTests : IAsyncLifetime
         var tls = (name == "stranger" ? others : _authority).Client(name) with { TrustedCaFile = _authority.RootFile };
 
         using var client = Connect(tls);
-        var rejected = await Assert.ThrowsAsync<EtcdException>(() => client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }));
+        var rejected = await Assert.ThrowsAsync<EtcdException>(
+            () => client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }));
         Assert.Equal(CallFailure.ClosedAfterHandshake, rejected.Detail);
         using var http = Browse(tls, HttpVersion.Version11);
         await Assert.ThrowsAnyAsync<HttpRequestException>(() => PostAsync(http, "/v3/kv/range"));

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>The server and the client trust exactly the certificates in their CA files, and what those issued.</summary>
+/// <summary>
+/// The server and the client trust exactly the certificates in their CA files, and what those issued.
+/// </summary>
 public sealed class TrustAnchorTests : IDisposable
 {
     private static readonly TestCertificate Root = TestCertificate.Root("root");
@@ -18,7 +20,8 @@ public sealed class TrustAnchorTests : IDisposable
         ["issued by the intermediate"] = (Ours.Pem, Ours.Issue("a"), true),
         ["issued by a CA below the intermediate"] = (Ours.Pem, Ours.IssueCa("lower").Issue("a"), true),
         ["issued by an intermediate below the root"] = (Root.Pem, Ours.Issue("a"), true),
-        ["intermediate beside an unrelated root"] = (TestCertificate.Root("other").Pem + Ours.Pem, Ours.Issue("a"), true),
+        ["intermediate beside an unrelated root"] =
+            (TestCertificate.Root("other").Pem + Ours.Pem, Ours.Issue("a"), true),
         ["pinned"] = (Pinned.Pem, Pinned, true),
         ["issued by a sibling"] = (Ours.Pem, Root.IssueCa("theirs").Issue("a"), false),
         ["issued by the root above the intermediate"] = (Ours.Pem, Root.Issue("a"), false),

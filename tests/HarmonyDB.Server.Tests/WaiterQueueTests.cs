@@ -111,7 +111,9 @@ public sealed class WaiterQueueTests
         database.TxnAnswer = header => database.LastTxn!.Failure.Count > 0 ? Joined(header, Own, Own, Own) : Joined(header, Own, Own);
         database.Wait = _ => database.Requests == failing ? Task.FromException(new OutcomeUnknownException("The leader fell.")) : Task.CompletedTask;
         var request = new Etcd.CampaignRequest { Name = ByteString.CopyFrom(Name), Lease = Own.Lease, Value = ByteString.CopyFromUtf8("new") };
-        Assert.Equal(Own.CreateRevision, (await new ElectionService(database, new WaiterQueue(database)).CampaignAsync(request, default)).Leader.Rev);
+        Assert.Equal(
+            Own.CreateRevision,
+            (await new ElectionService(database, new WaiterQueue(database)).CampaignAsync(request, default)).Leader.Rev);
         Assert.Equal(3, database.Requests);
     }
 

@@ -460,7 +460,8 @@ public sealed class WatchServiceTests : ServerFixture
     {
         Prepare();
         return await new GrpcTransport(_http, int.MaxValue)
-            .OpenAsync<Wire.WatchRequest, Wire.WatchResponse>(Server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, Patience, default);
+            .OpenAsync<Wire.WatchRequest, Wire.WatchResponse>(
+                Server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, Patience, default);
     }
 
     private static async Task<Wire.WatchResponse> ReadAsync(EtcdStream<Wire.WatchRequest, Wire.WatchResponse> stream) =>

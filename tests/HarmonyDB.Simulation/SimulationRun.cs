@@ -112,7 +112,8 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     private SeedSettings SettingsOf(int number)
     {
         ulong seed = options.From + (ulong)number;
-        var settings = SeedSettings.Draw(seed, options.Nodes[(int)(seed % (ulong)options.Nodes.Count)], options.Duration, options.Canary);
+        var settings = SeedSettings.Draw(
+            seed, options.Nodes[(int)(seed % (ulong)options.Nodes.Count)], options.Duration, options.Canary);
         return options.HasStreams ? settings with { HasStreams = true } : settings;
     }
 

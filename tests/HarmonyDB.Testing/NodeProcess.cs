@@ -83,7 +83,8 @@ public sealed class NodeProcess : IDisposable
             start.ArgumentList.Add(argument);
         }
 
-        foreach (var argument in (string[])[.. Wrapper, "dotnet", Path.Combine(ProgramFolder, ProgramName), "start", "--config", ConfigurationFile, "--stop-on-stdin-close"])
+        foreach (var argument in (string[])[.. Wrapper, "dotnet", Path.Combine(ProgramFolder, ProgramName),
+            "start", "--config", ConfigurationFile, "--stop-on-stdin-close"])
         {
             start.ArgumentList.Add(argument);
         }

@@ -11,7 +11,8 @@ public sealed class TestCertificate
     private readonly X509Certificate2 _certificate;
     private readonly TestCertificate? _issuer;
 
-    private TestCertificate(string name, TestCertificate? issuer, bool isCa, int daysLeft, string? usage, string[] hosts)
+    private TestCertificate(
+        string name, TestCertificate? issuer, bool isCa, int daysLeft, string? usage, string[] hosts)
     {
         _issuer = issuer;
         var request = new CertificateRequest($"CN={name}", _key, HashAlgorithmName.SHA256);

@@ -13,7 +13,8 @@ public sealed class AnswerBudgetTests
     [Fact(Timeout = TimeoutMilliseconds)]
     public async Task LargeWaiter_IsOvertakenOnlyBySmallReads()
     {
-        using AnswerShare holder = _budget.Begin(), waiter = _budget.Begin(), large = _budget.Begin(), small = _budget.Begin();
+        using AnswerShare holder = _budget.Begin(), waiter = _budget.Begin(), large = _budget.Begin(),
+        small = _budget.Begin();
         holder.Take(0, 600 * KiB);
         Task waiting = waiter.ReserveAsync(600 * KiB, default);
 

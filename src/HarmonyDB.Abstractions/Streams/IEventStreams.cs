@@ -61,7 +61,8 @@ public interface IEventStreams
     /// Reads events in order, in pages that are not empty, no faster than they are enumerated. It continues across
     /// failovers, and misses and repeats nothing. A live query that has begun waits out any outage.
     /// </summary>
-    IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(EventQuery query, CancellationToken cancellationToken = default);
+    IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(
+        EventQuery query, CancellationToken cancellationToken = default);
 
     /// <summary>Lists the streams that have events or snapshots, or had any, in the order of their creation.</summary>
     /// <param name="follow">Whether to wait for new streams at the end, until cancelled.</param>
@@ -70,9 +71,12 @@ public interface IEventStreams
         ListPagesAsync(new StreamListQuery { Follow = follow }, cancellationToken).SelectMany(page => page.Streams);
 
     /// <summary>Lists the same streams in pages. There is at least one page, and a page may be empty.</summary>
-    IAsyncEnumerable<StreamListPage> ListPagesAsync(StreamListQuery query, CancellationToken cancellationToken = default);
+    IAsyncEnumerable<StreamListPage> ListPagesAsync(
+        StreamListQuery query, CancellationToken cancellationToken = default);
 
-    /// <summary>Saves a snapshot, whole or not at all, in place of the stream's snapshot with the same number.</summary>
+    /// <summary>
+    /// Saves a snapshot, whole or not at all, in place of the stream's snapshot with the same number.
+    /// </summary>
     /// <param name="stream">The stream.</param>
     /// <param name="snapshot">At most 1 GiB. Its data must not change until the task has ended.</param>
     /// <param name="cancellationToken">Cancels the wait; the snapshot may be saved anyway.</param>

@@ -20,7 +20,8 @@ public sealed record StreamEvent(long SequenceNumber, ReadOnlyMemory<byte> Data)
 /// <param name="Tags">All its tags.</param>
 /// <param name="Data">Its content. It shares one array with its page, which is not reused.</param>
 public sealed record StoredEvent(
-    string Stream, long Position, long SequenceNumber, long Timestamp, IReadOnlyList<string> Tags, ReadOnlyMemory<byte> Data);
+    string Stream, long Position, long SequenceNumber, long Timestamp, IReadOnlyList<string> Tags,
+    ReadOnlyMemory<byte> Data);
 
 /// <summary>An atomic append to one stream.</summary>
 /// <param name="Stream">The stream, which is created if it does not exist.</param>
@@ -78,7 +79,9 @@ public sealed record EventQuery
     /// <summary>The most events to read.</summary>
     public long Limit { get; init; } = long.MaxValue;
 
-    /// <summary>Whether to wait for new events. Otherwise the query ends with the last that existed when it began.</summary>
+    /// <summary>
+    /// Whether to wait for new events. Otherwise the query ends with the last that existed when it began.
+    /// </summary>
     public bool Follow { get; init; }
 }
 

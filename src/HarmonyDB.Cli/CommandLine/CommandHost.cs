@@ -47,7 +47,8 @@ internal sealed record CommandHost(
     /// <summary>Creates a client for some nodes; <paramref name="timeout"/> bounds each request.</summary>
     /// <exception cref="ArgumentException">A TLS file cannot be used.</exception>
     public EtcdClient Connect(
-        IReadOnlyList<Uri> endpoints, TimeSpan timeout, TlsClientOptions? tls = null, UserCredentials? credentials = null) =>
+        IReadOnlyList<Uri> endpoints, TimeSpan timeout, TlsClientOptions? tls = null,
+        UserCredentials? credentials = null) =>
         CreateClient(new EtcdClientOptions
         {
             Endpoints = [.. endpoints.Select(endpoint => endpoint.GetLeftPart(UriPartial.Authority))],

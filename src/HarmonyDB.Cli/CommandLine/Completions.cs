@@ -44,7 +44,8 @@ internal static class Completions
         IEnumerable<string> candidates = awaitsValue is not null ? Values(awaitsValue)
             : partial.StartsWith('-') ? Names(optionsOf(command))
             : Names(command.Subcommands).Concat(command.Arguments.SelectMany(Values));
-        return candidates.Where(c => c.StartsWith(partial, StringComparison.Ordinal)).Distinct().Order(StringComparer.Ordinal);
+        return candidates.Where(c => c.StartsWith(partial, StringComparison.Ordinal)).Distinct()
+            .Order(StringComparer.Ordinal);
     }
 
     private static IEnumerable<string> Names(IEnumerable<Symbol> symbols) =>

@@ -69,7 +69,8 @@ internal sealed class GlobalOptions
     }
 
     /// <summary>Makes a command that talks to no cluster refuse these options, rather than ignore them.</summary>
-    public void RefuseIn(Command command) => Refuse(command, [_endpoints, _timeout, _writeOut, .. _tls.All, .. _login.All]);
+    public void RefuseIn(Command command) =>
+        Refuse(command, [_endpoints, _timeout, _writeOut, .. _tls.All, .. _login.All]);
 
     /// <summary>Makes a command that works on a file refuse the options about a cluster.</summary>
     public void RefuseClusterIn(Command command) => Refuse(command, [_endpoints, _timeout, .. _tls.All, .. _login.All]);
@@ -103,7 +104,8 @@ internal sealed class GlobalOptions
     {
         try
         {
-            return _host.Connect(endpoints ?? Endpoints(result), Timeout(result), _tls.Read(result), _login.Read(result));
+            return _host.Connect(
+                endpoints ?? Endpoints(result), Timeout(result), _tls.Read(result), _login.Read(result));
         }
         catch (ArgumentException exception)
         {
@@ -111,7 +113,8 @@ internal sealed class GlobalOptions
                 .Replace(nameof(TlsClientOptions.TrustedCaFile), "--cacert", StringComparison.Ordinal)
                 .Replace(nameof(TlsClientOptions.CertificateFile), "--cert", StringComparison.Ordinal)
                 .Replace(nameof(TlsClientOptions.KeyFile), "--key", StringComparison.Ordinal);
-            throw new CommandException(ExitCode.Usage, message, "--cacert, --cert and --key with files in PEM", exception);
+            throw new CommandException(
+                ExitCode.Usage, message, "--cacert, --cert and --key with files in PEM", exception);
         }
     }
 

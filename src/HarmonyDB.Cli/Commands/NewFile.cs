@@ -18,6 +18,7 @@ internal static class NewFile
         string directory = Path.GetDirectoryName(path)!;
         return Directory.Exists(directory)
             ? path
-            : throw new CommandException(ExitCode.Failed, $"the directory {directory} does not exist", "create it first");
+            : throw new CommandException(
+                ExitCode.Failed, $"the directory {directory} does not exist", "create it first");
     }
 }

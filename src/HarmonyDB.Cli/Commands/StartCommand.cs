@@ -122,7 +122,8 @@ internal sealed class StartCommand : ICommand
         }
 
         throw new CommandException(
-            ExitCode.Failed, $"the node stopped: {reason.Reason}", "see the log above; the other nodes continue if they are a majority");
+            ExitCode.Failed, $"the node stopped: {reason.Reason}",
+            "see the log above; the other nodes continue if they are a majority");
     }
 
     private Config Load(ParseResult arguments)
@@ -148,7 +149,8 @@ internal sealed class StartCommand : ICommand
         catch (FileLockedException exception)
         {
             throw new CommandException(
-                ExitCode.Failed, exception.Message, "stop the process that uses the directory, or set another harmony.data-dir", exception);
+                ExitCode.Failed, exception.Message,
+                "stop the process that uses the directory, or set another harmony.data-dir", exception);
         }
         catch (Exception exception) when (exception is DataFolderException or ListenException or DeviceFailedException or DiskFullException)
         {
@@ -157,7 +159,8 @@ internal sealed class StartCommand : ICommand
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new CommandException(
-                ExitCode.Failed, exception.Message, "a data directory that this user may write to, and ports that are free", exception);
+                ExitCode.Failed, exception.Message,
+                "a data directory that this user may write to, and ports that are free", exception);
         }
     }
 

@@ -107,7 +107,9 @@ internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : I
         using HarmonyDbClient client = globals.Connect(arguments);
 
         // Pipes and devices have no length, and can be read only once.
-        long length = file != "-" && File.Exists(file) && new FileInfo(file) is { LinkTarget: null } info ? info.Length : 0;
+        long length = file != "-" && File.Exists(file) && new FileInfo(file) is { LinkTarget: null } info
+            ? info.Length
+            : 0;
         if (length > 0)
         {
             await ProgressDisplay.RunAsync(
@@ -116,7 +118,8 @@ internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : I
 
         var importer = new Importer(client, arguments.GetValue(_concurrency), RetryPolicy.Default, Task.Delay);
         ImportSummary summary = await ProgressDisplay.RunAsync(
-            host.Terminal, "importing", length, report => importer.RunAsync(source, warnings, report, cancellationToken));
+            host.Terminal, "importing", length,
+            report => importer.RunAsync(source, warnings, report, cancellationToken));
         if (globals.Format(arguments) == OutputFormat.Json)
         {
             host.Terminal.WriteLine(summary.ToJson());
@@ -163,7 +166,9 @@ internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : I
         double seconds = summary.Elapsed.TotalSeconds;
         string rate = ByteText.Number((long)(summary.Written / Math.Max(0.001, seconds)));
         string retries = summary.Retries == 0 ? "" : $", {ByteText.Count(summary.Retries, "put")} retried";
-        string replaced = summary.Replaced == 0 ? "" : $"; {ByteText.Number(summary.Replaced)} replaced an earlier record";
+        string replaced = summary.Replaced == 0
+            ? ""
+            : $"; {ByteText.Number(summary.Replaced)} replaced an earlier record";
         terminal.WriteLine(
             $"{ByteText.Count(summary.Written, "record")} written in {seconds:0.0} s ({rate}/s){retries}{replaced}");
         if (summary.BadLineCount == 0)

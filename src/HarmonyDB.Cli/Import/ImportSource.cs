@@ -68,7 +68,8 @@ internal sealed class ImportSource(Func<Stream> open, ImportOptions options, Imp
         if (options.Delimiter is null && JsonLayout.FollowsComment(sample))
         {
             throw new CommandException(
-                ExitCode.Usage, "the input is JSON below a comment or a code fence", "remove the lines around the JSON");
+                ExitCode.Usage, "the input is JSON below a comment or a code fence",
+                "remove the lines around the JSON");
         }
 
         IEnumerable<ImportItem> items = options.Delimiter is null && JsonLayout.Detect(sample) is { } layout
@@ -89,13 +90,15 @@ internal sealed class ImportSource(Func<Stream> open, ImportOptions options, Imp
 
         if (sample.StartsWith("{\"type\":\"journal\",\"format\":"u8))
         {
-            throw new CommandException(ExitCode.Usage, "the input is the export of a journal", "harmony journal import");
+            throw new CommandException(
+                ExitCode.Usage, "the input is the export of a journal", "harmony journal import");
         }
 
         if (sample.StartsWith("HARMBAK0"u8) || sample.StartsWith("HARMONY0"u8))
         {
             throw new CommandException(
-                ExitCode.Usage, "the input is a snapshot or a store file", "harmony snapshot restore, or harmony store");
+                ExitCode.Usage, "the input is a snapshot or a store file",
+                "harmony snapshot restore, or harmony store");
         }
     }
 }

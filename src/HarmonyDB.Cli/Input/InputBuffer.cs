@@ -124,7 +124,9 @@ internal sealed class InputBuffer(Stream source, CancellationToken cancellationT
         if (_end + bytes.Length > _buffer.Length)
         {
             int length = Buffered.Length;
-            byte[] target = length + bytes.Length > _buffer.Length ? new byte[length + (length / 2) + ChunkBytes] : _buffer;
+            byte[] target = length + bytes.Length > _buffer.Length
+                ? new byte[length + (length / 2) + ChunkBytes]
+                : _buffer;
             Buffered.CopyTo(target);
             (_buffer, _start, _end) = (target, 0, length);
         }

@@ -102,7 +102,8 @@ internal static class TextInput
             [0xd0, 0xcf, 0x11, 0xe0, ..] => ("an Excel workbook (.xls)", "save the sheet as CSV"),
             [0x28, 0xb5, 0x2f, 0xfd, ..] => ("compressed with zstd", "unpack it with zstd -d"),
             [0xfd, (byte)'7', (byte)'z', (byte)'X', ..] => ("compressed with xz", "unpack it with xz -d"),
-            [(byte)'B', (byte)'Z', (byte)'h', _, 0x31, 0x41, ..] => ("compressed with bzip2", "unpack it with bzip2 -d"),
+            [(byte)'B', (byte)'Z', (byte)'h', _, 0x31, 0x41, ..] =>
+                ("compressed with bzip2", "unpack it with bzip2 -d"),
             [0x1f, 0x8b, ..] => ("compressed with gzip twice", "unpack it with gzip -d"),
             _ => null,
         };

@@ -20,7 +20,10 @@ internal static class ByteText
     /// <inheritdoc cref="ForLine(ReadOnlySpan{byte})"/>
     public static string ForLine(string text) => HasControl(text, "") ? Quote(Encoding.UTF8.GetBytes(text)) : text;
 
-    /// <summary>For a value that is all of the output: as <see cref="ForLine(string)"/>, but line breaks and tabs stand for themselves too.</summary>
+    /// <summary>
+    /// For a value that is all of the output: as <see cref="ForLine(string)"/>, but line breaks and tabs stand for
+    /// themselves too.
+    /// </summary>
     public static string ForWhole(ReadOnlySpan<byte> bytes) => TryDecode(bytes, out var text) && !HasControl(text, "\n\r\t") ? text : Quote(bytes);
 
     /// <summary>As <see cref="ForWhole"/>, but a lone CR, which overwrites the line, is escaped too.</summary>
@@ -38,7 +41,8 @@ internal static class ByteText
     public static string Excerpt(string text) => Excerpt(Encoding.UTF8.GetBytes(text));
 
     /// <summary>Whether the bytes are UTF-8 without control characters, apart from tabs and line breaks.</summary>
-    public static bool IsText(ReadOnlySpan<byte> bytes) => TryDecode(bytes, out var text) && !HasControl(text, "\n\r\t");
+    public static bool IsText(ReadOnlySpan<byte> bytes) =>
+        TryDecode(bytes, out var text) && !HasControl(text, "\n\r\t");
 
     /// <summary>Whether text begins or ends with white space or an invisible character.</summary>
     public static bool HasInvisibleEdge(ReadOnlySpan<byte> bytes)

@@ -64,5 +64,6 @@ internal static class ProgressDisplay
 
     private static string Describe(TransferProgress progress, TimeSpan elapsed, string unit) => unit == "%"
         ? $"{progress.Records} %"
-        : $"{ByteText.Number(progress.Records)} {unit}, {ByteText.Number((long)(progress.Records / Math.Max(0.001, elapsed.TotalSeconds)))}/s";
+        : $"{ByteText.Number(progress.Records)} {unit}, "
+            + $"{ByteText.Number((long)(progress.Records / Math.Max(0.001, elapsed.TotalSeconds)))}/s";
 }

@@ -179,10 +179,14 @@ internal sealed class Terminal
         }
 
         // Spectre wraps the cells that do not fit.
-        var table = new Table { Border = isBoxed || (mayBox && widths.Length <= 4) ? TableBorder.Rounded : TableBorder.None };
+        var table = new Table
+        {
+            Border = isBoxed || (mayBox && widths.Length <= 4) ? TableBorder.Rounded : TableBorder.None,
+        };
         foreach ((int i, string heading) in headings.Index())
         {
-            table.AddColumn(new TableColumn(new Text(heading)) { Alignment = IsNumber(i) ? Justify.Right : Justify.Left });
+            table.AddColumn(
+                new TableColumn(new Text(heading)) { Alignment = IsNumber(i) ? Justify.Right : Justify.Left });
         }
 
         Array.ForEach(cells, row => table.AddRow(row.Select(cell => (IRenderable)new Text(cell))));

@@ -9,7 +9,8 @@ internal static class ContentReader
     private const int PageKeys = 2000;
 
     /// <summary>Reads all keys of a prefix, page by page, each page linearizable. Meaningful when nobody writes meanwhile.</summary>
-    public static async Task<ContentSummary> ReadAsync(IHarmonyDb client, byte[] prefix, CancellationToken cancellationToken)
+    public static async Task<ContentSummary> ReadAsync(
+        IHarmonyDb client, byte[] prefix, CancellationToken cancellationToken)
     {
         using var checksum = new ContentChecksum();
         var end = RangeEnd.OfPrefix(prefix);

@@ -38,7 +38,8 @@ internal sealed class Demo
             _host.Connect([.. _nodes.Select(node => node.ClientEndpoint)], RequestTimeout));
         var importer = new Importer(client, Concurrency, RetryPolicy.Default, Task.Delay);
         var import = await ProgressDisplay.RunAsync(
-            _host.Terminal, "loading", source.BytesRead, report => importer.RunAsync(source, warnings, report, cancellationToken));
+            _host.Terminal, "loading", source.BytesRead,
+            report => importer.RunAsync(source, warnings, report, cancellationToken));
         var rate = ByteText.Number((long)(import.Written / Math.Max(0.001, import.Elapsed.TotalSeconds)));
         _host.Terminal.WriteLine(
             $"Loaded {ByteText.Number(import.Written)} records of {Path.GetFileName(SampleFile)} in {import.Elapsed.TotalSeconds:0.0} s ({rate} acknowledged puts/s).");

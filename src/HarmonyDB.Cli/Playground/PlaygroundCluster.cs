@@ -60,9 +60,11 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
                 }
 
                 reports = await Task.WhenAll(_nodes.Select(node => EndpointReport.AskAsync(
-                    node.Layout.ClientEndpoint, endpoints => _host.Connect(endpoints, TimeSpan.FromSeconds(2)), patience.Token)));
+                    node.Layout.ClientEndpoint, endpoints => _host.Connect(endpoints, TimeSpan.FromSeconds(2)),
+                    patience.Token)));
                 if (reports.All(report => report.NeedsLogin)
-                    || (reports.All(report => report.IsHealthy) && reports.DistinctBy(report => report.Status?.Leader).Count() == 1))
+                    || (reports.All(report => report.IsHealthy)
+                        && reports.DistinctBy(report => report.Status?.Leader).Count() == 1))
                 {
                     return reports;
                 }

@@ -101,7 +101,8 @@ internal sealed class PlaygroundCommand : ICommand
     }
 
     private Task<IReadOnlyList<EndpointReport>> WaitForLeaderAsync(PlaygroundCluster cluster, CancellationToken cancellationToken) =>
-        ProgressDisplay.SpinAsync(_host.Terminal, "Waiting for a leader", () => cluster.WaitForLeaderAsync(cancellationToken));
+        ProgressDisplay.SpinAsync(
+            _host.Terminal, "Waiting for a leader", () => cluster.WaitForLeaderAsync(cancellationToken));
 
     private void Print(PlaygroundLayout layout, PlaygroundCluster cluster, IReadOnlyList<EndpointReport> reports, bool isTemporary)
     {

@@ -133,7 +133,8 @@ internal sealed class PlaygroundLayout
         {
             text.Append("    { name = ").Append(node.Name)
                 .Append(", raft-address = ").Append(Quote(node.RaftAddress))
-                .Append(", client-urls = [").Append(Quote(node.ClientEndpoint.GetLeftPart(UriPartial.Authority))).Append("] }\n");
+                .Append(", client-urls = [")
+                .Append(Quote(node.ClientEndpoint.GetLeftPart(UriPartial.Authority))).Append("] }\n");
         }
 
         return text.Append("  ]\n").ToString();

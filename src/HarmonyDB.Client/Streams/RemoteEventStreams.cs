@@ -109,7 +109,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         var request =
             new ListRequest { Journal = _journal, After = query.After, Limit = query.Limit, Follow = query.Follow };
         await foreach (ListResponse page in caller
-            .ReadAsync(JournalMethods.List, request, ListResponse.Parser, query.Follow, cancellationToken).ConfigureAwait(false))
+            .ReadAsync(JournalMethods.List, request, ListResponse.Parser, query.Follow, cancellationToken)
+            .ConfigureAwait(false))
         {
             (request.After, request.Limit) = (page.Cursor, request.Limit - page.Streams.Count);
             yield return new StreamListPage([.. page.Streams.Select(ToInfo)], page.Cursor);
@@ -160,7 +161,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
 
     /// <inheritdoc/>
     public async IAsyncEnumerable<SnapshotInfo> ListSnapshotsAsync(
-        string stream, SnapshotCriteria criteria, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        string stream, SnapshotCriteria criteria,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         SnapshotsRequest request = Snapshots(stream, criteria);
         await foreach (Snapshot snapshot in caller
@@ -204,7 +206,8 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
     {
         ReadRequest request = query.Clone();
         await foreach (ReadResponse page in caller
-            .ReadAsync(JournalMethods.Read, request, ReadResponse.Parser, request.Follow, cancellationToken).ConfigureAwait(false))
+            .ReadAsync(JournalMethods.Read, request, ReadResponse.Parser, request.Follow, cancellationToken)
+            .ConfigureAwait(false))
         {
             (request.After, request.Through, request.Limit) =
                 (page.After, page.Through, request.Limit - page.Events.Count);

@@ -52,7 +52,8 @@ internal sealed class WatchCaller
                             ?? throw new EtcdException(GrpcStatusCode.Unavailable, "the node ended the watch", endpoint, mayHaveHappened: false);
                     }
                     catch (EtcdException exception) when (exception.StatusCode
-                        is GrpcStatusCode.Unavailable or GrpcStatusCode.Internal or GrpcStatusCode.Unknown or GrpcStatusCode.DeadlineExceeded
+                        is GrpcStatusCode.Unavailable or GrpcStatusCode.Internal or GrpcStatusCode.Unknown
+                            or GrpcStatusCode.DeadlineExceeded
                         ? isCreated || beginning.GoesOnAfter(exception)
                         : isCreated && exception.IsOverloaded)
                     {
@@ -157,7 +158,8 @@ internal sealed class WatchCaller
     {
         var request = new Etcd.WatchRequest { CreateRequest = wanted };
         var stream = await _caller.OpenAsync<Etcd.WatchRequest, Etcd.WatchResponse>(
-            endpoint, EtcdMethods.Watch, Etcd.WatchResponse.Parser, _timeout, cancellationToken, request, needsLeader: true, goesOn: true);
+            endpoint, EtcdMethods.Watch, Etcd.WatchResponse.Parser, _timeout, cancellationToken, request,
+            needsLeader: true, goesOn: true);
         asked.GoOnWith(stream);
         return stream;
     }

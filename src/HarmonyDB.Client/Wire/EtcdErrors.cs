@@ -90,7 +90,9 @@ internal static class EtcdErrors
     public static string CancelReasonOf(AuthRefusal reason) =>
         $"rpc error: code = {ToStatus(reason).Code} desc = {ToStatus(reason).Message}";
 
-    /// <summary>Whether an error text or a cancel reason says that nothing was done, and a new login may help.</summary>
+    /// <summary>
+    /// Whether an error text or a cancel reason says that nothing was done, and a new login may help.
+    /// </summary>
     public static bool AsksForLogin(string text) => Array.Exists(
         [AuthRefusal.UserNameEmpty, AuthRefusal.InvalidToken, AuthRefusal.OldRevision],
         (AuthRefusal reason) => text.EndsWith(ToStatus(reason).Message, StringComparison.Ordinal));
@@ -123,7 +125,8 @@ internal static class EtcdErrors
             InvalidRequestReason.LeaseProvided => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: lease is provided"),
             InvalidRequestReason.KeyNotFound => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: key not found"),
             InvalidRequestReason.InvalidSortOption => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: invalid sort option"),
-            InvalidRequestReason.KeyTooLarge => new GrpcStatus(GrpcStatusCode.InvalidArgument, KeyTooLargePrefix + invalid.Message),
+            InvalidRequestReason.KeyTooLarge =>
+                new GrpcStatus(GrpcStatusCode.InvalidArgument, KeyTooLargePrefix + invalid.Message),
             InvalidRequestReason.RequestTooLarge => RequestTooLarge,
             _ => new GrpcStatus(GrpcStatusCode.InvalidArgument, $"etcdserver: {invalid.Message}"),
         },

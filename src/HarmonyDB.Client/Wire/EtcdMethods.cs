@@ -6,7 +6,9 @@ internal static class EtcdMethods
     /// <summary>The header that, set to <c>true</c>, makes a node without a leader reject a call at once.</summary>
     public const string RequireLeaderHeader = "hasleader";
 
-    /// <summary>Not etcd's: the caller fails over by itself, so a node that is starting does not hold its call.</summary>
+    /// <summary>
+    /// Not etcd's: the caller fails over by itself, so a node that is starting does not hold its call.
+    /// </summary>
     public const string FailFastHeader = "harmony-fail-fast";
 
     /// <summary>The header with the token of a login. <c>authorization</c> is accepted too.</summary>

@@ -28,9 +28,11 @@ internal static class RemoteFailures
                 when failure.Detail.StartsWith(EtcdErrors.ClusterVersionPrefix, StringComparison.Ordinal) =>
                 new ClusterVersionException(failure.Detail[EtcdErrors.ClusterVersionPrefix.Length..]),
             GrpcStatusCode.ResourceExhausted => new TooManyRequestsException(failure.Message, failure),
-            GrpcStatusCode.InvalidArgument when failure.Detail.StartsWith(EtcdErrors.KeyTooLargePrefix, StringComparison.Ordinal) =>
+            GrpcStatusCode.InvalidArgument
+                when failure.Detail.StartsWith(EtcdErrors.KeyTooLargePrefix, StringComparison.Ordinal) =>
                 new InvalidRequestException(InvalidRequestReason.KeyTooLarge, failure.Message, failure),
-            GrpcStatusCode.InvalidArgument => new InvalidRequestException(InvalidRequestReason.Malformed, failure.Message, failure),
+            GrpcStatusCode.InvalidArgument =>
+                new InvalidRequestException(InvalidRequestReason.Malformed, failure.Message, failure),
             _ => new ServerFailedException(failure.Message, mayHaveHappened: false, failure),
         };
     }
@@ -73,12 +75,14 @@ internal static class RemoteFailures
 
         foreach (var reason in Enum.GetValues<LeaseRefusal>())
         {
-            texts.TryAdd(EtcdErrors.ToStatus(reason).Message, (message, cause) => new LeaseException(reason, message, cause));
+            texts.TryAdd(
+                EtcdErrors.ToStatus(reason).Message, (message, cause) => new LeaseException(reason, message, cause));
         }
 
         foreach (var reason in Enum.GetValues<MembershipRefusal>())
         {
-            texts.TryAdd(EtcdErrors.ToStatus(reason).Message, (message, cause) => new MembershipException(reason, message, cause));
+            texts.TryAdd(EtcdErrors.ToStatus(reason).Message, (message, cause) => new MembershipException(
+                reason, message, cause));
         }
 
         return texts;

@@ -67,7 +67,8 @@ internal sealed class EventCopy(SourcePlugins source, PluginStore target, long p
 
     // An event that the replay lacks was deleted meanwhile, and stays null.
     private async ValueTask ReadAsync(
-        IGrouping<string, (int Index, EventEnvelope Item)> ofId, StreamEvent?[] events, CancellationToken cancellationToken)
+        IGrouping<string, (int Index, EventEnvelope Item)> ofId, StreamEvent?[] events,
+        CancellationToken cancellationToken)
     {
         StreamInfo stored = await target
             .CallAsync("copy", ofId.Key, streams => streams.GetAsync(ofId.Key, cancellationToken), cancellationToken)
@@ -113,7 +114,8 @@ internal sealed class EventCopy(SourcePlugins source, PluginStore target, long p
         position = result.Succeeded || (attempts > 1 && result.Position == batch[^1].Position)
             ? result.Position
             : throw new InvalidOperationException(
-                $"The target journal has rejected the events after position {position}: something else writes to it, or "
+                $"The target journal has rejected the events after position {position}: "
+                + "something else writes to it, or "
                 + "the source's query does not give an id's events in order.");
     }
 }

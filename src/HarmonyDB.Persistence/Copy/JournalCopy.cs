@@ -39,7 +39,8 @@ public sealed class JournalCopy
     {
         ArgumentNullException.ThrowIfNull(system);
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Queries is not (ICurrentPersistenceIdsQuery and (ICurrentAllEventsQuery or ICurrentEventsByPersistenceIdQuery)))
+        if (options.Queries is not (ICurrentPersistenceIdsQuery
+            and (ICurrentAllEventsQuery or ICurrentEventsByPersistenceIdQuery)))
         {
             throw new ArgumentException(
                 "The read journal needs CurrentPersistenceIds, and CurrentAllEvents or CurrentEventsByPersistenceId.",
@@ -53,7 +54,8 @@ public sealed class JournalCopy
         if (section.GetConfig("event-adapter-bindings") is { IsEmpty: false } bindings && bindings.AsEnumerable().Any())
         {
             throw new ConfigurationException(
-                $"\"{options.JournalPluginId}\" has event adapters, which would change the events. Remove them for the copy.");
+                $"\"{options.JournalPluginId}\" has event adapters, which would change the events. Remove them for "
+                + "the copy.");
         }
 
         _journal = new PluginStore(system, PluginSettings.From(system, options.TargetJournalPluginId));
@@ -91,7 +93,10 @@ public sealed class JournalCopy
         await foreach (EventEnvelope[] batch in Read(envelopes, cancellationToken).Chunk(EnvelopesAtOnce)
             .ConfigureAwait(false))
         {
-            totals = totals with { Events = totals.Events + await events.StoreAsync(batch, cancellationToken).ConfigureAwait(false) };
+            totals = totals with
+            {
+                Events = totals.Events + await events.StoreAsync(batch, cancellationToken).ConfigureAwait(false),
+            };
             progress?.Invoke(totals);
         }
 

@@ -136,7 +136,8 @@ public sealed class Configuration
         {
             if (sorted[i].IsNone || (i > 0 && sorted[i] == sorted[i - 1]))
             {
-                throw new ArgumentException($"Member {sorted[i]} is not a valid member, or is listed twice.", parameter);
+                throw new ArgumentException(
+                    $"Member {sorted[i]} is not a valid member, or is listed twice.", parameter);
             }
         }
         return sorted;

@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HarmonyDB.Server.Connections;
 
-/// <summary>What the server shows in TLS handshakes, and whom it lets in. Goes with its files as they change; while they cannot be used it stays with what they were.</summary>
+/// <summary>
+/// What the server shows in TLS handshakes, and whom it lets in. Goes with its files as they change; while they cannot
+/// be used it stays with what they were.
+/// </summary>
 /// <remarks>Safe for use from any thread.</remarks>
 internal sealed partial class ServerCertificates : IDisposable
 {
@@ -52,7 +55,8 @@ internal sealed partial class ServerCertificates : IDisposable
 
     /// <summary>Finds out whether the files can be used.</summary>
     /// <exception cref="ConfigurationProblemException">They cannot.</exception>
-    public static void Check(ServerTlsSettings settings) => new ServerCertificates(settings, TimeProvider.System, NullLogger.Instance).Dispose();
+    public static void Check(ServerTlsSettings settings) =>
+        new ServerCertificates(settings, TimeProvider.System, NullLogger.Instance).Dispose();
 
     /// <summary>Says how a connection is to be secured.</summary>
     public ValueTask<SslServerAuthenticationOptions> OnConnection(TlsHandshakeCallbackContext handshake)
@@ -66,7 +70,8 @@ internal sealed partial class ServerCertificates : IDisposable
             ClientCertificateRequired = contents.Anchors is not null,
             CertificateChainPolicy = contents.Anchors?.CreatePolicy(TrustAnchors.ClientUsage),
 
-            // A resumed session has the client's certificate without those of the CAs below the root, and would be refused for that.
+            // A resumed session has the client's certificate without those of the CAs below the root, and would be
+            // refused for that.
             AllowTlsResume = contents.Anchors is null,
             RemoteCertificateValidationCallback = contents.Anchors is not { } anchors ? null
                 : (_, certificate, chain, _) => Admits(caller, anchors.FindProblem(certificate is null ? null : chain)),

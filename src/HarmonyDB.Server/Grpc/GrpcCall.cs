@@ -106,7 +106,8 @@ internal sealed class GrpcCall : RpcCall
         {
             throw new GrpcStatusException(
                 GrpcStatusCode.ResourceExhausted,
-                $"grpc: trying to send message larger than max ({bytes} vs. {int.MaxValue}); use a limit or RangeStream");
+                $"grpc: trying to send message larger than max ({bytes} vs. {int.MaxValue}); use a limit or "
+                + "RangeStream");
         }
 
         // The headers first, as in WritePiecesAsync.

@@ -63,7 +63,9 @@ internal static class GrpcFrame
         return bytes;
     }
 
-    /// <summary>Begins a field whose value is a message of <paramref name="valueBytes"/>, and writes its head.</summary>
+    /// <summary>
+    /// Begins a field whose value is a message of <paramref name="valueBytes"/>, and writes its head.
+    /// </summary>
     /// <returns>The size of the head, in bytes.</returns>
     public static int WriteField(IBufferWriter<byte> body, int fieldNumber, int valueBytes, IMessage head)
     {

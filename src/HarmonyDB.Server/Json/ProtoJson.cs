@@ -9,8 +9,8 @@ using HarmonyDB.Server.Rpc;
 namespace HarmonyDB.Server.Json;
 
 /// <summary>
-/// Messages as JSON, as etcd's gateway writes them: fields by their names in the .proto file, 64-bit numbers as strings, bytes in base64, enumerations by name, and nothing for
-/// what has its default value.
+/// Messages as JSON, as etcd's gateway writes them: fields by their names in the .proto file, 64-bit numbers as
+/// strings, bytes in base64, enumerations by name, and nothing for what has its default value.
 /// </summary>
 internal static class ProtoJson
 {

@@ -151,7 +151,8 @@ internal static partial class ProtoJsonReader
             ? type.FindValueByNumber(ReadInteger<int>(ref json, field))
             : type.Values.FirstOrDefault(value => value.Name == text);
         return value is null
-            ? throw Invalid(field, $"must be one of {string.Join(", ", type.Values.Select(v => v.Name))}, not {Quote(text)}")
+            ? throw Invalid(
+                field, $"must be one of {string.Join(", ", type.Values.Select(v => v.Name))}, not {Quote(text)}")
             : Enum.ToObject(type.ClrType, value.Number);
     }
 
@@ -159,7 +160,8 @@ internal static partial class ProtoJsonReader
         where T : IBinaryInteger<T>, IMinMaxValue<T>
     {
         var text = Scalar(ref json);
-        return Number().IsMatch(text) && T.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+        return Number().IsMatch(text)
+            && T.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
             ? number
             : throw Invalid(field, $"must be a whole number from {T.MinValue} to {T.MaxValue}, not {Quote(text)}");
     }

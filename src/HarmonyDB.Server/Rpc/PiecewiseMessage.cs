@@ -26,7 +26,8 @@ internal sealed class PiecewiseMessage(IMessage head, int fieldNumber = 0, IEnum
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 var bytes = value.CalculateSize(cancellationToken);
-                size += CodedOutputStream.ComputeTagSize(fieldNumber) + CodedOutputStream.ComputeInt64Size(bytes) + bytes;
+                size += CodedOutputStream.ComputeTagSize(fieldNumber) + CodedOutputStream.ComputeInt64Size(bytes)
+                    + bytes;
             }
 
             _size = size;

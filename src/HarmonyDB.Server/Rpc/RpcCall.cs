@@ -54,7 +54,10 @@ internal abstract class RpcCall
     /// <summary>Begins an answer of any number of messages. In gRPC its headers leave now, for a caller that waits for them before it says more.</summary>
     public abstract ValueTask StartAsync();
 
-    /// <summary>Puts a message into the answer. It leaves with <see cref="FlushAsync()"/>, at the end of the call, or earlier if the answer grows.</summary>
+    /// <summary>
+    /// Puts a message into the answer. It leaves with <see cref="FlushAsync()"/>, at the end of the call, or earlier if
+    /// the answer grows.
+    /// </summary>
     public abstract void Write(IMessage message);
 
     /// <summary>What was written since the last <see cref="FlushAsync()"/>, in bytes.</summary>

@@ -37,7 +37,8 @@ internal sealed partial class RpcInvoker
         Metrics = new RpcMetrics(methods.Declared);
         _toStatus = toStatus;
         _limits = limits;
-        Arriving = new PartialMessageBudget(limits.ArrivingBytesMax, limits.SendTimeout + SendTimeout.TimeFor(limits.MessageBytesMax));
+        Arriving = new PartialMessageBudget(
+            limits.ArrivingBytesMax, limits.SendTimeout + SendTimeout.TimeFor(limits.MessageBytesMax));
         _pacer = pacer;
         _requirement = requirement;
         _stopping = stopping;
@@ -70,7 +71,9 @@ internal sealed partial class RpcInvoker
             bodySize.MaxRequestBodySize = null;
         }
 
-        var activity = RpcActivities.HasListeners ? RpcActivities.Start(Methods.IsDeclared(path) ? path : null, call) : null;
+        var activity = RpcActivities.HasListeners
+            ? RpcActivities.Start(Methods.IsDeclared(path) ? path : null, call)
+            : null;
         var counted = Metrics.Start(path);
         CancellationTokenSource? deadline = null;
         GrpcStatus status;

@@ -39,7 +39,11 @@ internal sealed class ClusterService
     public async Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request, CancellationToken cancellationToken)
     {
         var result = await _database.AddMemberAsync(new Db.AddMemberRequest(RaftAddress(request.PeerURLs)) { IsLearner = request.IsLearner }, cancellationToken);
-        var response = new MemberAddResponse { Header = WithoutRevision(result.Header), Member = ToWire(result.Members.Single(m => m.Id == result.MemberId)) };
+        var response = new MemberAddResponse
+        {
+            Header = WithoutRevision(result.Header),
+            Member = ToWire(result.Members.Single(m => m.Id == result.MemberId)),
+        };
         response.Members.AddRange(result.Members.Select(ToWire));
         return response;
     }

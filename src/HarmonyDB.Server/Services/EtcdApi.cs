@@ -7,7 +7,10 @@ using static HarmonyDB.Server.Client.EtcdMethods;
 
 namespace HarmonyDB.Server.Services;
 
-/// <summary>Which methods of the etcd API a node serves, and by what. A new one needs its line here, and a row in <see cref="MethodAccess"/>.</summary>
+/// <summary>
+/// Which methods of the etcd API a node serves, and by what. A new one needs its line here, and a row in
+/// <see cref="MethodAccess"/>.
+/// </summary>
 internal static class EtcdApi
 {
     /// <param name="database">What is served.</param>
@@ -49,11 +52,13 @@ internal static class EtcdApi
             ],
             [
                 .. new HealthService(database).Methods,
-                new ReadMethod<Etcd.RangeRequest, RangeResponse>(EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvPieces.Of),
+                new ReadMethod<Etcd.RangeRequest, RangeResponse>(
+                    EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvPieces.Of),
                 new ServerStreamingMethod<Etcd.RangeRequest, RangeStreamResponse>(RangeStream, Etcd.RangeRequest.Parser, kv.RangeStreamAsync),
                 new UnaryMethod<Etcd.PutRequest, PutResult, PutResponse>(Put, Etcd.PutRequest.Parser, kv.PutAsync, KvConversions.ToWire),
                 new UnaryMethod<Etcd.DeleteRangeRequest, DeleteRangeResponse>(DeleteRange, Etcd.DeleteRangeRequest.Parser, kv.DeleteRangeAsync),
-                new ReadMethod<Etcd.TxnRequest, TxnResponse>(Txn, Etcd.TxnRequest.Parser, answers, sendTimeout, kv.TxnAsync, KvPieces.Of),
+                new ReadMethod<Etcd.TxnRequest, TxnResponse>(
+                    Txn, Etcd.TxnRequest.Parser, answers, sendTimeout, kv.TxnAsync, KvPieces.Of),
                 new UnaryMethod<CompactionRequest, CompactionResponse>(Compact, CompactionRequest.Parser, kv.CompactAsync),
                 new UnaryMethod<LeaseGrantRequest, LeaseGrantResponse>(LeaseGrant, LeaseGrantRequest.Parser, lease.GrantAsync),
                 new UnaryMethod<LeaseRevokeRequest, LeaseRevokeResponse>(LeaseRevoke, LeaseRevokeRequest.Parser, lease.RevokeAsync),
@@ -67,7 +72,8 @@ internal static class EtcdApi
                 new UnaryMethod<MemberUpdateRequest, MemberUpdateResponse>(MemberUpdate, MemberUpdateRequest.Parser, cluster.MemberUpdateAsync),
                 new UnaryMethod<MemberPromoteRequest, MemberPromoteResponse>(MemberPromote, MemberPromoteRequest.Parser, cluster.MemberPromoteAsync),
                 new UnaryMethod<MoveLeaderRequest, MoveLeaderResponse>(MoveLeader, MoveLeaderRequest.Parser, maintenance.MoveLeaderAsync),
-                new UnaryMethod<AlarmRequest, AlarmResponse>(EtcdMethods.Alarm, AlarmRequest.Parser, maintenance.AlarmAsync),
+                new UnaryMethod<AlarmRequest, AlarmResponse>(
+                    EtcdMethods.Alarm, AlarmRequest.Parser, maintenance.AlarmAsync),
                 new UnaryMethod<StatusRequest, StatusResponse>(Status, StatusRequest.Parser, maintenance.StatusAsync),
                 new UnaryMethod<DefragmentRequest, DefragmentResponse>(Defragment, DefragmentRequest.Parser, maintenance.DefragmentAsync),
                 new UnaryMethod<HashRequest, HashResponse>(Hash, HashRequest.Parser, maintenance.HashAsync),

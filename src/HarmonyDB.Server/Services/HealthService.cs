@@ -23,10 +23,12 @@ internal sealed class HealthService(Db.IHarmonyDb database)
     [
         new UnaryMethod<HealthCheckRequest, HealthCheckResponse>(Check, HealthCheckRequest.Parser, CheckAsync),
         new UnaryMethod<HealthListRequest, HealthListResponse>(List, HealthListRequest.Parser, ListAsync),
-        new ServerStreamingMethod<HealthCheckRequest, HealthCheckResponse>(Watch, HealthCheckRequest.Parser, WatchAsync),
+        new ServerStreamingMethod<HealthCheckRequest, HealthCheckResponse>(
+            Watch, HealthCheckRequest.Parser, WatchAsync),
     ];
 
-    private async Task<HealthCheckResponse> CheckAsync(HealthCheckRequest request, CancellationToken cancellationToken) =>
+    private async Task<HealthCheckResponse> CheckAsync(
+        HealthCheckRequest request, CancellationToken cancellationToken) =>
         request.Service.Length == 0
             ? new HealthCheckResponse { Status = await StatusAsync(cancellationToken) }
             : throw new GrpcStatusException(GrpcStatusCode.NotFound, "unknown service");

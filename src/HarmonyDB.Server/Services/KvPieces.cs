@@ -5,7 +5,9 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>Large responses of the KV service, key by key.</summary>
-/// <remarks>A range takes its keys from the next deferred sequence if there is one, and else from the response.</remarks>
+/// <remarks>
+/// A range takes its keys from the next deferred sequence if there is one, and else from the response.
+/// </remarks>
 internal static class KvPieces
 {
     public static PiecewiseMessage Of(RangeResponse response, Queue<IEnumerable<Db.KeyValue>> deferred)
@@ -24,7 +26,8 @@ internal static class KvPieces
 
     private static PiecewiseMessage Of(ResponseOp operation, Queue<IEnumerable<Db.KeyValue>> deferred) => operation switch
     {
-        { ResponseRange: { } range } => new(new ResponseOp(), ResponseOp.ResponseRangeFieldNumber, [Of(range, deferred)]),
+        { ResponseRange: { } range } =>
+            new(new ResponseOp(), ResponseOp.ResponseRangeFieldNumber, [Of(range, deferred)]),
         { ResponseTxn: { } txn } => new(new ResponseOp(), ResponseOp.ResponseTxnFieldNumber, [Of(txn, deferred)]),
         _ => new(operation),
     };

@@ -42,7 +42,8 @@ internal sealed class KvService
 
         if ((read.MinModRevision | read.MaxModRevision | read.MinCreateRevision | read.MaxCreateRevision) != 0)
         {
-            throw GrpcStatusException.NotSupported("RangeStream", "min_mod_revision, max_mod_revision, min_create_revision or max_create_revision");
+            throw GrpcStatusException.NotSupported(
+                "RangeStream", "min_mod_revision, max_mod_revision, min_create_revision or max_create_revision");
         }
 
         using var share = _answers.Begin();

@@ -5,7 +5,9 @@ using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Services;
 
-/// <summary>A unary method whose response may be large. Its memory counts until the connection has taken it (S1).</summary>
+/// <summary>
+/// A unary method whose response may be large. Its memory counts until the connection has taken it (S1).
+/// </summary>
 /// <remarks>
 /// A read that finds no room waits for it and runs again. One that would take more than an eighth of the budget runs
 /// again with its ranges deferred, and is sent from its snapshot.
@@ -15,7 +17,9 @@ namespace HarmonyDB.Server.Services;
 /// <param name="answers">The budget for all responses.</param>
 /// <param name="sendTimeout">How long a caller may take nothing of a response before the call is aborted.</param>
 /// <param name="handler">Executes the request. It must have no effect if its share has too little room.</param>
-/// <param name="toPieces">Splits a large response; null if it can be sent only whole, and so is in memory twice.</param>
+/// <param name="toPieces">
+/// Splits a large response; null if it can be sent only whole, and so is in memory twice.
+/// </param>
 internal sealed class ReadMethod<TRequest, TResponse>(
     string path,
     MessageParser<TRequest> parser,

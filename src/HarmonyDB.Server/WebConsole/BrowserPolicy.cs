@@ -16,11 +16,15 @@ internal sealed class BrowserPolicy(bool isConsoleEnabled, IEnumerable<string> h
     /// <summary>Whether the console is served.</summary>
     public bool IsConsoleEnabled => isConsoleEnabled;
 
-    /// <summary>Whether the request names this node by an IP address, which cannot be rebound, or by a known name.</summary>
+    /// <summary>
+    /// Whether the request names this node by an IP address, which cannot be rebound, or by a known name.
+    /// </summary>
     public bool IsOwnHost(HttpRequest request) =>
         request.Host.Host is var host && (_hosts.Contains(host) || IPAddress.TryParse(host, out _));
 
-    /// <summary>Whether an API request may be served. Browsers send <c>Origin</c> with every POST; other clients do not.</summary>
+    /// <summary>
+    /// Whether an API request may be served. Browsers send <c>Origin</c> with every POST; other clients do not.
+    /// </summary>
     public bool Allows(HttpRequest request)
     {
         if (!request.Headers.TryGetValue("Origin", out var origin))

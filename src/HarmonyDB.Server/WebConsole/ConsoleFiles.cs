@@ -28,7 +28,8 @@ internal sealed class ConsoleFiles(BrowserPolicy policy)
         await using Stream? file = typeof(ConsoleFiles).Assembly.GetManifestResourceStream(path[1..]);
         if (!policy.IsConsoleEnabled)
         {
-            await RejectAsync(http, StatusCodes.Status404NotFound, "The console is off: harmony.server.console.enabled.");
+            await RejectAsync(
+                http, StatusCodes.Status404NotFound, "The console is off: harmony.server.console.enabled.");
         }
         else if (!policy.IsOwnHost(http.Request))
         {

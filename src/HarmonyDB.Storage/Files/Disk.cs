@@ -66,6 +66,8 @@ public abstract class Disk
     /// </summary>
     public virtual string FileSystemOf(string directory) => "unknown";
 
-    /// <summary>Bytes that this process can still allocate in a directory; <see cref="long.MaxValue"/> if unknown.</summary>
+    /// <summary>
+    /// Bytes that this process can still allocate in a directory; <see cref="long.MaxValue"/> if unknown.
+    /// </summary>
     public virtual long FreeBytesOf(string directory) => long.MaxValue;
 }

@@ -61,7 +61,8 @@ public static class StoreFileCheck
         }
 
         var checker = new Checker(
-            source.File, source.StateOf(meta), free: null, new RetiredList(), meta.PageCount, progress, cancellationToken);
+            source.File, source.StateOf(meta), free: null, new RetiredList(), meta.PageCount, progress,
+            cancellationToken);
         checker.AddProblem(problem);
         return checker.Run();
     }

@@ -178,7 +178,8 @@ public sealed class StoreSalvage
     }
 
     /// <summary>So that the newest version of a key is the one that is kept.</summary>
-    private List<ulong> NewestFirst(IEnumerable<ulong> leaves) => [.. leaves.OrderByDescending(id => _source.Pages.GetNode(id, 0).Transaction)];
+    private List<ulong> NewestFirst(IEnumerable<ulong> leaves) =>
+        [.. leaves.OrderByDescending(id => _source.Pages.GetNode(id, 0).Transaction)];
 
     /// <summary>Copies records into the target, a bounded batch at a time.</summary>
     /// <returns>How many keys the target's tree has gained.</returns>
@@ -223,7 +224,8 @@ public sealed class StoreSalvage
                 continue;
             }
 
-            if (key.Length == 0 || (within is not null && (!SalvageWalk.Contains(within, key) || tree.TryGet(key, out _))))
+            if (key.Length == 0
+                || (within is not null && (!SalvageWalk.Contains(within, key) || tree.TryGet(key, out _))))
             {
                 continue;
             }

@@ -220,7 +220,9 @@ public unsafe ref struct Cursor
     {
         NodePage leaf = Leaf;
         int first = Top.Index;
-        int limit = bound.IsEmpty ? (isDescending ? 0 : leaf.Count) : _pages.LowerBound(leaf, bound, isDescending ? 0 : first, out _);
+        int limit = bound.IsEmpty
+            ? (isDescending ? 0 : leaf.Count)
+            : _pages.LowerBound(leaf, bound, isDescending ? 0 : first, out _);
         _keyBuffer ??= ArrayPool<byte>.Shared.Rent(_pages.PageSizeBytes);
         leaf.Prefix.CopyTo(_keyBuffer);
         byte* next = fetchesAhead && _pages is MappedPages pages && _depth > 1 ? Neighbour(pages, isDescending) : null;

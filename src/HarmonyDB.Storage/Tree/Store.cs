@@ -197,7 +197,8 @@ public sealed partial class Store : IDisposable
                 _freelist.TrimTail(PageHeader.FirstPageId);
             }
 
-            var pages = new UncommittedPages(_file, _freelist, StateLock, _writerMemory, _current.TxId + 1, _options, _makeRoom);
+            var pages = new UncommittedPages(
+                _file, _freelist, StateLock, _writerMemory, _current.TxId + 1, _options, _makeRoom);
             _writer = new WriteTransaction(this, _current, pages);
             return _writer;
         }
@@ -328,7 +329,8 @@ public sealed partial class Store : IDisposable
 
             try
             {
-                // Of deferred commits in between some pages may be written already, and large values and spilled pages are not in the list.
+                // Of deferred commits in between some pages may be written already, and large values and spilled pages
+                // are not in the list.
                 _durable.MakeDurable(step, previous.TxId == _durable.Newest.TxId && !pages.HasWrittenToFile);
             }
             catch (Exception)

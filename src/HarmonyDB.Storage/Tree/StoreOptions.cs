@@ -61,21 +61,22 @@ public sealed class StoreOptions
 
     /// <summary>
     /// Memory in bytes for pages of deferred commits that are not written to the file yet; 256 MiB unless set. A commit that finds more writes them first, without
-    /// flushing. With memory that is kept for the next pages it may be a quarter more; <see cref="MaxDirtyBytes"/> comes on top, and what readers may have seen before it was written.
+    /// flushing. With memory that is kept for the next pages it may be a quarter more; <see cref="MaxDirtyBytes"/>
+    /// comes on top, and what readers may have seen before it was written.
     /// </summary>
     public long MaximumUnwrittenBytes { get; init; } = 256L << 20;
 
     /// <summary>
-    /// Memory in bytes for the pages that the open write transaction has changed; 256 MiB unless set. A transaction that
-    /// exceeds it writes them to free space in the file and continues, so its size is limited by the disk alone. Readers
-    /// and recovery see nothing of them before the commit.
+    /// Memory in bytes for the pages that the open write transaction has changed; 256 MiB unless set. A transaction
+    /// that exceeds it writes them to free space in the file and continues, so its size is limited by the disk alone.
+    /// Readers and recovery see nothing of them before the commit.
     /// </summary>
     public long MaxDirtyBytes { get; init; } = 256L << 20;
 
     /// <summary>
-    /// Longest key in bytes that a transaction may write, from 1 to <see cref="StoreLimits.MaxKeyBytes"/>; 32 KiB unless set.
-    /// Longer keys that the file has already can be read and deleted. <see cref="StoreLimits.MaxInlineKeyBytes"/> as the
-    /// limit keeps a file in format 2.
+    /// Longest key in bytes that a transaction may write, from 1 to <see cref="StoreLimits.MaxKeyBytes"/>; 32 KiB
+    /// unless set. Longer keys that the file has already can be read and deleted.
+    /// <see cref="StoreLimits.MaxInlineKeyBytes"/> as the limit keeps a file in format 2.
     /// </summary>
     public int MaxKeyBytes { get; init; } = StoreLimits.DefaultMaxKeyBytes;
 

@@ -49,7 +49,9 @@ public sealed class WriteTransaction : IDisposable
         }
     }
 
-    /// <summary>Longest key that may be written. Tools that copy another store raise it to what a file can hold.</summary>
+    /// <summary>
+    /// Longest key that may be written. Tools that copy another store raise it to what a file can hold.
+    /// </summary>
     internal int MaxKeyBytes { get; set; }
 
     internal TreeWriter TreeOfTrees => _treeOfTrees;

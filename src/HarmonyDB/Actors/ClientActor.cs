@@ -60,10 +60,12 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         _slow = new SlowOperations(_log, settings.SlowOperationThreshold);
 
         // A batch is one log entry: no larger than the log takes, which the limit on requests decides.
-        int batchBytesMaximum = Math.Min(settings.Raft.AppendBytesMaximum, _limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes);
+        int batchBytesMaximum = Math.Min(
+            settings.Raft.AppendBytesMaximum, _limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes);
         _writes = new PendingWrites(new PendingWriteLimits(
             _limits.PendingRequestsMaximum, _limits.PendingBytesMaximum, _limits.BatchCommandsMaximum, batchBytesMaximum,
-            RemotingFrames.MaxResponseBytes(Context.System.Settings.Config, _limits), 2 * settings.Raft.ElectionTimeoutMaximum))
+            RemotingFrames.MaxResponseBytes(Context.System.Settings.Config, _limits),
+            2 * settings.Raft.ElectionTimeoutMaximum))
         {
             Failed = command => _slow.Failed(command, _clock()),
         };

@@ -192,7 +192,9 @@ internal sealed class ClusterMembershipActor : ReceiveActor, IWithTimers
             _log.MembersFound(joins ? "asking to join:" : "bootstrapping with:", string.Join(", ", list));
             NodeIdentity self = _settings.View().Identity;
             _settings.Raft.Tell(new ListMembers(
-                [.. list.Select(a => a == self.RaftAddress ? self : new NodeIdentity(DiscoverySettings.NameOf(a), a, [], default, 0, 0))], joins));
+                [.. list.Select(a => a == self.RaftAddress
+                    ? self
+                    : new NodeIdentity(DiscoverySettings.NameOf(a), a, [], default, 0, 0))], joins));
         }
     }
 }

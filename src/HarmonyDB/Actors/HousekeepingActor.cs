@@ -116,7 +116,8 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         _compaction.Observe(now, state.Revision);
         _sessions.Observe(now, applied);
         Scan(now);
-        if (_leader is { IsSelf: true } && !_isProposing && Due(now, state, streamCommands) is { Commands.Count: > 0 } batch)
+        if (_leader is { IsSelf: true } && !_isProposing
+            && Due(now, state, streamCommands) is { Commands.Count: > 0 } batch)
         {
             Propose(batch);
         }
@@ -286,7 +287,8 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
 
         if (failure.Cause.GetBaseException() is not OperationCanceledException)
         {
-            Context.Parent.Tell(new PartFailed("The background scan of the store failed", failure.Cause.GetBaseException()));
+            Context.Parent.Tell(
+                new PartFailed("The background scan of the store failed", failure.Cause.GetBaseException()));
         }
     }
 

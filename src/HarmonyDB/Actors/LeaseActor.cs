@@ -52,7 +52,8 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         _client = client;
         _lessor = new Lessor(settings.Lessor);
         _questions = new LeaseRequests<IActorRef>(_lessor, settings.Limits.PendingRequestsMaximum);
-        _pending = new PendingLeaseRequests(settings.Limits.PendingRequestsMaximum, 2 * settings.Lessor.FailoverExtension);
+        _pending = new PendingLeaseRequests(
+            settings.Limits.PendingRequestsMaximum, 2 * settings.Lessor.FailoverExtension);
 
         On<AskLease>(ask =>
         {

@@ -168,7 +168,8 @@ internal sealed class RaftActor : ReceiveActor
     // Requests go back to their senders for the next leader. What an ended leadership left behind is dropped.
     private void RejectLeaderWork()
     {
-        Receive<ProposeBatch>(batch => _parts.Client.Tell(new AnswerBatchEffect(batch.BatchId, BatchOutcome.NotTaken, [])));
+        Receive<ProposeBatch>(
+            batch => _parts.Client.Tell(new AnswerBatchEffect(batch.BatchId, BatchOutcome.NotTaken, [])));
         Receive<ProposeChange>(change => RejectChange(change.ChangeId, MemberId.None));
         Receive<PrepareTransfer>(prepare => RejectChange(prepare.Transfer.ChangeId, prepare.Transfer.Target));
         Receive<ProposeTransfer>(transfer => RejectChange(transfer.ChangeId, transfer.Target));

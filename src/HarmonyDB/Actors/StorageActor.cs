@@ -123,7 +123,11 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     protected override void PostStop() => _meter.Dispose();
 
     private EntryApplier NewApplier() =>
-        new(_files.Keyspace, _files.KeepUnreadHistory) { Signals = _files.StreamSignals, AuthObserver = _files.AuthObserver };
+        new(_files.Keyspace, _files.KeepUnreadHistory)
+        {
+            Signals = _files.StreamSignals,
+            AuthObserver = _files.AuthObserver,
+        };
 
     private void Enqueue(ApplyEffect apply)
     {

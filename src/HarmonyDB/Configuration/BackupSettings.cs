@@ -17,7 +17,8 @@ public sealed record BackupSettings(string Directory, TimeSpan Interval, int Kee
         }
 
         string directory = Path.GetFullPath(given);
-        if (dataDirectory.Length > 0 && AsPrefix(directory).StartsWith(AsPrefix(dataDirectory), StringComparison.Ordinal))
+        if (dataDirectory.Length > 0
+            && AsPrefix(directory).StartsWith(AsPrefix(dataDirectory), StringComparison.Ordinal))
         {
             reader.Problems.Add(
                 $"harmony.backup.dir is \"{given}\", inside harmony.data-dir, and would be lost with it. "
@@ -27,5 +28,6 @@ public sealed record BackupSettings(string Directory, TimeSpan Interval, int Kee
         return new BackupSettings(directory, interval, keep);
     }
 
-    private static string AsPrefix(string path) => Path.TrimEndingDirectorySeparator(path) + Path.DirectorySeparatorChar;
+    private static string AsPrefix(string path) =>
+        Path.TrimEndingDirectorySeparator(path) + Path.DirectorySeparatorChar;
 }

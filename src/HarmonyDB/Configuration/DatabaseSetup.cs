@@ -41,7 +41,8 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         bool followsCluster = reader.Switch("harmony.cluster.members-from-akka-cluster");
         DatabaseSetup setup = reader.Text("harmony.name").Length > 0 || (followsCluster && listed.Count > 0)
             ? new DatabaseSetup(HarmonySettings.Read(reader), reader.Problems)
-            : Automatic(system, config, reader, listed, followsCluster || (listed.Count == 0 && system.Settings.HasCluster));
+            : Automatic(
+                system, config, reader, listed, followsCluster || (listed.Count == 0 && system.Settings.HasCluster));
         return setup with
         {
             Settings = setup.Settings with { DatabaseName = database },
@@ -54,12 +55,15 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         ? null
         : $"\"{database}\" cannot name a database. Use 1 to 32 letters, digits, '-' and '_'.";
 
-    /// <summary>A text that names settings under <c>harmony</c>, with the paths that they have for this database.</summary>
+    /// <summary>
+    /// A text that names settings under <c>harmony</c>, with the paths that they have for this database.
+    /// </summary>
     public string WithOwnPaths(string text) =>
         Settings.DatabaseName is { } name ? SettingPattern().Replace(text, $"{Databases}.{name}.") : text;
 
     private static DatabaseSetup Automatic(
-        ExtendedActorSystem system, Config config, SettingsReader given, IReadOnlyList<MemberSettings> listed, bool followsCluster)
+        ExtendedActorSystem system, Config config, SettingsReader given, IReadOnlyList<MemberSettings> listed,
+        bool followsCluster)
     {
         Address own = system.Provider.DefaultAddress;
         string address = own.Host is null ? "localhost:4053" : PeerAddress.Normalize($"{own.Host}:{own.Port}");
@@ -99,7 +103,8 @@ internal sealed partial record DatabaseSetup(HarmonySettings Settings, IReadOnly
         Config own = (section?.AtKey("harmony") ?? Config.Empty).WithFallback(config.GetValue("akka").AtKey("akka"));
         foreach (string shared in (string[])["peer", "min-pool-threads"])
         {
-            own = own.WithFallback(config.GetValue($"harmony.{shared}")?.AtKey(shared).Root.AtKey("harmony") ?? Config.Empty);
+            own = own.WithFallback(
+                config.GetValue($"harmony.{shared}")?.AtKey(shared).Root.AtKey("harmony") ?? Config.Empty);
         }
 
         return own;

@@ -118,7 +118,9 @@ public static class HarmonyConfig
     /// </param>
     /// <param name="warn">Receives a sentence for each skipped include and each key that nothing reads.</param>
     /// <returns>What the file and the overrides say, without defaults.</returns>
-    /// <exception cref="ConfigurationProblemException">As for <see cref="Load"/>, or a setting is misplaced.</exception>
+    /// <exception cref="ConfigurationProblemException">
+    /// As for <see cref="Load"/>, or a setting is misplaced.
+    /// </exception>
     public static Config LoadForNode(string path, IEnumerable<string> overrides, Action<string> warn)
     {
         ArgumentNullException.ThrowIfNull(overrides);

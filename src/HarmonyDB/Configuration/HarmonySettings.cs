@@ -146,7 +146,8 @@ public sealed partial record HarmonySettings
         }
 
         string[] clientUrls = reader.ClientUrls("harmony.server.client-urls");
-        members = [.. members.Select(m => m.Name == name && m.ClientUrls.Count == 0 ? m with { ClientUrls = clientUrls } : m)];
+        members = [.. members.Select(
+            m => m.Name == name && m.ClientUrls.Count == 0 ? m with { ClientUrls = clientUrls } : m)];
         MemberSettings self = CheckMembers(reader, name, members);
         var settings = new HarmonySettings
         {
@@ -178,8 +179,11 @@ public sealed partial record HarmonySettings
             Watch = WatchSettings.From(reader),
             Server = ServerSettings.From(reader, self),
             Peer = PeerSettings.From(reader, self, reader.Switch("harmony.server.insecure")),
-            MinPoolThreads = reader.IsOff("harmony.min-pool-threads") ? 0 : reader.Number("harmony.min-pool-threads", 1, 4096),
-            UploadTimeout = reader.Duration("harmony.streams.upload-timeout", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
+            MinPoolThreads = reader.IsOff("harmony.min-pool-threads")
+                ? 0
+                : reader.Number("harmony.min-pool-threads", 1, 4096),
+            UploadTimeout = reader.Duration(
+                "harmony.streams.upload-timeout", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             ResolveTimeout = reader.Duration("harmony.resolve-timeout", Millisecond, TimeSpan.FromHours(24)),
         };
         settings = settings with { Backup = BackupSettings.From(reader, settings.DataDirectory) };

@@ -131,7 +131,9 @@ public sealed record StoreSettings
     /// <summary>Most concurrent read transactions.</summary>
     public required int ReadersMaximum { get; init; }
 
-    /// <summary>Size of the store's file, in bytes, above which the node raises a NOSPACE alarm; 0 for no quota.</summary>
+    /// <summary>
+    /// Size of the store's file, in bytes, above which the node raises a NOSPACE alarm; 0 for no quota.
+    /// </summary>
     public long QuotaBytes { get; init; }
 
     internal static StoreSettings From(SettingsReader reader)
@@ -292,7 +294,8 @@ public sealed record ServerSettings
             [
                 .. reader.HostNames("harmony.server.console.hosts"),
                 .. urls.Select(url => url.Host),
-                .. self.ClientUrls.Select(u => Uri.TryCreate(u, UriKind.Absolute, out Uri? url) ? url.Host : "localhost"),
+                .. self.ClientUrls.Select(
+                    u => Uri.TryCreate(u, UriKind.Absolute, out Uri? url) ? url.Host : "localhost"),
             ],
             Auth = ServerAuthSettings.From(reader),
             ListenUrls = urls,

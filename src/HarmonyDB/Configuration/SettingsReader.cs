@@ -24,7 +24,9 @@ internal sealed class SettingsReader
     /// <summary>Values that are accepted, but may not mean what their author thinks.</summary>
     public List<string> Warnings { get; } = [];
 
-    /// <summary>Whether the node takes its address from an application's remoting, whose security is the application's.</summary>
+    /// <summary>
+    /// Whether the node takes its address from an application's remoting, whose security is the application's.
+    /// </summary>
     public bool IsAutomatic { get; init; }
 
     /// <summary>Whether remoting encrypts.</summary>

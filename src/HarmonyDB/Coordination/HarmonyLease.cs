@@ -61,7 +61,9 @@ public sealed class HarmonyLease : Lease
         _key = new LeaseKey(sessions.Settings.KeyPrefix + settings.LeaseName, settings.OwnerName);
     }
 
-    /// <summary>The section at <see cref="ConfigPath"/>, as a fallback for an ActorSystem without Akka.Hosting.</summary>
+    /// <summary>
+    /// The section at <see cref="ConfigPath"/>, as a fallback for an ActorSystem without Akka.Hosting.
+    /// </summary>
     public static Config DefaultConfig { get; } = HarmonyConfig.Parse(DefaultHocon);
 
     /// <summary>The fencing token while the lease is certainly held; else null.</summary>
@@ -79,13 +81,17 @@ public sealed class HarmonyLease : Lease
         return SessionSource.TokenOf(system, leaseName);
     }
 
-    /// <summary>Whether the lease is certainly held now. It reads the clock, and never waits for the database.</summary>
+    /// <summary>
+    /// Whether the lease is certainly held now. It reads the clock, and never waits for the database.
+    /// </summary>
     public override bool CheckLease() => Token is not null;
 
     /// <summary>Acquires the lease, waiting for a leader for up to <c>lease-operation-timeout</c>.</summary>
     /// <returns>True if it is held, also from an earlier call; false if another owner has it.</returns>
     /// <exception cref="LeaseTimeoutException">No quorum responded in time. The lease is not held.</exception>
-    /// <exception cref="LeaseException">The database failed, as the inner exception says. The lease is not held.</exception>
+    /// <exception cref="LeaseException">
+    /// The database failed, as the inner exception says. The lease is not held.
+    /// </exception>
     public override Task<bool> Acquire() => Acquire(null);
 
     /// <inheritdoc cref="Acquire()"/>
@@ -98,11 +104,14 @@ public sealed class HarmonyLease : Lease
         var ended = new TaskCompletionSource();
         Task<bool> acquired = InTurnAsync("acquire", async deadline =>
         {
-            Holding? holding = _holding is { IsHeld: true } held ? held : await TakeAsync(deadline).ConfigureAwait(false);
+            Holding? holding = _holding is { IsHeld: true } held
+                ? held
+                : await TakeAsync(deadline).ConfigureAwait(false);
             Volatile.Write(ref _holding, holding);
             if (leaseLostCallback is not null)
             {
-                holding?.OnLost(loss => ended.Task.ContinueWith(_ => Report(leaseLostCallback, loss), TaskScheduler.Default));
+                holding?.OnLost(
+                    loss => ended.Task.ContinueWith(_ => Report(leaseLostCallback, loss), TaskScheduler.Default));
             }
 
             return holding is not null;
@@ -192,7 +201,8 @@ public sealed class HarmonyLease : Lease
                 try
                 {
                     session = await _sessions.GetAsync().WaitAsync(deadline).ConfigureAwait(false);
-                    TxnResult result = await session.Database.TxnAsync(_key.Take(session.Id), deadline).ConfigureAwait(false);
+                    TxnResult result = await session.Database.TxnAsync(_key.Take(session.Id), deadline)
+                        .ConfigureAwait(false);
                     inDoubt = null;
                     if (!LeaseKey.WasTaken(result))
                     {

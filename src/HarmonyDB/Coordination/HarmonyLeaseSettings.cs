@@ -10,7 +10,8 @@ namespace HarmonyDB.Coordination;
 /// <param name="HeartbeatTimeout">The session's time to live in the database.</param>
 /// <param name="OperationTimeout">The longest that acquiring or releasing takes.</param>
 internal sealed record HarmonyLeaseSettings(
-    string? Database, string KeyPrefix, TimeSpan HeartbeatInterval, TimeSpan HeartbeatTimeout, TimeSpan OperationTimeout)
+    string? Database, string KeyPrefix, TimeSpan HeartbeatInterval, TimeSpan HeartbeatTimeout,
+    TimeSpan OperationTimeout)
 {
     /// <summary>
     /// How long a holder trusts a renewal, from when it sent it. The rest of the time to live covers clock drift, and
@@ -21,7 +22,8 @@ internal sealed record HarmonyLeaseSettings(
     /// <summary>Reads a section and adds its problems to a list, each after the given text.</summary>
     public static HarmonyLeaseSettings From(Config section, string intro, List<string> problems)
     {
-        var reader = new SettingsReader(section.WithFallback(HarmonyLease.DefaultConfig.GetConfig(HarmonyLease.ConfigPath)));
+        var reader = new SettingsReader(
+            section.WithFallback(HarmonyLease.DefaultConfig.GetConfig(HarmonyLease.ConfigPath)));
         var settings = new HarmonyLeaseSettings(
             reader.Text("database") is [_, ..] database ? database : null,
             reader.Text("key-prefix"),

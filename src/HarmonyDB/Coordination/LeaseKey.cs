@@ -25,12 +25,17 @@ internal sealed class LeaseKey(string key, string owner)
     {
         byte[] value = NextValue();
         var put = new PutRequest(_key, value) { Lease = lease };
-        var ifAbsent = new TxnRequest { Compares = [TxnCompare.Version(_key, TxnCompareResult.Equal, 0)], Success = [put] };
+        var ifAbsent = new TxnRequest
+        {
+            Compares = [TxnCompare.Version(_key, TxnCompareResult.Equal, 0)],
+            Success = [put],
+        };
         return new TxnRequest { Compares = IsOwnAndBefore(value), Success = [put], Failure = [ifAbsent] };
     }
 
     /// <summary>Deletes what earlier transactions of this owner wrote. It can be repeated at any time.</summary>
-    public TxnRequest Delete() => new() { Compares = IsOwnAndBefore(NextValue()), Success = [new DeleteRangeRequest(_key)] };
+    public TxnRequest Delete() =>
+        new() { Compares = IsOwnAndBefore(NextValue()), Success = [new DeleteRangeRequest(_key)] };
 
     private byte[] NextValue() => Encoding.UTF8.GetBytes($"{_owner}{++_number:D19}");
 

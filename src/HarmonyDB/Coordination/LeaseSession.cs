@@ -41,7 +41,8 @@ internal sealed class LeaseSession
         database = database.WithTimeout(settings.OperationTimeout);
         long sentAt = time.GetTimestamp();
         LeaseResult granted =
-            await database.GrantLeaseAsync(new GrantLeaseRequest(settings.HeartbeatTimeout), stopped).ConfigureAwait(false);
+            await database.GrantLeaseAsync(new GrantLeaseRequest(settings.HeartbeatTimeout), stopped)
+                .ConfigureAwait(false);
         var session = new LeaseSession(database, granted.Id, sentAt, settings, time);
         _ = session.RunAsync(granted.Header.Revision, stopped);
         return session;
@@ -91,7 +92,8 @@ internal sealed class LeaseSession
     public void Forget(Holding holding) => _holdings.TryRemove(KeyValuePair.Create(holding.Token.Key, holding));
 
     /// <summary>The token of a key that is held; else null.</summary>
-    public FencingToken? TokenOf(string key) => _holdings.GetValueOrDefault(key) is { IsHeld: true } held ? held.Token : null;
+    public FencingToken? TokenOf(string key) =>
+        _holdings.GetValueOrDefault(key) is { IsHeld: true } held ? held.Token : null;
 
     private async Task RunAsync(long revision, CancellationToken stopped)
     {
@@ -142,7 +144,8 @@ internal sealed class LeaseSession
                 {
                     foreach (WatchEvent change in response.Events)
                     {
-                        if (_holdings.GetValueOrDefault(Encoding.UTF8.GetString(change.KeyValue.Key.Span)) is { } holding
+                        if (_holdings.GetValueOrDefault(Encoding.UTF8.GetString(change.KeyValue.Key.Span))
+                            is { } holding
                             && change.Revision > holding.Token.Value)
                         {
                             Forget(holding);

@@ -7,7 +7,9 @@ namespace HarmonyDB.Coordination;
 /// <summary>Gives the leases of one ActorSystem that have equal settings their common session.</summary>
 /// <remarks>Thread-safe.</remarks>
 /// <param name="settings">The leases' settings.</param>
-/// <param name="connect">Gives the database. Called late: the split brain resolver's lease exists before it does.</param>
+/// <param name="connect">
+/// Gives the database. Called late: the split brain resolver's lease exists before it does.
+/// </param>
 /// <param name="time">The clock.</param>
 /// <param name="stopped">Ends all sessions.</param>
 internal sealed class SessionSource(
@@ -35,7 +37,8 @@ internal sealed class SessionSource(
     {
         lock (_lock)
         {
-            if (_session is null || (_session.IsCompleted && !(_session.IsCompletedSuccessfully && _session.Result.CheckAlive())))
+            if (_session is null
+                || (_session.IsCompleted && !(_session.IsCompletedSuccessfully && _session.Result.CheckAlive())))
             {
                 _session = Task.Run(() => LeaseSession.StartAsync(connect(), settings, time, stopped), stopped);
             }
@@ -50,7 +53,8 @@ internal sealed class SessionSource(
 
     private sealed class Sources : IExtension
     {
-        public Sources(ActorSystem system) => system.WhenTerminated.ContinueWith(_ => Stopped.Cancel(), TaskScheduler.Default);
+        public Sources(ActorSystem system) =>
+            system.WhenTerminated.ContinueWith(_ => Stopped.Cancel(), TaskScheduler.Default);
 
         public ConcurrentDictionary<HarmonyLeaseSettings, SessionSource> BySettings { get; } = new();
 

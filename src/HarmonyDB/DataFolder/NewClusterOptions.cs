@@ -6,7 +6,9 @@ namespace HarmonyDB.DataFolder;
 /// </summary>
 public sealed record NewClusterOptions
 {
-    /// <summary>The largest <see cref="BumpRevision"/>: 10^15, which leaves room for any number of later writes.</summary>
+    /// <summary>
+    /// The largest <see cref="BumpRevision"/>: 10^15, which leaves room for any number of later writes.
+    /// </summary>
     public const long MaxBumpRevision = 1_000_000_000_000_000;
 
     /// <summary>
@@ -22,8 +24,8 @@ public sealed record NewClusterOptions
     public string? RaftAddress { get; init; }
 
     /// <summary>
-    /// Where clients will reach it, each with <c>http://</c> or <c>https://</c>. Null means none in a restore, and those
-    /// that the member had in a recovery.
+    /// Where clients will reach it, each with <c>http://</c> or <c>https://</c>. Null means none in a restore, and
+    /// those that the member had in a recovery.
     /// </summary>
     public IReadOnlyList<string>? ClientUrls { get; init; }
 
@@ -40,11 +42,13 @@ public sealed record NewClusterOptions
     public bool MarkCompacted { get; init; }
 
     /// <summary>
-    /// In a restore of a file that etcd wrote, does not require the SHA-256 at its end. <c>member/snap/db</c> of an etcd
-    /// data directory has none. Corrupt values then go unnoticed. HarmonyDB's own snapshots are always checked.
+    /// In a restore of a file that etcd wrote, does not require the SHA-256 at its end. <c>member/snap/db</c> of an
+    /// etcd data directory has none. Corrupt values then go unnoticed. HarmonyDB's own snapshots are always checked.
     /// </summary>
     public bool SkipHashCheck { get; init; }
 
-    /// <summary>Called from time to time, on the calling thread, with the part of the work that is done: 0 to 1.</summary>
+    /// <summary>
+    /// Called from time to time, on the calling thread, with the part of the work that is done: 0 to 1.
+    /// </summary>
     public Action<double>? Progress { get; init; }
 }

@@ -3,9 +3,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The file <c>reserve</c>: allocated space that is released when the disk is full. It has two shares, so that the store
-/// can apply what is committed and leave the log room for a compaction. Until both are held again the node accepts no
-/// new data. The file's content means nothing, and is not flushed.
+/// The file <c>reserve</c>: allocated space that is released when the disk is full. It has two shares, so that the
+/// store can apply what is committed and leave the log room for a compaction. Until both are held again the node
+/// accepts no new data. The file's content means nothing, and is not flushed.
 /// </summary>
 /// <remarks>Safe for use from any thread: the log and the store give it up, each from its own.</remarks>
 internal sealed class SpaceReserve : IDisposable
@@ -91,7 +91,10 @@ internal sealed class SpaceReserve : IDisposable
         }
     }
 
-    /// <summary>Releases all the space of a data directory that is not open. The caller has locked it, or is the one that failed to open it.</summary>
+    /// <summary>
+    /// Releases all the space of a data directory that is not open. The caller has locked it, or is the one that failed
+    /// to open it.
+    /// </summary>
     /// <returns>Whether there was any.</returns>
     public static bool GiveUp(Disk disk, string directory)
     {

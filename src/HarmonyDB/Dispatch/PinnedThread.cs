@@ -129,7 +129,9 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
     {
         while (true)
         {
-            TimeSpan? untilAlarm = _alarms.Count == 0 ? null : Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _alarms[0].At);
+            TimeSpan? untilAlarm = _alarms.Count == 0
+                ? null
+                : Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _alarms[0].At);
             if (untilAlarm <= TimeSpan.Zero)
             {
                 run = _alarms[0].Run;

@@ -53,7 +53,8 @@ internal sealed class TicklessScheduler : SchedulerBase, IDisposable
         InternalScheduleTellRepeatedly(delay, TimeSpan.Zero, receiver, message, sender, cancelable);
 
     protected override void InternalScheduleTellRepeatedly(
-        TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable? cancelable)
+        TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender,
+        ICancelable? cancelable)
         => Add(initialDelay, new Work(() => receiver.Tell(message, sender), interval, cancelable));
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable? cancelable) =>

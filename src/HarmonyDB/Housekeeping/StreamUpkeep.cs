@@ -15,7 +15,9 @@ internal sealed class StreamUpkeep(TimeSpan uploadTimeout)
     /// <summary>One step of freeing space.</summary>
     public static Command Sweep => new() { Stream = new StreamCommand { Sweep = true } };
 
-    /// <summary>The commands that are due. Every member calls it, so that a new leader knows the uploads' ages.</summary>
+    /// <summary>
+    /// The commands that are due. Every member calls it, so that a new leader knows the uploads' ages.
+    /// </summary>
     public List<Command> Due(TimeSpan now, ReadTransaction snapshot)
     {
         Dictionary<StreamCommand, TimeSpan> open = [];

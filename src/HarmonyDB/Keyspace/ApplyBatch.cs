@@ -124,7 +124,9 @@ internal sealed class ApplyBatch : IDisposable
         }
 
         _state = BatchState.Failed;
-        return TryApplyPuts(index, commandBatchPayload, out var results) ? results : ApplyCommands(index, Decode(index, commandBatchPayload));
+        return TryApplyPuts(index, commandBatchPayload, out var results)
+            ? results
+            : ApplyCommands(index, Decode(index, commandBatchPayload));
     }
 
     /// <summary>Keeps the configuration of an entry, so that the store says who the members were at its applied index.</summary>
@@ -142,7 +144,9 @@ internal sealed class ApplyBatch : IDisposable
         }
     }
 
-    /// <summary>Skips revisions when a new cluster is made, in the batch of its first configuration. No log entry does this.</summary>
+    /// <summary>
+    /// Skips revisions when a new cluster is made, in the batch of its first configuration. No log entry does this.
+    /// </summary>
     /// <param name="count">How many.</param>
     /// <param name="compacts">Whether to compact the history up to the new revision.</param>
     public void RaiseRevision(long count, bool compacts)

@@ -4,7 +4,10 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>Reads a committed entry, strictly: what a node would not propose is refused. <c>CommandLimits</c> says what may be proposed.</summary>
+/// <summary>
+/// Reads a committed entry, strictly: what a node would not propose is refused. <c>CommandLimits</c> says what may be
+/// proposed.
+/// </summary>
 internal static class CommandBatchDecoder
 {
     private static readonly MessageParser<CommandBatch> Parser = CommandBatch.Parser.WithDiscardUnknownFields(true);
@@ -14,7 +17,8 @@ internal static class CommandBatchDecoder
     /// <param name="payload">Its data. Not kept.</param>
     /// <param name="clusterVersion">The cluster version that the entry is applied at.</param>
     /// <exception cref="KeyspaceCorruptException">The entry cannot be read in full by this version, or has a command that no node would propose.</exception>
-    public static CommandBatch Decode(ulong index, ReadOnlySpan<byte> payload, int clusterVersion = ClusterVersion.Newest)
+    public static CommandBatch Decode(
+        ulong index, ReadOnlySpan<byte> payload, int clusterVersion = ClusterVersion.Newest)
     {
         CommandBatch batch;
         try
@@ -30,13 +34,15 @@ internal static class CommandBatchDecoder
         if (batch.CalculateSize() != payload.Length)
         {
             throw new KeyspaceCorruptException(
-                $"Log entry {index} has {payload.Length} bytes, of which this version understands {batch.CalculateSize()}. "
+                $"Log entry {index} has {payload.Length} bytes, "
+                + $"of which this version understands {batch.CalculateSize()}. "
                 + "If a newer release of HarmonyDB wrote it, start this node with that release.");
         }
 
         foreach (var command in batch.Commands)
         {
-            string? tooNew = clusterVersion < ClusterVersion.Newest && ClusterVersion.RequiredBy(command) > clusterVersion
+            string? tooNew = clusterVersion < ClusterVersion.Newest
+                && ClusterVersion.RequiredBy(command) > clusterVersion
                 ? $"that cluster version {clusterVersion} does not have"
                 : null;
             if ((tooNew ?? Problem(command)) is { } problem)

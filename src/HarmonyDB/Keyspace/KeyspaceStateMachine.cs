@@ -53,7 +53,8 @@ internal sealed class KeyspaceStateMachine
     public AuthState Auth { get; private set; }
 
     /// <summary>
-    /// The users and roles for any thread. Set before a batch commits, so it is never older than a snapshot of the store.
+    /// The users and roles for any thread. Set before a batch commits, so it is never older than a snapshot of the
+    /// store.
     /// </summary>
     public AuthState VisibleAuth
     {

@@ -87,7 +87,8 @@ internal sealed class KeyspaceWriter
         var lacksKey = (put.IgnoreValue || put.IgnoreLease) && !_latest.TryGet(put.Key.Span, out _);
 
         // etcd checks the lease first. Release 0.1.0 checks the key first, and sessions keep results in the state.
-        return !HasLease(put.Lease) && !(lacksKey && ClusterVersion == Messages.ClusterVersion.V1) ? CommandRefusal.LeaseNotFound
+        return !HasLease(put.Lease) && !(lacksKey && ClusterVersion == Messages.ClusterVersion.V1)
+            ? CommandRefusal.LeaseNotFound
             : lacksKey ? CommandRefusal.KeyNotFound
             : CommandRefusal.NotRefused;
     }
@@ -114,17 +115,28 @@ internal sealed class KeyspaceWriter
     /// <param name="value">May be empty.</param>
     /// <param name="lease">The lease to attach the key to, instead of the one it has; 0 for none. It must be there (<see cref="HasLease"/>).</param>
     /// <param name="previous">Receives what was there before; null when it was not asked for.</param>
-    public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, RepeatedField<StoredKeyValue>? previous) =>
+    public void Put(
+        ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, RepeatedField<StoredKeyValue>? previous) =>
         Put(NextChange(), key, value, lease, previous, imported: null);
 
-    /// <summary>Stores a version with the numbers that it has, and moves to its revision. See <see cref="KeyspaceImport"/>.</summary>
+    /// <summary>
+    /// Stores a version with the numbers that it has, and moves to its revision. See <see cref="KeyspaceImport"/>.
+    /// </summary>
     public void ImportPut(ReadOnlySpan<byte> key, KeyRecord record)
     {
-        Put(record.ModifiedAt, key, record.Value, record.Lease, previous: null, (record.CreateRevision, record.Version));
+        Put(
+            record.ModifiedAt,
+            key,
+            record.Value,
+            record.Lease,
+            previous: null,
+            (record.CreateRevision, record.Version));
         Revision = record.ModRevision;
     }
 
-    /// <summary>Records a deletion at the given position, and moves to its revision. See <see cref="KeyspaceImport"/>.</summary>
+    /// <summary>
+    /// Records a deletion at the given position, and moves to its revision. See <see cref="KeyspaceImport"/>.
+    /// </summary>
     /// <returns>Whether the key existed.</returns>
     public bool ImportDelete(HistoryKey at, ReadOnlySpan<byte> key)
     {
@@ -321,7 +333,8 @@ internal sealed class KeyspaceWriter
         return deleted;
     }
 
-    private void Delete(HistoryKey at, ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, RepeatedField<StoredKeyValue>? previous)
+    private void Delete(
+        HistoryKey at, ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, RepeatedField<StoredKeyValue>? previous)
     {
         var rest = stored;
         var pointers = SkipPointers.Read(ref rest);

@@ -50,7 +50,8 @@ internal static class PutFastPath
     {
         put = default;
         if (!TryTakeField(ref entry, Commands, out var command) || !TryTakeField(ref command, Put, out var fields)
-            || !TryTakeField(ref fields, Key, out var key) || !TryTakeField(ref fields, Value, out var value) || !fields.IsEmpty || key.Length > ClusterVersion.MaxV1KeyBytes)
+            || !TryTakeField(ref fields, Key, out var key) || !TryTakeField(ref fields, Value, out var value)
+            || !fields.IsEmpty || key.Length > ClusterVersion.MaxV1KeyBytes)
         {
             return false;
         }

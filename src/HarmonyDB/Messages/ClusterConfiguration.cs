@@ -69,7 +69,8 @@ internal sealed class ClusterConfiguration
     {
         try
         {
-            return ClusterVersion.FromWire(WireParser.Parse(ClusterConfigurationMessage.Parser, payload).ClusterVersion);
+            return ClusterVersion.FromWire(
+                WireParser.Parse(ClusterConfigurationMessage.Parser, payload).ClusterVersion);
         }
         catch (MalformedMessageException)
         {

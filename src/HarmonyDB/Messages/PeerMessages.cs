@@ -20,7 +20,8 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
 internal sealed record Hello(NodeIdentity Sender, IReadOnlyList<string> Listed) : IPeerMessage;
 
 /// <summary>Answer to a <see cref="Hello"/>: who the other is, and what follows from it.</summary>
-internal sealed record HelloResponse(NodeIdentity Sender, ClusterConfiguration? Configuration, string Refusal) : IPeerMessage
+internal sealed record HelloResponse(NodeIdentity Sender, ClusterConfiguration? Configuration, string Refusal)
+    : IPeerMessage
 {
     /// <summary>Where the configuration stands in the log: at 1 it is the one that the cluster was born with, and the greeter helps to found it.</summary>
     public LogIndex ConfigurationIndex { get; init; } = new(1);

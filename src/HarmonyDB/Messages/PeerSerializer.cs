@@ -73,7 +73,9 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     }
 
     /// <inheritdoc/>
-    /// <exception cref="MalformedMessageException">Its kind is unknown, or it cannot be decoded or is invalid.</exception>
+    /// <exception cref="MalformedMessageException">
+    /// Its kind is unknown, or it cannot be decoded or is invalid.
+    /// </exception>
     public override object FromBinary(byte[] bytes, string manifest)
     {
         object message = Decode(bytes, manifest);

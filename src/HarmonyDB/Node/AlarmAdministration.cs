@@ -33,7 +33,8 @@ internal sealed class AlarmAdministration
         _node.ThrowIfStopped();
         if (!Own(_node.Incarnation, _node.View).Any())
         {
-            await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken).ConfigureAwait(false);
+            await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken)
+                .ConfigureAwait(false);
         }
 
         NodeIncarnation incarnation = _node.Incarnation;
@@ -49,7 +50,8 @@ internal sealed class AlarmAdministration
         }
 
         var command = new Command { Alarm = new AlarmCommand { MemberId = alarm.MemberId, Kind = (int)alarm.Kind, IsOver = isOver } };
-        CommandResult result = await _node.Gateway.WriteAsync(command, _options, cancellationToken).ConfigureAwait(false);
+        CommandResult result = await _node.Gateway.WriteAsync(command, _options, cancellationToken)
+            .ConfigureAwait(false);
         return new AlarmsResult(_node.Header(result.Revision), isOver && result.Deleted == 0 ? [] : [alarm]);
     }
 

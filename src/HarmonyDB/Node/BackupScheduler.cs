@@ -6,7 +6,9 @@ using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Backs up a node at intervals until it stops. A failed backup is logged and retried; the node keeps serving.</summary>
+/// <summary>
+/// Backs up a node at intervals until it stops. A failed backup is logged and retried; the node keeps serving.
+/// </summary>
 internal sealed class BackupScheduler(LocalNode node, BackupSettings settings, NodeLog log)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);
@@ -84,7 +86,8 @@ internal sealed class BackupScheduler(LocalNode node, BackupSettings settings, N
         SnapshotContent content =
             await directory.WriteAsync(time, _maintenance.SnapshotAsync(stopping), stopping).ConfigureAwait(false);
         Volatile.Write(ref _lastGood, started.Ticks);
-        log.BackupSaved(directory.PathOf(time), content.Keys, content.Revision, content.FileBytes, (Now - started).TotalSeconds);
+        log.BackupSaved(
+            directory.PathOf(time), content.Keys, content.Revision, content.FileBytes, (Now - started).TotalSeconds);
         try
         {
             directory.Prune(time, settings.Keep);

@@ -44,7 +44,8 @@ internal sealed class LeaseAdministration
         if (request.Keys)
         {
             // The keys are in this node's store, once it is as new as the leader's answer: they need not travel.
-            await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken).ConfigureAwait(false);
+            await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken)
+                .ConfigureAwait(false);
             keys = _node.Read(read =>
             {
                 _guard?.CheckLeases(read, [request.Id]);
@@ -52,13 +53,15 @@ internal sealed class LeaseAdministration
             });
         }
 
-        return new TimeToLiveResult(Here(), request.Id, answer.Remaining, TimeSpan.FromSeconds(answer.TimeToLive), keys);
+        return new TimeToLiveResult(
+            Here(), request.Id, answer.Remaining, TimeSpan.FromSeconds(answer.TimeToLive), keys);
     }
 
     /// <summary>All leases.</summary>
     public async Task<LeasesResult> ListAsync(CancellationToken cancellationToken)
     {
-        await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken).ConfigureAwait(false);
+        await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken)
+            .ConfigureAwait(false);
         return _node.Read(read =>
         {
             long[] ids = [.. LeaseReader.All(read).Select(lease => lease.Id)];
@@ -78,11 +81,14 @@ internal sealed class LeaseAdministration
 
         NodeIncarnation incarnation = _node.Incarnation;
         NodeActors actors = await incarnation.ActorsAsync(_options.Timeout, cancellationToken).ConfigureAwait(false);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(
+            cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);
         LeaseReply reply;
         try
         {
-            reply = await actors.Parts.Leases.Ask<LeaseReply>(new AskLease(id, renews, _options.Timeout), _options.Timeout + AnswerSlack, either.Token).ConfigureAwait(false);
+            reply = await actors.Parts.Leases
+                .Ask<LeaseReply>(new AskLease(id, renews, _options.Timeout), _options.Timeout + AnswerSlack, either.Token)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -93,6 +99,9 @@ internal sealed class LeaseAdministration
             throw new RequestTimeoutException($"The node did not respond in time: {e.Message}");
         }
 
-        return reply.Failure is not null ? throw (reply.Failure is NodeStoppedException ? incarnation.IsOver(reply.Failure) : reply.Failure) : reply.Answer.Outcome == LeaseOutcome.Found ? reply.Answer : throw CommandRefusals.LeaseNotFound(id);
+        return reply.Failure is not null
+            ? throw (reply.Failure is NodeStoppedException ? incarnation.IsOver(reply.Failure) : reply.Failure)
+            : reply.Answer.Outcome == LeaseOutcome.Found ? reply.Answer
+            : throw CommandRefusals.LeaseNotFound(id);
     }
 }

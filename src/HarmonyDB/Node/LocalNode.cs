@@ -117,7 +117,8 @@ internal sealed class LocalNode
     {
         setup ??= DatabaseSetup.From(system, null);
         NodeLog log = NodeRequirements.Prepare(system, setup, loggers);
-        (HarmonySettings settings, ILoggerFactory factory) = (setup.Settings, NodeLogging.Register(system, loggers).Factory);
+        (HarmonySettings settings, ILoggerFactory factory) =
+            (setup.Settings, NodeLogging.Register(system, loggers).Factory);
         string? peerProblem = NodeRequirements.PeerProblemOf(system, settings);
         (NodeFiles files, ReplicaRestore restore) = Open(settings, log, peerProblem);
         try
@@ -194,7 +195,9 @@ internal sealed class LocalNode
         {
             NodeIncarnation incarnation = Incarnation;
             NodeActors actors = await incarnation.ActorsAsync(patience, CancellationToken.None).ConfigureAwait(false);
-            await actors.Parts.Members.Ask<ChangeAnswer>(new SubmitTransfer(MemberId.None, patience), 2 * patience, incarnation.Ended).ConfigureAwait(false);
+            await actors.Parts.Members
+                .Ask<ChangeAnswer>(new SubmitTransfer(MemberId.None, patience), 2 * patience, incarnation.Ended)
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (e is AskTimeoutException or OperationCanceledException or Client.HarmonyException)
         {
@@ -213,7 +216,8 @@ internal sealed class LocalNode
             Term = view.Term.Value,
             Leader = view.Leader.Value,
             LeaderAddress = view.LeaderAddress ?? "",
-            IsServing = !view.Identity.IsBlank && incarnation.IsServing && !incarnation.Stopping.IsCancellationRequested,
+            IsServing = !view.Identity.IsBlank && incarnation.IsServing
+                && !incarnation.Stopping.IsCancellationRequested,
             MemberAddresses = { view.Configuration?.Members.Select(member => member.RaftAddress) ?? [] },
         };
     }
@@ -250,7 +254,8 @@ internal sealed class LocalNode
             TResult result = read(transaction);
             return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : result;
         }
-        catch (Exception e) when (e is ObjectDisposedException || (e is StoreDamagedException or KeyspaceCorruptException && incarnation.Ended.IsCancellationRequested))
+        catch (Exception e) when (e is ObjectDisposedException
+            || (e is StoreDamagedException or KeyspaceCorruptException && incarnation.Ended.IsCancellationRequested))
         {
             throw incarnation.IsOver(e);
         }
@@ -324,7 +329,8 @@ internal sealed class LocalNode
     private bool HoldsLease()
     {
         ReplicaView view = View;
-        return view.LeaseUntil is { } until && Clock() < until && Incarnation.OpenFiles is { } files && files.Keyspace.AppliedIndex >= view.Commit.Value;
+        return view.LeaseUntil is { } until && Clock() < until && Incarnation.OpenFiles is { } files
+            && files.Keyspace.AppliedIndex >= view.Commit.Value;
     }
 
     private void Publish(NodeIncarnation incarnation, ReplicaView view)
@@ -402,7 +408,8 @@ internal sealed class LocalNode
             Leases: client => LeaseActor.Props(
                 new LeaseActorSettings(
                     new LessorOptions(Settings.LeaseCheckpointInterval, raft.ElectionTimeoutMaximum),
-                    Settings.Limits, () => View.Identity.ClusterId, Clock, _paths.Part("leases"), () => ReadLeases(files))
+                    Settings.Limits, () => View.Identity.ClusterId, Clock, _paths.Part("leases"),
+                    () => ReadLeases(files))
                 {
                     WasFoundCorrupt = () => incarnation.FoundCorrupt.IsCancellationRequested,
                 },
@@ -423,7 +430,8 @@ internal sealed class LocalNode
                 },
                 client),
             Raft: parts => RaftActor.Props(new RaftActorSettings(
-                now => new Replica(options, restore, random, now), Clock, tick, _paths.Part("raft"), parts, view => Publish(incarnation, view))
+                now => new Replica(options, restore, random, now), Clock, tick, _paths.Part("raft"), parts,
+                view => Publish(incarnation, view))
             {
                 LateTickThreshold = raft.ElectionTimeoutMinimum / 2,
                 CommitNoticeDelay = Settings.Raft.CommitNoticeDelay,
@@ -453,7 +461,10 @@ internal sealed class LocalNode
     private MemberHealth Health(NodeIncarnation incarnation)
     {
         ReplicaView view = View;
-        return new MemberHealth(view.IsDiskFull, incarnation.HasCorruptState, [.. view.Configuration?.Members.Select(m => m.Id.Value) ?? []]);
+        return new MemberHealth(
+            view.IsDiskFull,
+            incarnation.HasCorruptState,
+            [.. view.Configuration?.Members.Select(m => m.Id.Value) ?? []]);
     }
 
     private (ulong Self, IReadOnlyCollection<ulong> Voters) Voters()

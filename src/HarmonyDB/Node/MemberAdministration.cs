@@ -6,7 +6,10 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Changes of members and of leadership as a caller asks for them: checks what can be checked here, and turns outcomes into results and exceptions.</summary>
+/// <summary>
+/// Changes of members and of leadership as a caller asks for them: checks what can be checked here, and turns outcomes
+/// into results and exceptions.
+/// </summary>
 internal sealed class MemberAdministration
 {
     private static readonly TimeSpan AnswerSlack = TimeSpan.FromSeconds(2);
@@ -24,7 +27,8 @@ internal sealed class MemberAdministration
     }
 
     /// <summary>A member as callers see it.</summary>
-    public static Member ToMember(ClusterMember member) => new(member.Id.Value, member.Name, member.RaftAddress, member.ClientUrls, member.IsLearner);
+    public static Member ToMember(ClusterMember member) =>
+        new(member.Id.Value, member.Name, member.RaftAddress, member.ClientUrls, member.IsLearner);
 
     /// <summary>Changes the members.</summary>
     public async Task<MemberChangeResult> ChangeAsync(MemberChange change, CancellationToken cancellationToken)
@@ -38,7 +42,8 @@ internal sealed class MemberAdministration
         if (hasAddress && (address is null || !PeerAddress.IsReachable(address)))
         {
             throw new MembershipException(
-                MembershipRefusal.BadAddress, $"\"{address}\" is not an address that peers can reach; it must be host:port, such as 10.0.0.4:4053.");
+                MembershipRefusal.BadAddress,
+                $"\"{address}\" is not an address that peers can reach; it must be host:port, such as 10.0.0.4:4053.");
         }
 
         change = change switch
@@ -49,14 +54,19 @@ internal sealed class MemberAdministration
         };
         if (change is AddMember && _node.PeerProblem is { } problem)
         {
-            throw new InvalidRequestException(InvalidRequestReason.Malformed, $"This node cannot have peers. {problem}");
+            throw new InvalidRequestException(
+                InvalidRequestReason.Malformed, $"This node cannot have peers. {problem}");
         }
 
         // The files of the life that was asked: the next one's may not be open yet, and the change has happened.
         NodeIncarnation incarnation = _node.Incarnation;
-        ChangeAnswer answer = await AskAsync(incarnation, timeout => new SubmitChange(change, timeout), cancellationToken).ConfigureAwait(false);
+        ChangeAnswer answer = await AskAsync(incarnation, timeout => new SubmitChange(change, timeout), cancellationToken)
+            .ConfigureAwait(false);
         return answer.Outcome == ChangeOutcome.Done
-            ? new MemberChangeResult(_node.Header(incarnation.Files.Keyspace.Revision), answer.Member.Value, [.. (answer.Configuration?.Members ?? []).Select(ToMember)])
+            ? new MemberChangeResult(
+                _node.Header(incarnation.Files.Keyspace.Revision),
+                answer.Member.Value,
+                [.. (answer.Configuration?.Members ?? []).Select(ToMember)])
             : throw Failure(answer, change);
     }
 
@@ -80,7 +90,9 @@ internal sealed class MemberAdministration
         ChangeAnswer answer = await AskAsync(
             _node.Incarnation, timeout => new SubmitChange(new FinalizeUpgrade(), timeout), cancellationToken)
             .ConfigureAwait(false);
-        return answer is { Outcome: ChangeOutcome.Done, Configuration: { } done } ? done.Version : throw Failure(answer, null);
+        return answer is { Outcome: ChangeOutcome.Done, Configuration: { } done }
+            ? done.Version
+            : throw Failure(answer, null);
     }
 
     /// <inheritdoc cref="HarmonyDb.TransferLeadershipAsync"/>
@@ -93,13 +105,16 @@ internal sealed class MemberAdministration
     /// <summary>Hands leadership over.</summary>
     public async Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken)
     {
-        if (_node.View is { IsLeader: true, Configuration: { } configuration } && configuration.Members.Count(m => !m.IsLearner) == 1)
+        if (_node.View is { IsLeader: true, Configuration: { } configuration }
+            && configuration.Members.Count(m => !m.IsLearner) == 1)
         {
             throw new MembershipException(MembershipRefusal.BadTransferTarget,
                 "This node is the only voter, so no other can lead. Add a member first.");
         }
 
-        ChangeAnswer answer = await AskAsync(_node.Incarnation, timeout => new SubmitTransfer(new MemberId(memberId), timeout), cancellationToken).ConfigureAwait(false);
+        ChangeAnswer answer = await AskAsync(
+            _node.Incarnation, timeout => new SubmitTransfer(new MemberId(memberId), timeout), cancellationToken)
+            .ConfigureAwait(false);
         if (answer.Outcome != ChangeOutcome.Done)
         {
             throw answer.Outcome switch
@@ -120,12 +135,15 @@ internal sealed class MemberAdministration
             "No leader accepted the change before the deadline. Nothing was changed."),
         ChangeOutcome.Busy => new MembershipException(MembershipRefusal.Busy,
             "Another membership change is in progress. Nothing was changed; try again in a moment."),
-        ChangeOutcome.NotFound => new MembershipException(MembershipRefusal.NotFound, $"There is no member {answer.Member}; see: harmony member list."),
-        ChangeOutcome.AddressTaken => new MembershipException(MembershipRefusal.AddressTaken, $"Another member has this address already: {change}."),
+        ChangeOutcome.NotFound => new MembershipException(
+            MembershipRefusal.NotFound, $"There is no member {answer.Member}; see: harmony member list."),
+        ChangeOutcome.AddressTaken => new MembershipException(
+            MembershipRefusal.AddressTaken, $"Another member has this address already: {change}."),
         ChangeOutcome.NotLearner => new MembershipException(MembershipRefusal.NotLearner,
             $"Member {answer.Member} is already a voter; only a learner can be promoted."),
         ChangeOutcome.NotCaughtUp => new MembershipException(
-            MembershipRefusal.NotCaughtUp, $"Member {answer.Member} has not caught up with the leader yet, or its node was never started. Try again when it has."),
+            MembershipRefusal.NotCaughtUp, $"Member {answer.Member} has not caught up with the leader yet, or its node "
+                + "was never started. Try again when it has."),
         ChangeOutcome.TooFewVoters => new MembershipException(
             MembershipRefusal.TooFewVoters, "Too few of the remaining voters are up to form a quorum. Bring one back, "
                 + "or add and promote one, first."),
@@ -142,13 +160,15 @@ internal sealed class MemberAdministration
             + "or may not have happened. List the members to find out."),
     };
 
-    private async Task<ChangeAnswer> AskAsync(NodeIncarnation incarnation, Func<TimeSpan, object> question, CancellationToken cancellationToken)
+    private async Task<ChangeAnswer> AskAsync(
+        NodeIncarnation incarnation, Func<TimeSpan, object> question, CancellationToken cancellationToken)
     {
         NodeActors actors = await incarnation.ActorsAsync(_timeout, cancellationToken).ConfigureAwait(false);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended);
         try
         {
-            return await actors.Parts.Members.Ask<ChangeAnswer>(question(_timeout), _timeout + AnswerSlack, either.Token).ConfigureAwait(false);
+            return await actors.Parts.Members.Ask<ChangeAnswer>(question(_timeout), _timeout + AnswerSlack, either.Token)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

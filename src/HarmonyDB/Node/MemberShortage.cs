@@ -57,13 +57,16 @@ internal sealed class MemberShortage(ActorSystem system, DatabaseSetup setup, Fu
                 + (up == 0 ? "." : $", or set harmony.cluster.expected-members = {up - (1 - up % 2)} on all nodes.");
         return up >= expected
             ? null
-            : $"The database is waiting for Akka.Cluster nodes with the role \"{role}\": {up} of {expected} are up. {remedy}";
+            : $"The database is waiting for Akka.Cluster nodes with the role \"{role}\": {up} of {expected} are up. "
+                + $"{remedy}";
     }
 
     private string? InList()
     {
         IReadOnlyList<string> listed =
-            setup.Contacts.Count > 0 ? setup.Contacts : [.. setup.Settings.Members.Select(member => member.RaftAddress)];
+            setup.Contacts.Count > 0
+                ? setup.Contacts
+                : [.. setup.Settings.Members.Select(member => member.RaftAddress)];
         return listed.Count < 2 && setup.WhyDataless is null
             ? null
             : $"The database is waiting for its members: {string.Join(", ", listed)}. A new cluster needs all of them. "

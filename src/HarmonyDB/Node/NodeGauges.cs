@@ -6,7 +6,10 @@ using HarmonyDB.Telemetry;
 
 namespace HarmonyDB.Node;
 
-/// <summary>What a node is at, as instruments that are looked at only when somebody asks: they cost nothing otherwise. Each has the node's name as a tag.</summary>
+/// <summary>
+/// What a node is at, as instruments that are looked at only when somebody asks: they cost nothing otherwise. Each has
+/// the node's name as a tag.
+/// </summary>
 /// <remarks>Safe for use from any thread. Once it is disposed nothing is told any more.</remarks>
 internal sealed class NodeGauges : IDisposable
 {
@@ -26,13 +29,27 @@ internal sealed class NodeGauges : IDisposable
         _tags = metrics.Tags;
         _meter = new Meter(NodeMetrics.MeterName, null, [new KeyValuePair<string, object?>("node", name)]);
         Gauge("harmonydb.raft.is_leader", () => view().IsLeader ? 1 : 0, null, "1 while this node leads.");
-        Gauge("harmonydb.raft.has_leader", () => view().Leader.IsNone ? 0 : 1, null, "1 while this node knows a leader.");
-        Gauge("harmonydb.raft.term", () => (long)view().Term.Value, null, "The term of this node.");
-        _meter.CreateObservableCounter("harmonydb.raft.leader.changes", () => new Measurement<long>(Interlocked.Read(ref _leaderChanges), _tags), "{change}", "Leader changes seen by this node.");
-        Gauge("harmonydb.raft.proposals.committed", () => (long)view().Commit.Value, null, "Index of the last log entry known to be committed.");
-        Gauge("harmonydb.raft.proposals.applied", () => (long)view().Applied.Value, null, "Index of the last log entry applied.");
         Gauge(
-            "harmonydb.raft.proposals.pending", () => Pending(view()), "{entry}", "Log entries of this node that are not known to be committed.");
+            "harmonydb.raft.has_leader", () => view().Leader.IsNone ? 0 : 1, null, "1 while this node knows a leader.");
+        Gauge("harmonydb.raft.term", () => (long)view().Term.Value, null, "The term of this node.");
+        _meter.CreateObservableCounter(
+            "harmonydb.raft.leader.changes",
+            () => new Measurement<long>(Interlocked.Read(ref _leaderChanges), _tags),
+            "{change}",
+            "Leader changes seen by this node.");
+        Gauge(
+            "harmonydb.raft.proposals.committed",
+            () => (long)view().Commit.Value,
+            null,
+            "Index of the last log entry known to be committed.");
+        Gauge(
+            "harmonydb.raft.proposals.applied",
+            () => (long)view().Applied.Value,
+            null,
+            "Index of the last log entry applied.");
+        Gauge(
+            "harmonydb.raft.proposals.pending", () => Pending(view()), "{entry}",
+            "Log entries of this node that are not known to be committed.");
         _meter.CreateObservableCounter(
             "harmonydb.raft.proposals.failed",
             () => new Measurement<long>(failedWrites(), _tags),
@@ -45,10 +62,15 @@ internal sealed class NodeGauges : IDisposable
             () => view().Progress.Count(member => member.IsDown),
             "{member}",
             "Members that the leader reports as down.");
-        Gauge("harmonydb.revision", () => files()?.Keyspace.Revision ?? 0, null, "The revision that this node has applied.");
+        Gauge(
+            "harmonydb.revision",
+            () => files()?.Keyspace.Revision ?? 0,
+            null,
+            "The revision that this node has applied.");
         Gauge("harmonydb.store.size", () => Store(files(), s => s.FileBytes), "By", "Length of the store's file.");
         Gauge(
-            "harmonydb.store.size.in_use", () => Store(files(), s => (s.PageCount - s.FreePageCount) * s.PageSizeBytes), "By", "The part of the store's file that holds live pages.");
+            "harmonydb.store.size.in_use", () => Store(files(), s => (s.PageCount - s.FreePageCount) * s.PageSizeBytes),
+            "By", "The part of the store's file that holds live pages.");
     }
 
     /// <summary>The replica shows something else than before.</summary>
@@ -75,7 +97,8 @@ internal sealed class NodeGauges : IDisposable
     private void Gauge(string name, Func<long> read, string? unit, string description) =>
         _meter.CreateObservableGauge(name, () => new Measurement<long>(read(), _tags), unit, description);
 
-    private static long Pending(ReplicaView view) => (long)(view.LastIndex.Value - Math.Min(view.LastIndex.Value, view.Commit.Value));
+    private static long Pending(ReplicaView view) =>
+        (long)(view.LastIndex.Value - Math.Min(view.LastIndex.Value, view.Commit.Value));
 
     private static long Store(NodeFiles? files, Func<StoreStatistics, long> read)
     {

@@ -64,7 +64,8 @@ internal sealed class NodeMaintenance
             {
                 // Whoever reads has this long for each part; then the state is let go, whether or not anybody comes back for the rest.
                 patience.CancelAfter(_node.Settings.SnapshotPinTimeout);
-                (byte[] data, isEnd) = await ReadAsync(source, incarnation, patience.Token, cancellationToken).ConfigureAwait(false);
+                (byte[] data, isEnd) = await ReadAsync(source, incarnation, patience.Token, cancellationToken)
+                    .ConfigureAwait(false);
                 trailer.Append(data);
                 sentBytes += data.Length;
                 yield return new SnapshotPart(header, data, Math.Max(SnapshotTrailer.BytesMin, expectedBytes - sentBytes));
@@ -125,7 +126,8 @@ internal sealed class NodeMaintenance
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken)
     {
         NodeIncarnation incarnation = _node.Incarnation;
-        IActorRef storage = (await incarnation.ActorsAsync(StepTimeout, cancellationToken).ConfigureAwait(false)).Parts.Storage;
+        IActorRef storage = (await incarnation.ActorsAsync(StepTimeout, cancellationToken).ConfigureAwait(false))
+            .Parts.Storage;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended);
         long moved = 0;
         int idle = 0;
@@ -156,13 +158,18 @@ internal sealed class NodeMaintenance
         }
     }
 
-    private async Task<(byte[] Data, bool IsEnd)> ReadAsync(SnapshotSource source, NodeIncarnation incarnation, CancellationToken patience, CancellationToken cancellationToken)
+    private async Task<(byte[] Data, bool IsEnd)> ReadAsync(
+        SnapshotSource source,
+        NodeIncarnation incarnation,
+        CancellationToken patience,
+        CancellationToken cancellationToken)
     {
         try
         {
             return await source.ReadAsync(PartBytes).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && incarnation.EndOfScans.IsCancellationRequested)
+        catch (OperationCanceledException)
+            when (!cancellationToken.IsCancellationRequested && incarnation.EndOfScans.IsCancellationRequested)
         {
             throw incarnation.IsOver();
         }

@@ -166,8 +166,13 @@ internal sealed class NodeReads
     {
         try
         {
-            KeyEntry entry = KeyspaceReader.TryGet(snapshot, key, out KeyRecord record) ? ToEntry(key, record, 0) : default;
-            return entry with { LazyRevision = (snapshot, static read => KeyspaceReader.Revision((ReadTransaction)read)) };
+            KeyEntry entry = KeyspaceReader.TryGet(snapshot, key, out KeyRecord record)
+                ? ToEntry(key, record, 0)
+                : default;
+            return entry with
+            {
+                LazyRevision = (snapshot, static read => KeyspaceReader.Revision((ReadTransaction)read)),
+            };
         }
         catch (StoreDamagedException e)
         {
@@ -200,7 +205,8 @@ internal sealed class NodeReads
             // As in LocalNode.Read: the next node writes to the same file.
             return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : keyspace.Revision;
         }
-        catch (Exception e) when (!isInReader && incarnation.Ended.IsCancellationRequested && e is StoreDamagedException or KeyspaceCorruptException)
+        catch (Exception e) when (!isInReader && incarnation.Ended.IsCancellationRequested
+            && e is StoreDamagedException or KeyspaceCorruptException)
         {
             throw incarnation.IsOver(e);
         }

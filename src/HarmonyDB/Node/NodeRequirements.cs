@@ -14,7 +14,8 @@ namespace HarmonyDB.Node;
 /// <summary>What a node needs of the ActorSystem that it runs in.</summary>
 internal static class NodeRequirements
 {
-    private const string NoRemoting = "This ActorSystem has no remoting, and so can have no other members. Set akka.actor.provider = cluster, or remote.";
+    private const string NoRemoting = "This ActorSystem has no remoting, and so can have no other members. Set "
+        + "akka.actor.provider = cluster, or remote.";
 
     // Authorities that a cluster may have of its own, old and new ones. An operating system brings more than a hundred.
     private const int OwnAuthoritiesMaximum = 4;
@@ -47,7 +48,8 @@ internal static class NodeRequirements
         }
 
         ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
-        var log = new NodeLog(factory.CreateLogger(DatabaseScope.CategoryOf(settings.DatabaseName)), settings.DatabaseName);
+        var log = new NodeLog(
+            factory.CreateLogger(DatabaseScope.CategoryOf(settings.DatabaseName)), settings.DatabaseName);
         Warn(system.Settings.Config, settings, log);
         RetryGateGuard.Start(system, TimeProvider.System, log);
         return log;
@@ -96,18 +98,21 @@ internal static class NodeRequirements
     }
 
     /// <summary>
-    /// Why a node can have no peers; null when it can. Akka.Remote drops what is larger than a frame, with no more than a line in the log, and Raft would send it for ever (A1).
+    /// Why a node can have no peers; null when it can. Akka.Remote drops what is larger than a frame, with no more than
+    /// a line in the log, and Raft would send it for ever (A1).
     /// </summary>
     public static string? PeerProblemOf(ExtendedActorSystem system, HarmonySettings settings)
     {
         long frameBytes = RemotingFrames.SizeBytes(system.Settings.Config);
-        int largest = Math.Max(SnapshotSending.ChunkBytes, Math.Max(settings.Limits.RequestBytesMaximum, settings.Raft.AppendBytesMaximum));
+        int largest = Math.Max(SnapshotSending.ChunkBytes, Math.Max(
+            settings.Limits.RequestBytesMaximum, settings.Raft.AppendBytesMaximum));
         long needed = largest + LimitSettings.RequestOverheadBytes;
         return system.Provider.DefaultAddress.Host is null
             ? NoRemoting
             : frameBytes >= needed
             ? null
-            : $"akka.remote.dot-netty.tcp.maximum-frame-size is {frameBytes} bytes; harmony.limits, harmony.raft and snapshots need at least {needed}. Raise it, or lower them.";
+            : $"akka.remote.dot-netty.tcp.maximum-frame-size is {frameBytes} bytes; harmony.limits, harmony.raft and "
+                + $"snapshots need at least {needed}. Raise it, or lower them.";
     }
 
     private static bool HasPeers(HarmonySettings settings) => settings.Members.Count > 1 || settings.Discovery.IsOn;
@@ -144,7 +149,8 @@ internal static class NodeRequirements
         }
 
         // A member that the list does not have has a stand-in for its address.
-        if (hasPeers && own.Host is not null && settings.Members.Contains(settings.Self) && !IsAt(settings.Self.RaftAddress, own))
+        if (hasPeers && own.Host is not null && settings.Members.Contains(settings.Self)
+            && !IsAt(settings.Self.RaftAddress, own))
         {
             yield return $"This member's raft-address is {settings.Self.RaftAddress}, but its Akka.Remote is at "
                 + $"{own.Host}:{own.Port}: no other member would reach it. Make both the same on this node, and in "

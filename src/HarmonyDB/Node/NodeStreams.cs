@@ -15,7 +15,8 @@ internal static class NodeStreams
     /// Runs a query. Its first page is linearizable. A live query that has begun outlasts a rebuild of the store.
     /// </summary>
     public static async IAsyncEnumerable<StreamPage> ReadAsync(
-        LocalNode node, StreamQuery query, TimeSpan timeout, [EnumeratorCancellation] CancellationToken cancellationToken)
+        LocalNode node, StreamQuery query, TimeSpan timeout,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         if (StreamLayout.Problem(query.Journal.Length, query.Name.Length, needsName: false) is { } problem)
         {

@@ -28,7 +28,10 @@ internal sealed class NodeWatches : IDisposable
     /// <param name="read">Reads in a snapshot of the store.</param>
     /// <param name="header">The header of an answer at a revision.</param>
     /// <param name="tellHub">Tells the hub a message; the hub answers through the watcher's buffer.</param>
-    /// <param name="incarnation">What a watch that begins now lives as long as; throws while nothing is served, as what is told then happened before.</param>
+    /// <param name="incarnation">
+    /// What a watch that begins now lives as long as; throws while nothing is served, as what is told then happened
+    /// before.
+    /// </param>
     public NodeWatches(
         WatchLimits limits,
         Func<Func<ReadTransaction, WatchHistoryPart>, WatchHistoryPart> read,
@@ -68,7 +71,8 @@ internal sealed class NodeWatches : IDisposable
     private async IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, WatchTarget target, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var incarnation = _incarnation();
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(
+            cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);
         var watcher = new Watcher(target, request.ProgressNotify, Budget, _limits) { StartRevision = request.StartRevision };
         void AskProgress() => _tellHub(new AskWatchProgress(watcher));
         if (request.Progress is not null)
@@ -98,7 +102,9 @@ internal sealed class NodeWatches : IDisposable
 
                         for (var next = new HistoryKey(position, 0); next.Revision <= notice.Revision;)
                         {
-                            using var part = await ReadAsync(watcher.Target, next, notice.Revision, incarnation, cancellationToken, end.Token).ConfigureAwait(false);
+                            using var part = await ReadAsync(
+                                watcher.Target, next, notice.Revision, incarnation, cancellationToken, end.Token)
+                                .ConfigureAwait(false);
                             (next, position) = (part.Next, part.Next.Revision);
                             if (part.Events.Count > 0)
                             {
@@ -147,7 +153,8 @@ internal sealed class NodeWatches : IDisposable
 
     private WatchResponse Response(IReadOnlyList<WatchEvent> events) => new(_header(events[^1].Revision), events);
 
-    private async ValueTask<WatchNotice> NextAsync(Watcher watcher, NodeIncarnation incarnation, CancellationToken caller, CancellationToken end)
+    private async ValueTask<WatchNotice> NextAsync(
+        Watcher watcher, NodeIncarnation incarnation, CancellationToken caller, CancellationToken end)
     {
         // What waits in the buffer is of the wrong state, too.
         if (incarnation.FoundCorrupt.IsCancellationRequested)
@@ -165,7 +172,13 @@ internal sealed class NodeWatches : IDisposable
         }
     }
 
-    private async ValueTask<WatchHistoryPart> ReadAsync(WatchTarget target, HistoryKey from, long through, NodeIncarnation incarnation, CancellationToken caller, CancellationToken end)
+    private async ValueTask<WatchHistoryPart> ReadAsync(
+        WatchTarget target,
+        HistoryKey from,
+        long through,
+        NodeIncarnation incarnation,
+        CancellationToken caller,
+        CancellationToken end)
     {
         try
         {

@@ -4,7 +4,8 @@ namespace HarmonyDB.Replication;
 /// <summary>
 /// The leader's half of the order of writes. A node hands over several batches without waiting for answers, and one of them can get lost or be refused while the next ones
 /// arrive: taken, these would overtake it. So each batch names the one that it stands behind, and is taken only if that one was. As that holds for every batch, the newest number
-/// of each node is all there is to remember. What is refused comes again in order: <c>ProposalOrder</c> sees to that. Pure.
+/// of each node is all there is to remember. What is refused comes again in order: <c>ProposalOrder</c> sees to that.
+/// Pure.
 /// </summary>
 internal sealed class BatchOrder
 {

@@ -56,7 +56,8 @@ internal sealed class DiskSpace
             ? new NoticeEffect(
                 NoticeKind.DiskSpace,
                 true,
-                $"The disk is full (found by the {part.ToString().ToLowerInvariant()}). This node accepts no new data and "
+                $"The disk is full (found by the {part.ToString().ToLowerInvariant()}). "
+                + "This node accepts no new data and "
                 + "transfers leadership; reads, deletes and compaction continue. Compact and defragment, or add space.")
             : new NoticeEffect(NoticeKind.DiskSpace, false, "The disk has space again: this node accepts writes."));
     }

@@ -60,7 +60,13 @@ internal sealed partial class Replica
         _truncatedTo = restore.OlderDurable == LogIndex.Zero ? LogIndex.Zero : restore.OlderDurable.Next;
         RaftOptions raft = options.RaftOptions(new MemberId(1));
         _lateAfter = raft.HeartbeatInterval;
-        _bootstrap = new Bootstrap(options.Members, options.BirthProbeInterval, random, ElectionSettings.From(raft), options.Joins, options.FindsMembers);
+        _bootstrap = new Bootstrap(
+            options.Members,
+            options.BirthProbeInterval,
+            random,
+            ElectionSettings.From(raft),
+            options.Joins,
+            options.FindsMembers);
         _writes = new WriteOrder(Emit);
         _clients = new ClientRequests(Emit);
         _sending = new SnapshotSending(Emit, Send, () => _identity.ClusterId, options.SnapshotPinTimeout, random);
@@ -213,7 +219,8 @@ internal sealed partial class Replica
     {
         switch (message)
         {
-            case PeerFrame frame when _node is not null && Admits(frame.ClusterId, frame.Message.From, frame.Message.To, from)
+            case PeerFrame frame when _node is not null
+                && Admits(frame.ClusterId, frame.Message.From, frame.Message.To, from)
                 && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration):
                 _node.Step(frame.Message);
                 _monitor.Heard(frame, _node, Configuration, _now);
@@ -332,7 +339,8 @@ internal sealed partial class Replica
         _effects.Add(new NoticeEffect(NoticeKind.Membership, false, $"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} with {configuration.Members.Count} members."));
 
         // The others learn of it at once instead of at their next greeting.
-        foreach (ClusterMember member in configuration.Members.Where(m => InitialMembership.Founds(adopted) && m.BirthId != _identity.BirthId))
+        foreach (ClusterMember member in configuration.Members.Where(
+            m => InitialMembership.Founds(adopted) && m.BirthId != _identity.BirthId))
         {
             _effects.Add(new SendEffect(member.RaftAddress, new HelloResponse(_identity, configuration, "")));
         }

@@ -32,7 +32,8 @@ internal sealed record ReplicaView(
     public IReadOnlyList<Client.MemberProgress> Progress { get; init; } = [];
 
     /// <summary>The newest cluster version that each of the other members supported when it was last heard.</summary>
-    public IReadOnlyDictionary<MemberId, int> SupportedVersions { get; init; } = ImmutableDictionary<MemberId, int>.Empty;
+    public IReadOnlyDictionary<MemberId, int> SupportedVersions { get; init; } =
+        ImmutableDictionary<MemberId, int>.Empty;
 
     /// <summary>Where the leader's remoting listens; null when none is known.</summary>
     public string? LeaderAddress => Configuration?.Find(Leader)?.RaftAddress;

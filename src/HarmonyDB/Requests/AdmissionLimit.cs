@@ -2,7 +2,9 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>Bounds the number and size of requests in a queue that has no bound of its own, such as a mailbox.</summary>
+/// <summary>
+/// Bounds the number and size of requests in a queue that has no bound of its own, such as a mailbox.
+/// </summary>
 /// <remarks>Thread-safe.</remarks>
 /// <param name="maxRequests">The most requests.</param>
 /// <param name="maxBytes">The most bytes of commands. A single command always fits.</param>

@@ -33,7 +33,8 @@ internal static class CommandLimits
         // What this version would drop is refused: every member would stop at an entry that it does not understand in full, at each start anew.
         return batch.CalculateSize() != payload.Length ? $"Of its {payload.Length} bytes this version understands {batch.CalculateSize()}."
             : batch.Commands.Count is 0 or > BatchCommandsMaximum ? $"It has {batch.Commands.Count} commands."
-            : clusterVersion < ClusterVersion.Newest && batch.Commands.Any(c => ClusterVersion.RequiredBy(c) > clusterVersion)
+            : clusterVersion < ClusterVersion.Newest
+                && batch.Commands.Any(c => ClusterVersion.RequiredBy(c) > clusterVersion)
                 ? $"It needs a newer cluster version than {clusterVersion}."
             : batch.Commands.Select(c => Problem(c, limits)?.Message).FirstOrDefault(p => p is not null);
     }
@@ -54,7 +55,8 @@ internal static class CommandLimits
         }
 
         // Neither the session's fields nor the two bytes that mark a network client count as the client's.
-        int bytes = command.CalculateSize() - (command.Session?.CalculateSize() + 2 ?? 0) - (command.Caller is null ? 0 : 2);
+        int bytes =
+            command.CalculateSize() - (command.Session?.CalculateSize() + 2 ?? 0) - (command.Caller is null ? 0 : 2);
         if (bytes > limits.RequestBytesMaximum)
         {
             return new InvalidRequestException(InvalidRequestReason.RequestTooLarge,

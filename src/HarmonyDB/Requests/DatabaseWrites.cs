@@ -41,15 +41,18 @@ internal sealed class DatabaseWrites
     public Task<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return _gateway.WriteAsync(new Command { Put = request.ToCommand() }, _options, _toPutResult, cancellationToken);
+        return _gateway.WriteAsync(
+            new Command { Put = request.ToCommand() }, _options, _toPutResult, cancellationToken);
     }
 
     /// <inheritdoc cref="IHarmonyDb.DeleteRangeAsync"/>
-    public async Task<DeleteRangeResult> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken)
+    public async Task<DeleteRangeResult> DeleteRangeAsync(
+        DeleteRangeRequest request, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(request);
         CommandResult result =
-            await WriteAsync(new Command { DeleteRange = request.ToCommand() }, cancellationToken).ConfigureAwait(false);
+            await WriteAsync(new Command { DeleteRange = request.ToCommand() }, cancellationToken)
+                .ConfigureAwait(false);
         return new DeleteRangeResult(
             _header(result.Revision), result.Deleted, [.. result.Previous.Select(CommandConversions.ToKeyValue)]);
     }
@@ -136,7 +139,8 @@ internal sealed class DatabaseWrites
 
     /// <summary>Commits a command of the event streams.</summary>
     public Task<StreamResult> WriteAsync(StreamCommand command, CancellationToken cancellationToken) =>
-        _gateway.WriteAsync(new Command { Stream = command }, _options, static result => result.Stream, cancellationToken);
+        _gateway.WriteAsync(
+            new Command { Stream = command }, _options, static result => result.Stream, cancellationToken);
 
     // As in etcd, a transaction needs no quorum only if none of its reads does.
     private static ReadConsistency ConsistencyOf(TxnRequest request)
@@ -153,7 +157,8 @@ internal sealed class DatabaseWrites
 
     // Positive, as etcd's are; 0 means none.
     private static long RandomLeaseId() =>
-        Math.Max(1, BinaryPrimitives.ReadInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
+        Math.Max(
+            1, BinaryPrimitives.ReadInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
 
     private Task<CommandResult> WriteAsync(Command command, CancellationToken cancellationToken) =>
         _gateway.WriteAsync(command, _options, cancellationToken);

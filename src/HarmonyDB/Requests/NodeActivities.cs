@@ -4,8 +4,9 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// Requests to a node in this process as activities of the source <c>HarmonyDB</c>, with OpenTelemetry's attributes for databases; docs/monitoring.md lists them. While nobody
-/// listens nothing is allocated for them. Safe for use from any thread.
+/// Requests to a node in this process as activities of the source <c>HarmonyDB</c>, with OpenTelemetry's attributes for
+/// databases; docs/monitoring.md lists them. While nobody listens nothing is allocated for them. Safe for use from any
+/// thread.
 /// </summary>
 internal static class NodeActivities
 {

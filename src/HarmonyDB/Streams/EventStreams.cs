@@ -34,7 +34,8 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
         var range = new PositionRange
         {
             After = request.ExpectedPosition,
-            Through = request.LastPosition ?? (request.Events is [.., var last] ? last.Position : request.ExpectedPosition),
+            Through = request.LastPosition
+                ?? (request.Events is [.., var last] ? last.Position : request.ExpectedPosition),
         };
         ReadOnlyMemory<byte> page = StreamEncoding.Encode(request.Events, range);
         var command = new StreamCommand { Journal = _journal, Import = range };
@@ -72,7 +73,8 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
         ArgumentNullException.ThrowIfNull(query);
         StreamQuery wire = query switch
         {
-            { Stream: not null, Tag: not null } => throw new ArgumentException("Give a stream or a tag.", nameof(query)),
+            { Stream: not null, Tag: not null } =>
+                throw new ArgumentException("Give a stream or a tag.", nameof(query)),
             { Stream: { } stream } => Query(Kind.EventsOfStream, stream),
             { Tag: { } tag } => Query(Kind.EventsWithTag, tag),
             _ => Query(Kind.AllEvents),
@@ -96,11 +98,13 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
         StreamQuery wire = Query(Kind.Streams);
         (wire.After, wire.Limit, wire.Follows) = (query.After, query.Limit, query.Follow);
         return transport.Read(wire, cancellationToken).Select(page => new StreamListPage(
-            [.. page.Streams.Select(s => new StreamInfo(s.Name.ToStringUtf8(), s.Highest, s.DeletedThrough))], page.After));
+            [.. page.Streams.Select(s => new StreamInfo(s.Name.ToStringUtf8(), s.Highest, s.DeletedThrough))],
+            page.After));
     }
 
     /// <inheritdoc/>
-    public async Task SaveSnapshotAsync(string stream, StreamSnapshot snapshot, CancellationToken cancellationToken = default)
+    public async Task SaveSnapshotAsync(
+        string stream, StreamSnapshot snapshot, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(snapshot);
         if (snapshot.Data.Length > StreamLayout.MaxSnapshotBytes)
@@ -166,11 +170,13 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
     public async Task<JournalStatistics> StatisticsAsync(CancellationToken cancellationToken = default)
     {
         JournalState s = (await ReadOneAsync(Query(Kind.Statistics), cancellationToken).ConfigureAwait(false)).Journal;
-        return new JournalStatistics(s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
+        return new JournalStatistics(
+            s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
     }
 
     // Null if chunks are missing.
-    private async Task<ReadOnlyMemory<byte>?> ReadContentAsync(StoredSnapshot snapshot, CancellationToken cancellationToken)
+    private async Task<ReadOnlyMemory<byte>?> ReadContentAsync(
+        StoredSnapshot snapshot, CancellationToken cancellationToken)
     {
         if (snapshot.Upload == 0)
         {

@@ -45,7 +45,8 @@ internal static class StreamEncoding
             Write(run, ref tags, next.SequenceNumber, next.Timestamp, next.Tags, next.Data.Span);
         }
 
-        return range.First >= 1 && range.Last >= range.First && EventCodec.IsValidRun(run.WrittenSpan, range.First, range.Last)
+        return range.First >= 1 && range.Last >= range.First
+            && EventCodec.IsValidRun(run.WrittenSpan, range.First, range.Last)
             ? run.WrittenMemory
             : throw new InvalidRequestException(
                 InvalidRequestReason.Malformed,

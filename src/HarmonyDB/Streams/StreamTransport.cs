@@ -52,7 +52,8 @@ internal sealed record StreamTransport(
 
     private static StreamResult Checked(StreamResult result) => result.Outcome switch
     {
-        Outcome.Malformed => throw new InvalidRequestException(InvalidRequestReason.Malformed, "The content is invalid."),
+        Outcome.Malformed =>
+            throw new InvalidRequestException(InvalidRequestReason.Malformed, "The content is invalid."),
         Outcome.TooManyJournals => throw new InvalidRequestException(
             InvalidRequestReason.Malformed, $"The database has {StreamLayout.MaxJournals} journals. Use one of them."),
         Outcome.TooManyUploads => throw new TooManyRequestsException(
@@ -63,13 +64,23 @@ internal sealed record StreamTransport(
     private async Task UploadAsync(
         StreamCommand command, ReadOnlyMemory<byte> content, int chunks, CancellationToken cancellationToken)
     {
-        var options = new ParallelOptions { MaxDegreeOfParallelism = MaxChunksInFlight, CancellationToken = cancellationToken };
+        var options = new ParallelOptions
+        {
+            MaxDegreeOfParallelism = MaxChunksInFlight,
+            CancellationToken = cancellationToken,
+        };
         try
         {
             await Parallel.ForAsync(0, chunks, options, async (index, token) =>
             {
                 ByteString chunk = UnsafeByteOperations.UnsafeWrap(content.Slice(index * ChunkBytes, ChunkBytes));
-                var stage = new StreamCommand { Journal = command.Journal, Upload = command.Upload, Stage = index, Data = chunk };
+                var stage = new StreamCommand
+                {
+                    Journal = command.Journal,
+                    Upload = command.Upload,
+                    Stage = index,
+                    Data = chunk,
+                };
                 Checked(await Write(stage, token).ConfigureAwait(false));
             }).ConfigureAwait(false);
         }

@@ -9,8 +9,8 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// What an operator must see of a node, as events with fixed ids and named fields; docs/monitoring.md lists them. An id keeps its meaning for good. What is of use
-/// to developers alone goes to Akka's log at debug level.
+/// What an operator must see of a node, as events with fixed ids and named fields; docs/monitoring.md lists them. An id
+/// keeps its meaning for good. What is of use to developers alone goes to Akka's log at debug level.
 /// </summary>
 /// <remarks>Safe for use from any thread, as the logger behind it is.</remarks>
 internal sealed partial class NodeLog
@@ -36,7 +36,8 @@ internal sealed partial class NodeLog
     public static NodeLog Of(IActorContext context)
     {
         string? database = DatabaseScope.Of(context);
-        ILogger? given = context.System.GetExtension<NodeLogging>()?.Given?.CreateLogger(DatabaseScope.CategoryOf(database));
+        ILogger? given = context.System.GetExtension<NodeLogging>()?.Given?.CreateLogger(
+            DatabaseScope.CategoryOf(database));
         return new NodeLog(given ?? new AkkaLogger(context.GetLogger()), database);
     }
 
@@ -190,14 +191,16 @@ internal sealed partial class NodeLog
     /// <summary>The store is running out of room, and most of it is history.</summary>
     [LoggerMessage(
         EventId = 70, Level = LogLevel.Warning,
-        Message = "The store is running out of space at {UsedMebibytes} MiB, and keeps {Changes} changes of {Keys} keys. "
+        Message = "The store is running out of space at {UsedMebibytes} MiB, "
+            + "and keeps {Changes} changes of {Keys} keys. "
             + "Run harmony compact, and set harmony.compaction.mode to compact automatically.")]
     public partial void HistoryFillsStore(long usedMebibytes, long changes, long keys);
 
     /// <summary>The store's file is larger than its quota.</summary>
     [LoggerMessage(
         EventId = 71, Level = LogLevel.Warning,
-        Message = "The store has {FileBytes} bytes, more than harmony.store.quota-bytes ({QuotaBytes}): raising NOSPACE. "
+        Message = "The store has {FileBytes} bytes, more than harmony.store.quota-bytes ({QuotaBytes}): "
+            + "raising NOSPACE. "
             + "Run harmony compact, harmony defrag and harmony alarm disarm, or raise the quota.")]
     public partial void QuotaExceeded(long fileBytes, long quotaBytes);
 
@@ -215,7 +218,8 @@ internal sealed partial class NodeLog
     /// <summary>A scheduled backup is complete.</summary>
     [LoggerMessage(
         EventId = 71, Level = LogLevel.Information,
-        Message = "Saved and verified the backup {Path}: {Keys} keys at revision {Revision}, {Bytes} bytes in {Seconds:F1} s.")]
+        Message = "Saved and verified the backup {Path}: {Keys} keys at revision {Revision}, {Bytes} bytes in "
+            + "{Seconds:F1} s.")]
     public partial void BackupSaved(string path, long keys, long revision, long bytes, double seconds);
 
     /// <summary>A scheduled backup failed.</summary>
@@ -225,7 +229,8 @@ internal sealed partial class NodeLog
     public partial void BackupFailed(string directory, double seconds, string reason);
 
     /// <summary>Backups beyond <c>harmony.backup.keep</c> are still there.</summary>
-    [LoggerMessage(EventId = 73, Level = LogLevel.Warning, Message = "Cannot delete old backups in {Directory}: {Reason}")]
+    [LoggerMessage(
+        EventId = 73, Level = LogLevel.Warning, Message = "Cannot delete old backups in {Directory}: {Reason}")]
     public partial void BackupNotDeleted(string directory, string reason);
 
     [LoggerMessage(EventId = 11, Level = LogLevel.Information, Message = "{Role} in term {Term}, leader is {Leader}.")]

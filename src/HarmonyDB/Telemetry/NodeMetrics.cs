@@ -6,22 +6,30 @@ using HarmonyDB.Replication;
 
 namespace HarmonyDB.Telemetry;
 
-/// <summary>The instruments of the meter <c>HarmonyDB</c> (System.Diagnostics.Metrics); docs/monitoring.md lists them. Safe for use from any thread.</summary>
+/// <summary>
+/// The instruments of the meter <c>HarmonyDB</c> (System.Diagnostics.Metrics); docs/monitoring.md lists them. Safe for
+/// use from any thread.
+/// </summary>
 internal sealed class NodeMetrics
 {
     /// <summary>Name of the meter.</summary>
     public const string MeterName = "HarmonyDB";
 
     private static readonly Meter Meter = new(MeterName);
-    private static readonly Histogram<double> FlushDuration = Meter.CreateHistogram<double>("harmonydb.log.flush.duration", "s", "Duration of a flush of the log.");
+    private static readonly Histogram<double> FlushDuration =
+        Meter.CreateHistogram<double>("harmonydb.log.flush.duration", "s", "Duration of a flush of the log.");
     private static readonly Histogram<double> StallDuration = Meter.CreateHistogram<double>(
-        "harmonydb.disk.stall.duration", "s", "Duration of a write or flush that took longer than harmony.log.stall-threshold, by part.");
-    private static readonly Histogram<double> TickDelay = Meter.CreateHistogram<double>("harmonydb.raft.tick.delay", "s", "How late the Raft tick fired.");
-    private static readonly Counter<long> Full = Meter.CreateCounter<long>("harmonydb.disk.full", "{time}", "Times that the disk was found full, by part.");
+        "harmonydb.disk.stall.duration", "s",
+        "Duration of a write or flush that took longer than harmony.log.stall-threshold, by part.");
+    private static readonly Histogram<double> TickDelay =
+        Meter.CreateHistogram<double>("harmonydb.raft.tick.delay", "s", "How late the Raft tick fired.");
+    private static readonly Counter<long> Full =
+        Meter.CreateCounter<long>("harmonydb.disk.full", "{time}", "Times that the disk was found full, by part.");
     private static readonly Histogram<double> ApplyDuration = Meter.CreateHistogram<double>(
         "harmonydb.store.apply.duration", "s", "Time to apply a batch of log entries in one store transaction.");
     private static readonly Counter<long> Slow = Meter.CreateCounter<long>(
-        "harmonydb.operations.slow", "{operation}", "Batches of writes, linearizable reads, and writes that failed, that took longer than harmony.slow-operation-threshold.");
+        "harmonydb.operations.slow", "{operation}", "Batches of writes, linearizable reads, and writes that failed, "
+        + "that took longer than harmony.slow-operation-threshold.");
 
     private static readonly Counter<long> Campaigns = Meter.CreateCounter<long>(
         "harmonydb.raft.campaigns", "{campaign}", "Campaigns that this node has started.");

@@ -3,13 +3,17 @@ using Akka.Event;
 
 namespace HarmonyDB.Telemetry;
 
-/// <summary>Restates Akka.Remote's messages about a failed connection as one line with the peer and the cause.</summary>
+/// <summary>
+/// Restates Akka.Remote's messages about a failed connection as one line with the peer and the cause.
+/// </summary>
 internal static partial class RemotingMessages
 {
     private const string Source = "remoting";
     private const string Peer = @"akka\.[a-z.]+://[^@\s]+@(?<peer>\S+?:[0-9]+)";
 
-    /// <summary>The event to log in place of one: itself if it is about something else, null if it adds nothing.</summary>
+    /// <summary>
+    /// The event to log in place of one: itself if it is about something else, null if it adds nothing.
+    /// </summary>
     public static LogEvent? Restate(LogEvent logEvent)
     {
         if (!RemotingRepeats.IsFromRemoting(logEvent.LogSource))
@@ -22,7 +26,9 @@ internal static partial class RemotingMessages
         {
             // "Association failed" only wraps the cause, which one of the two messages for each attempt adds.
             string reason = Reason(CausedBy().Match(text) is { Success: true } cause ? cause : failed);
-            reason = text.Contains("System.Net.Dns", StringComparison.Ordinal) ? $"its name does not resolve ({reason})" : reason;
+            reason = text.Contains("System.Net.Dns", StringComparison.Ordinal)
+                ? $"its name does not resolve ({reason})"
+                : reason;
             return reason.StartsWith("Association failed", StringComparison.Ordinal)
                 && text.StartsWith("AssociationError", StringComparison.Ordinal)
                 ? null
@@ -68,7 +74,8 @@ internal static partial class RemotingMessages
         RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
     private static partial Regex Lost();
 
-    [GeneratedRegex(@"\] Caused by: \[(?<reason>[^\r\n]*?)\]?\r?$", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(
+        @"\] Caused by: \[(?<reason>[^\r\n]*?)\]?\r?$", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
     private static partial Regex CausedBy();
 
     // The type of an exception, and the peer's address once more.

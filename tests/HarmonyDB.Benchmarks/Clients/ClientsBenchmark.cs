@@ -106,7 +106,8 @@ internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan dura
         await Task.Delay(duration, cancellationToken);
         TimeSpan before = cluster.ProcessorTime;
         await Task.Delay(2 * duration, cancellationToken);
-        return new ClientsResult(0, 0, (cluster.ProcessorTime - before).TotalMicroseconds / (2 * duration.TotalSeconds));
+        return new ClientsResult(
+            0, 0, (cluster.ProcessorTime - before).TotalMicroseconds / (2 * duration.TotalSeconds));
     }
 
     private Figures Report(IReadOnlyList<string> builds)

@@ -36,7 +36,8 @@ internal sealed class GoLoadGenerator : IDisposable
 
     /// <summary>Runs a load at the leader.</summary>
     public async Task<ClientsResult> RunAsync(
-        IServerCluster cluster, string load, int callers, TimeSpan duration, int seed, CancellationToken cancellationToken)
+        IServerCluster cluster, string load, int callers, TimeSpan duration, int seed,
+        CancellationToken cancellationToken)
     {
         using Process process = Start(cluster, load, callers, duration, seed);
         await process.StandardOutput.ReadLineAsync(cancellationToken);

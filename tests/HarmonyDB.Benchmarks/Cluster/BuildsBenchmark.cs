@@ -24,7 +24,9 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
     private readonly Dictionary<(int Build, string Load), List<LoadResult>> _results = [];
 
     /// <summary>Runs it.</summary>
-    /// <param name="builds">Each a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or <c>bare</c>.</param>
+    /// <param name="builds">
+    /// Each a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or <c>bare</c>.
+    /// </param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <returns>The exit code: 1 if calls failed.</returns>
     /// <exception cref="FormatException">They are not two builds or more.</exception>
@@ -72,7 +74,10 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
         return failures > 0 ? 1 : 0;
     }
 
-    /// <summary>The cluster of a build: a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or <c>bare</c>.</summary>
+    /// <summary>
+    /// The cluster of a build: a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or
+    /// <c>bare</c>.
+    /// </summary>
     /// <exception cref="FormatException">There is no such build.</exception>
     public static IServerCluster ClusterOf(string build) => build switch
     {
@@ -84,7 +89,8 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
             ? new HarmonyServers(new ClusterProcessesOptions
             {
                 ProgramFolder = Path.GetFullPath(build),
-                ExtraConfiguration = string.Concat(Directory.GetFiles(build, "benchmark.conf").Select(File.ReadAllText)),
+                ExtraConfiguration = string.Concat(
+                    Directory.GetFiles(build, "benchmark.conf").Select(File.ReadAllText)),
             })
             : throw new FormatException($"'{build}' has no {NodeProcess.ProgramName}; a copy of src/HarmonyDB.Cli/bin/Release/net10.0 has."),
     };

@@ -14,7 +14,12 @@ internal sealed record ClusterFigure(string Name, string Verb, string Meaning, d
     /// <summary>All figures, in the order of the table.</summary>
     public static IReadOnlyList<ClusterFigure> All { get; } =
     [
-        new("get-1-p50", "clients", "median latency of one Go caller's linearizable gets, over etcd's", 1.0, IsCeiling: true),
+        new(
+            "get-1-p50",
+            "clients",
+            "median latency of one Go caller's linearizable gets, over etcd's",
+            1.0,
+            IsCeiling: true),
         new("put-1-p50", "clients", "the same for puts", 1.0, IsCeiling: true),
         new("put-16-rate", "clients", "puts per second of 16 Go callers, over etcd's", 1.5),
         new("put-500-cpu", "clients", "server CPU for a put with 500 Go callers, over etcd's", 0.37, IsCeiling: true),

@@ -34,7 +34,8 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
 
     public override void Sync() => Store.Checkpoint();
 
-    public override Timing Load(int count, int batch) => Put(Workload.Keys(null, count, keyBytes), null, count, batch, 0);
+    public override Timing Load(int count, int batch) =>
+        Put(Workload.Keys(null, count, keyBytes), null, count, batch, 0);
 
     public override Timing Overwrite(int keys, int count, int batch, int seed)
     {

@@ -34,7 +34,11 @@ internal static class Workload
         }
 
         var (space, deployment, name) = (100 + (words[0] % 200), 100 + (words[0] / 200 % 500), words[1]);
-        Utf8.TryWrite(key, CultureInfo.InvariantCulture, $"/registry/pods/namespace-{space}/deployment-{deployment}-", out var length);
+        Utf8.TryWrite(
+            key,
+            CultureInfo.InvariantCulture,
+            $"/registry/pods/namespace-{space}/deployment-{deployment}-",
+            out var length);
         for (; length < key.Length; length++, name /= 26)
         {
             key[length] = (byte)('a' + (name % 26));

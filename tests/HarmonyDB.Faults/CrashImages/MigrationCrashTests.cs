@@ -62,7 +62,8 @@ public sealed class MigrationCrashTests
     {
         using NodeFiles files = NodeFiles.Open(Settings, disk, Guid.NewGuid);
         byte[] raised = files.Restore(Settings.Self).Configuration!.WithVersion(ClusterVersion.V2).ToPayload();
-        var entry = new LogEntry(files.Log.LastIndex + 1, files.Log.HardState.Term, (byte)EntryKind.Configuration, raised);
+        var entry = new LogEntry(
+            files.Log.LastIndex + 1, files.Log.HardState.Term, (byte)EntryKind.Configuration, raised);
         files.Log.Append(null, [entry]);
         files.Log.Flush();
         int durableFrom = disk.Events.Count;
@@ -81,7 +82,8 @@ public sealed class MigrationCrashTests
 
         var applier = new EntryApplier(files.Keyspace);
         applier.Add(new ApplyEffect(entries.ConvertAll(
-            entry => new Entry(new LogIndex(entry.Index), new Term(entry.Term), (EntryKind)entry.Kind, entry.Payload))));
+            entry =>
+                new Entry(new LogIndex(entry.Index), new Term(entry.Term), (EntryKind)entry.Kind, entry.Payload))));
         while (applier.AnyWaiting)
         {
             applier.ApplyWaiting(out _);

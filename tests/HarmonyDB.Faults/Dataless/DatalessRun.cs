@@ -27,7 +27,8 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
         Console.WriteLine($"dataless: the leader is killed or stopped {rounds} times");
         await using var cluster = new ClusterProcesses(new ClusterProcessesOptions());
         await cluster.StartAsync(cancellationToken);
-        IEnumerable<string> members = cluster.Nodes.Select(n => $$"""{ name = {{n.Name}}, raft-address = "{{cluster.RaftAddress(n)}}" }""");
+        IEnumerable<string> members =
+            cluster.Nodes.Select(n => $$"""{ name = {{n.Name}}, raft-address = "{{cluster.RaftAddress(n)}}" }""");
         using var system = ActorSystem.Create("harmony", HarmonyConfig.ForRemoting(HarmonyConfig.Parse($$"""
             harmony.cluster.members = [{{string.Join(", ", members)}}]
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
@@ -53,7 +54,8 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
             leader.Start();
             long revision = (await run.PutAsync("round", round)).Header.Revision;
             await cluster.RevisionAppliedAsync(leader, revision, cancellationToken);
-            Console.WriteLine($"  {round}: {leader.Name} was {(round % 2 == 0 ? "stopped" : "killed")}; {run._writes} writes");
+            Console.WriteLine(
+                $"  {round}: {leader.Name} was {(round % 2 == 0 ? "stopped" : "killed")}; {run._writes} writes");
         }
 
         await run.ProgressAsync(ended);
@@ -78,9 +80,11 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
 
     private async Task<Task[]> StartAsync()
     {
-        PutResult[] filled = await Task.WhenAll(Enumerable.Range(0, ScannedKeys).Select(i => PutAsync($"scan/{i:D5}", i)));
+        PutResult[] filled = await Task.WhenAll(
+            Enumerable.Range(0, ScannedKeys).Select(i => PutAsync($"scan/{i:D5}", i)));
         long revision = filled.Max(put => put.Header.Revision);
-        return [.. Enumerable.Range(0, Writers).Select(WriteAsync), WatchAsync(revision + 1), ScanAsync(), AppendAsync(), FollowAsync()];
+        return [.. Enumerable.Range(0, Writers)
+            .Select(WriteAsync), WatchAsync(revision + 1), ScanAsync(), AppendAsync(), FollowAsync()];
     }
 
     // Waits until every kind of caller has got further than it was, and the readers have all that was written by then.
@@ -88,7 +92,8 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
     {
         (long writes, long appended, long scans) = (_writes + (10 * Writers), _appended + 2, _scans + 1);
         var waited = Stopwatch.StartNew();
-        while (Volatile.Read(ref _watched) < writes || Volatile.Read(ref _followed) < appended || Volatile.Read(ref _scans) < scans)
+        while (Volatile.Read(ref _watched) < writes || Volatile.Read(ref _followed) < appended
+            || Volatile.Read(ref _scans) < scans)
         {
             if (ended.IsCompleted || waited.Elapsed > TimeSpan.FromMinutes(1))
             {
@@ -106,7 +111,10 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
         for (long count = 1; ; count++)
         {
             await PutAsync($"write/{writer}", count);
-            Expect(count, (await database.GetAsync(Key($"write/{writer}"), cancellationToken: stopping))!.Version, "A version");
+            Expect(
+                count,
+                (await database.GetAsync(Key($"write/{writer}"), cancellationToken: stopping))!.Version,
+                "A version");
             Interlocked.Increment(ref _writes);
             await Task.Delay(10, stopping);
         }
@@ -115,7 +123,8 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
     private async Task WatchAsync(long revision)
     {
         var everything = new WatchRequest(new byte[] { 0 }, new byte[] { 0 }) { StartRevision = revision };
-        await foreach (WatchEvent next in database.WatchAsync(everything, stopping).SelectMany(response => response.Events))
+        await foreach (WatchEvent next in database.WatchAsync(everything, stopping)
+            .SelectMany(response => response.Events))
         {
             Expect(revision++, next.Revision, "The revision of an event");
             Interlocked.Increment(ref _watched);
@@ -124,7 +133,9 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
 
     private async Task ScanAsync()
     {
-        for (var request = new ScanRequest(Key("scan/"), Key("scan0")) { PageKeysMaximum = 50 }; ; Interlocked.Increment(ref _scans))
+        for (var request = new ScanRequest(Key("scan/"), Key("scan0")) { PageKeysMaximum = 50 };
+            ;
+            Interlocked.Increment(ref _scans))
         {
             long count = 0;
             await foreach (ScanPage page in database.ScanPagesAsync(request, stopping))
@@ -142,7 +153,8 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
     {
         for (long number = 1; ; number++)
         {
-            AppendResult result = await database.Streams().AppendAsync(new("stream", [new(number, new byte[200])]), stopping);
+            AppendResult result = await database.Streams()
+                .AppendAsync(new("stream", [new(number, new byte[200])]), stopping);
             Expect(number, result.Succeeded ? result.Position : -1, "The position of an append");
             Volatile.Write(ref _appended, number);
             await Task.Delay(10, stopping);
@@ -151,7 +163,8 @@ internal sealed class DatalessRun(IHarmonyDb database, CancellationToken stoppin
 
     private async Task FollowAsync()
     {
-        await foreach (StoredEvent next in database.Streams().ReadAsync(new() { Follow = true }, stopping).SelectMany(page => page))
+        await foreach (StoredEvent next in database.Streams().ReadAsync(new() { Follow = true }, stopping)
+            .SelectMany(page => page))
         {
             Expect(Interlocked.Increment(ref _followed), next.Position, "The position of an event");
         }

@@ -17,7 +17,8 @@ public sealed class ElectionCausesTests
     public void CountUnexplained_TimerRangLate_OnlyWhatItCanHaveCaused(string time, int lateMilliseconds, int waitedMilliseconds, int expected)
     {
         var late = $"[WARNING][2026-11-22T{time}Z][Thread 0019][raft] The Raft tick fired {lateMilliseconds} ms late. "
-            + $"Since the previous tick, the GC paused for 0 ms, and the thread waited {waitedMilliseconds} ms for a CPU.";
+            + $"Since the previous tick, the GC paused for 0 ms, and the thread waited {waitedMilliseconds} ms "
+            + "for a CPU.";
 
         Assert.Equal(expected, ElectionCauses.CountUnexplained([Led, late, Stood], firstTerm: 2, lastTerm: 3, TimeSpan.FromSeconds(3)));
     }

@@ -26,7 +26,8 @@ public sealed class FullScanTests
         await using var cluster = new ClusterProcesses(new ClusterProcessesOptions { Nodes = 1 });
         await cluster.StartAsync(CancellationToken.None);
         var node = cluster.Nodes[0];
-        EtcdClient[] clients = [.. Enumerable.Range(0, Clients).Select(_ => ClusterProcesses.Client(TimeSpan.FromMinutes(3), node))];
+        EtcdClient[] clients = [.. Enumerable.Range(0, Clients)
+            .Select(_ => ClusterProcesses.Client(TimeSpan.FromMinutes(3), node))];
         try
         {
             for (var i = 0; i < Values; i++)

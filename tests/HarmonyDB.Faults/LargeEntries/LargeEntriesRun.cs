@@ -11,7 +11,8 @@ namespace HarmonyDB.Faults.LargeEntries;
 /// size, to all of its keys. It is killed meanwhile, so it applies the command again in replay. Readers must see all
 /// keys or none.
 /// </summary>
-internal sealed class LargeEntriesRun(int keys, NodeProcess node, IHarmonyDb database, CancellationToken cancellationToken)
+internal sealed class LargeEntriesRun(
+    int keys, NodeProcess node, IHarmonyDb database, CancellationToken cancellationToken)
 {
     private const long Lease = 7;
     private const int KeysPerTxn = 128;
@@ -122,7 +123,8 @@ internal sealed class LargeEntriesRun(int keys, NodeProcess node, IHarmonyDb dat
         node.Start();
         await WaitForAsync(0);
         Console.WriteLine(
-            $"  {name}: killed {(isInterrupted ? "during" : "after")} it; restart and replay took {took.Elapsed.TotalSeconds:F1} s");
+            $"  {name}: killed {(isInterrupted ? "during" : "after")} it; restart and replay took "
+            + $"{took.Elapsed.TotalSeconds:F1} s");
     }
 
     private async Task WaitForAsync(long count)
@@ -147,7 +149,9 @@ internal sealed class LargeEntriesRun(int keys, NodeProcess node, IHarmonyDb dat
             patience.CancelAfter(TimeSpan.FromSeconds(10));
             var request = new RangeRequest(All.Key, All.RangeEnd) { CountOnly = true, Consistency = consistency };
             long count = (await database.RangeAsync(request, patience.Token)).Count;
-            return count == 0 || count == keys ? count : throw new InvalidOperationException($"A read saw {count} keys.");
+            return count == 0 || count == keys
+                ? count
+                : throw new InvalidOperationException($"A read saw {count} keys.");
         }
         catch (Exception e) when (e is HarmonyException or OperationCanceledException)
         {

@@ -31,7 +31,10 @@ public sealed class OpenFileLimitTests
             Assert.True(flood[^1].Poll(TimeSpan.FromMinutes(1), SelectMode.SelectRead));
             Assert.False(flood[0].Poll(TimeSpan.Zero, SelectMode.SelectRead));
             Assert.Equal(before.Header.Revision + 1, (await client.PutAsync(put)).Header.Revision);
-            Assert.Contains("limit is 600, so the node accepts 88 connections", await File.ReadAllTextAsync(node.LogFile), StringComparison.Ordinal);
+            Assert.Contains(
+                "limit is 600, so the node accepts 88 connections",
+                await File.ReadAllTextAsync(node.LogFile),
+                StringComparison.Ordinal);
         }
         finally
         {

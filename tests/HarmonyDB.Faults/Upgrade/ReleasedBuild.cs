@@ -12,8 +12,10 @@ internal static class ReleasedBuild
     /// <exception cref="InvalidOperationException">The build failed.</exception>
     public static string? Find()
     {
-        if (!SystemCommand.TryRun("git", ["-C", AppContext.BaseDirectory, "rev-parse", "--show-toplevel"], out string root)
-            || !SystemCommand.TryRun("git", ["-C", root = root.Trim(), "cat-file", "-e", $"{Commit}^{{commit}}"], out _))
+        if (!SystemCommand.TryRun(
+            "git", ["-C", AppContext.BaseDirectory, "rev-parse", "--show-toplevel"], out string root)
+            || !SystemCommand.TryRun(
+                "git", ["-C", root = root.Trim(), "cat-file", "-e", $"{Commit}^{{commit}}"], out _))
         {
             return null;
         }

@@ -86,7 +86,8 @@ internal sealed class UpgradeRun(
     private async Task TryOldNodesAsync(NodeProcess member)
     {
         NodeProcess joining = cluster.PrepareJoining(cluster.Nodes);
-        await ExpectCommandAsync(member, succeeds: true, "", "member", "add", cluster.RaftAddress(joining), "--learner");
+        await ExpectCommandAsync(
+            member, succeeds: true, "", "member", "add", cluster.RaftAddress(joining), "--learner");
         joining.Start();
         await ExpectStopAsync(joining, "the cluster is at version 2");
 
@@ -100,7 +101,8 @@ internal sealed class UpgradeRun(
 
     private async Task ReplaceAsync(NodeProcess node, string program, bool bySnapshot = false)
     {
-        Console.WriteLine($"  {node.Name} becomes {(program == released ? "old" : "new")}{(bySnapshot ? ", by a snapshot" : "")}");
+        Console.WriteLine(
+            $"  {node.Name} becomes {(program == released ? "old" : "new")}{(bySnapshot ? ", by a snapshot" : "")}");
         node.Kill();
         int installed = CountSnapshots(node);
         if (bySnapshot)
@@ -120,7 +122,8 @@ internal sealed class UpgradeRun(
     // Writes until every running member has deleted the log segments that it has now.
     private async Task OutrunLogAsync(NodeProcess[] running)
     {
-        string[] segments = [.. running.SelectMany(node => Directory.GetFiles(Path.Combine(node.DataFolder, "log"), "*.log"))];
+        string[] segments = [.. running.SelectMany(
+            node => Directory.GetFiles(Path.Combine(node.DataFolder, "log"), "*.log"))];
         using EtcdClient client = ClusterProcesses.Client(Timeout, running);
         var ballast = new PutRequest
         {
@@ -130,7 +133,8 @@ internal sealed class UpgradeRun(
         while (segments.Any(File.Exists))
         {
             // A failure is a leader change; the next put follows it.
-            await ((Task)client.PutAsync(ballast, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)client.PutAsync(ballast, cancellationToken))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
         }
     }
@@ -148,7 +152,10 @@ internal sealed class UpgradeRun(
     private async Task LeadAsync(NodeProcess node)
     {
         using EtcdClient client = ClusterProcesses.Client(Timeout, node);
-        var request = new MoveLeaderRequest { TargetID = (await client.StatusAsync(cancellationToken)).Header.MemberId };
+        var request = new MoveLeaderRequest
+        {
+            TargetID = (await client.StatusAsync(cancellationToken)).Header.MemberId,
+        };
         while (await cluster.LeaderAsync(cluster.Nodes, cancellationToken) is var leader && leader != node)
         {
             await ((Task)client.MoveLeaderAsync(leader.Endpoint, request, cancellationToken))
@@ -179,7 +186,8 @@ internal sealed class UpgradeRun(
     // Retried, because the nodes learn each other's versions by probes, once a second.
     private async Task ExpectCommandAsync(NodeProcess node, bool succeeds, string expected, params string[] command)
     {
-        string[] arguments = [Path.Combine(_current, NodeProcess.ProgramName), .. command, "--endpoints", $"{node.Endpoint}"];
+        string[] arguments =
+            [Path.Combine(_current, NodeProcess.ProgramName), .. command, "--endpoints", $"{node.Endpoint}"];
         for (int attempt = 1; ; attempt++)
         {
             if (SystemCommand.TryRun("dotnet", arguments, out string output) == succeeds
@@ -199,9 +207,11 @@ internal sealed class UpgradeRun(
 
     private async Task ExpectStopAsync(NodeProcess node, string reason)
     {
-        if (await node.EndedAsync(cancellationToken) == 0 || !node.LastOutput().Contains(reason, StringComparison.Ordinal))
+        if (await node.EndedAsync(cancellationToken) == 0
+            || !node.LastOutput().Contains(reason, StringComparison.Ordinal))
         {
-            throw new InvalidOperationException($"{node.Name} should have failed with \"{reason}\":\n{node.LastOutput()}");
+            throw new InvalidOperationException(
+                $"{node.Name} should have failed with \"{reason}\":\n{node.LastOutput()}");
         }
 
         Console.WriteLine($"  {node.Name} of the old release stopped: {reason}");

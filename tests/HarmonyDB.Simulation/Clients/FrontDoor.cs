@@ -69,7 +69,8 @@ internal sealed class FrontDoor
 
         // No batch becomes an entry larger than the log takes.
         LoadSettings load = _simulation.Settings.Load;
-        int entryBytes = NodeSettings.EntryBytesMaximum - (_simulation.Streams is null ? 0 : StreamLoad.MaxCommandBytes);
+        int entryBytes =
+            NodeSettings.EntryBytesMaximum - (_simulation.Streams is null ? 0 : StreamLoad.MaxCommandBytes);
         int maximum = Math.Min(load.BatchCommandsMaximum, entryBytes / (load.ValueBytesMaximum + CommandOverheadBytes));
         _writes.RemoveAll(static o => o.Outcome != OperationOutcome.Pending);
         ClientOperation[] waiting = [.. _writes];

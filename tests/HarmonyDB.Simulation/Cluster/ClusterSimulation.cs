@@ -333,7 +333,8 @@ internal sealed class ClusterSimulation : IDisposable
         }
 
         new AgreedStreams(Checks.CommittedLog.Entries).CheckResults(Streams);
-        foreach (var nodes in Nodes.Where(n => n.Files is not null && !n.Disk.IsDamaged).GroupBy(n => n.Files!.Keyspace.AppliedIndex))
+        foreach (var nodes in Nodes.Where(n => n.Files is not null && !n.Disk.IsDamaged)
+            .GroupBy(n => n.Files!.Keyspace.AppliedIndex))
         {
             var agreed = new AgreedStreams(Checks.CommittedLog.Entries.Take((int)nodes.Key));
             foreach (SimulatedNode node in nodes)

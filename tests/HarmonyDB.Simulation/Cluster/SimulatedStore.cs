@@ -200,7 +200,8 @@ internal sealed class SimulatedStore : IDisposable
 
     private static ApplyEffect Change(ApplyEffect apply, Action<Command> change) => apply with
     {
-        Entries = [.. apply.Entries.Select(e => e.Kind == EntryKind.Command ? e with { Payload = Change(e.Payload, change) } : e)],
+        Entries = [.. apply.Entries.Select(
+            e => e.Kind == EntryKind.Command ? e with { Payload = Change(e.Payload, change) } : e)],
     };
 
     private static ReadOnlyMemory<byte> Change(ReadOnlyMemory<byte> payload, Action<Command> change)

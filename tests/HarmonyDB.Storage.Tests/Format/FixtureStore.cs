@@ -15,7 +15,8 @@ internal static class FixtureStore
 
     /// <summary>
     /// The file as a process leaves it that is killed after a commit with a single flush: with a list in one meta page, an older state in the other,
-    /// free pages, leaves and branches with and without a prefix, keys inside nodes and in overflow runs, values in leaves and in overflow runs.
+    /// free pages, leaves and branches with and without a prefix, keys inside nodes and in overflow runs, values in
+    /// leaves and in overflow runs.
     /// </summary>
     internal static byte[] Create()
     {

@@ -14,7 +14,8 @@ namespace HarmonyDB.Storage.Tests.Format;
 /// </summary>
 public sealed class FixtureTests
 {
-    private static string CurrentName => string.Create(CultureInfo.InvariantCulture, $"store-v{MetaPage.LongKeysFormatVersion}");
+    private static string CurrentName =>
+        string.Create(CultureInfo.InvariantCulture, $"store-v{MetaPage.LongKeysFormatVersion}");
 
     public static TheoryData<string> Stores() =>
         [.. Golden.Fixtures(".hdb").Append(CurrentName + ".hdb").Distinct().Select(static name => name[..^".hdb".Length])];

@@ -18,7 +18,8 @@ public sealed class StoreFaultTests
         ulong pageCount = (ulong)store.Statistics.PageCount;
         Assert.Contains(Check([root], []), problem => problem.StartsWith($"Page {root}:", StringComparison.Ordinal));
         Assert.Contains(Check([], [root]), problem => problem.StartsWith($"Page {root}:", StringComparison.Ordinal));
-        Assert.Contains(Check([], [pageCount, pageCount]), problem => problem.Contains("twice", StringComparison.Ordinal));
+        Assert.Contains(
+            Check([], [pageCount, pageCount]), problem => problem.Contains("twice", StringComparison.Ordinal));
 
         // A page that nothing accounts for is lost for ever.
         pageCount++;

@@ -22,7 +22,8 @@ public sealed class StoreLongKeyTests
         int seed, long maxDirtyBytes, bool mapsBeyondEnd)
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
-        using Store store = StoreFixture.Open(mapsBeyondEnd ? disk : new MapFaultDisk(disk), maxDirtyBytes: maxDirtyBytes);
+        using Store store = StoreFixture.Open(
+            mapsBeyondEnd ? disk : new MapFaultDisk(disk), maxDirtyBytes: maxDirtyBytes);
         var random = new Random(seed);
         var model = new SortedDictionary<byte[], byte[]>(Order);
         for (int round = 0; round < 8; round++)
@@ -132,7 +133,8 @@ public sealed class StoreLongKeyTests
     [InlineData(false)]
     public void DamagedKeyRun_IsNeverServed_IsReportedAndSalvageKeepsTheRest(bool isSeparator)
     {
-        byte[][] keys = [.. Enumerable.Range(0, 300).Select(static i => (byte[])[.. new byte[Inline], .. StoreFixture.Key(i)])];
+        byte[][] keys = [.. Enumerable.Range(0, 300)
+            .Select(static i => (byte[])[.. new byte[Inline], .. StoreFixture.Key(i)])];
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         OverflowReference run;
         byte[] damagedKey;
@@ -152,7 +154,8 @@ public sealed class StoreLongKeyTests
         using (Store store = StoreFixture.Open(disk, checks: false))
         {
             Assert.Throws<StoreDamagedException>(() => StoreFixture.Get(store, damagedKey));
-            Assert.Contains(store.Check().Problems, problem => problem.StartsWith($"Page {run.FirstPageId}:", StringComparison.Ordinal));
+            Assert.Contains(store.Check().Problems, problem => problem.StartsWith(
+                $"Page {run.FirstPageId}:", StringComparison.Ordinal));
             var scrubber = new Scrubber(store);
             Assert.False(scrubber.Step(long.MaxValue));
             Assert.Equal(run.FirstPageId, Assert.Single(scrubber.Report.Damage).Page.Value);

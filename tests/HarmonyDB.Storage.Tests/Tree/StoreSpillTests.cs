@@ -125,7 +125,8 @@ public sealed class StoreSpillTests
         for (int i = 0; i < count; i++)
         {
             Assert.True(entries[i].Key.AsSpan().SequenceEqual(StoreFixture.Key(i)), $"Key {i}.");
-            Assert.True(entries[i].Value.AsSpan().SequenceEqual(StoreFixture.Bytes(valueBytes, (byte)i)), $"Value {i}.");
+            Assert.True(
+                entries[i].Value.AsSpan().SequenceEqual(StoreFixture.Bytes(valueBytes, (byte)i)), $"Value {i}.");
         }
     }
 }

@@ -271,7 +271,9 @@ public sealed class ClientActorTests : ClientScenario
         for (int commands = 0; commands < 200;)
         {
             ProposeBatch batch = Raft.ExpectMsg<ProposeBatch>();
-            Assert.True(batch.Payload.Length <= settings.Limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes, $"{batch.Payload.Length} bytes");
+            Assert.True(
+                batch.Payload.Length <= settings.Limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes,
+                $"{batch.Payload.Length} bytes");
             commands += Keys(batch.Payload).Count();
             AnswerApplied(client, batch);
         }
@@ -354,7 +356,8 @@ public sealed class ClientActorTests : ClientScenario
     [InlineData("maximum-frame-size = 17MiB", 4 << 20)]
     [InlineData("maximum-frame-size = 1GiB", 4 << 20)]
     public void A1_Forwarded_RoomForResults_IsThatOfAFrameAsFarAsAllNodesHaveIt(string tcp, int bytes) =>
-        Assert.Equal(bytes, RemotingFrames.MaxResponseBytes(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}"), Settings("").Limits));
+        Assert.Equal(bytes, RemotingFrames.MaxResponseBytes(
+            ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}"), Settings("").Limits));
 
     [Fact]
     public void A1_Write_WhatItReplacedCouldNotTravel_IsToldAsApplied()

@@ -136,7 +136,9 @@ public sealed class RaftRoleTests : RaftScenario
         Raft.Tell(new PrepareTransfer(new ProposeTransfer(93, Two)));
 
         Client.FishForMessage(message => message is AnswerBatchEffect { BatchId: 91, Outcome: BatchOutcome.NotTaken });
-        Members.FishForMessage(message => message is AnswerChangeEffect { ChangeId: 92, Outcome: ChangeOutcome.NotTaken });
-        Members.FishForMessage(message => message is AnswerChangeEffect { ChangeId: 93, Outcome: ChangeOutcome.NotTaken });
+        Members.FishForMessage(
+            message => message is AnswerChangeEffect { ChangeId: 92, Outcome: ChangeOutcome.NotTaken });
+        Members.FishForMessage(
+            message => message is AnswerChangeEffect { ChangeId: 93, Outcome: ChangeOutcome.NotTaken });
     }
 }

@@ -111,7 +111,8 @@ public sealed class HarmonyConfigTests : IDisposable
     [InlineData("utf-8", "\r")]
     public void Load_FileWithByteOrderMarkAndOtherLineEnds_IsRead(string encoding, string lineEnd)
     {
-        File.WriteAllText(_folder.File("node.conf"), $"# c{lineEnd}a = é{lineEnd}b = 2", Encoding.GetEncoding(encoding));
+        File.WriteAllText(
+            _folder.File("node.conf"), $"# c{lineEnd}a = é{lineEnd}b = 2", Encoding.GetEncoding(encoding));
 
         Assert.Equal("a=é,b=2", HoconTree.Print(HarmonyConfig.Load(_folder.File("node.conf"))));
     }

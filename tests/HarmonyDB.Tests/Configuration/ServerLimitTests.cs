@@ -18,7 +18,9 @@ public sealed class ServerLimitTests
     public void S2_S6_StreamsOfANodeAndOfAConnection_AreBoundedAndCanBeSet()
     {
         ServerSettings server = TestSettings.Read().Server;
-        Assert.Equal((110_000, 120_000, 200_000), (server.StreamsMaximum, server.StreamsPerConnectionMaximum, server.MaxWatches));
+        Assert.Equal(
+            (110_000, 120_000, 200_000),
+            (server.StreamsMaximum, server.StreamsPerConnectionMaximum, server.MaxWatches));
         Assert.Equal(7, TestSettings.Read("harmony.server.max-streams = 7").Server.StreamsMaximum);
         Assert.Contains("harmony.server.max-streams", TestSettings.Problem("harmony.server.max-streams = 0"), StringComparison.Ordinal);
     }

@@ -14,7 +14,8 @@ namespace HarmonyDB.Tests.Coordination;
 
 /// <summary>Akka.NET's lease on three members and a node without data.</summary>
 [Collection(EndToEndCollection.Name)]
-public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture) : IClassFixture<HarmonyLeaseTests.Fixture>, IDisposable
+public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture)
+    : IClassFixture<HarmonyLeaseTests.Fixture>, IDisposable
 {
     private const string Short = "short-lease";
 
@@ -40,7 +41,8 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture) : IClas
     public async Task Lease_HasOneOwner_AndEachAcquisitionFencesTheOnesBefore()
     {
         (HarmonyLease first, HarmonyLease second) = (LeaseOn("n1"), LeaseOn("c1"));
-        var neighbour = (HarmonyLease)LeaseProvider.Get(_cluster["n1"].System).GetLease(_name, HarmonyLease.ConfigPath, "other");
+        var neighbour = (HarmonyLease)LeaseProvider.Get(_cluster["n1"].System)
+            .GetLease(_name, HarmonyLease.ConfigPath, "other");
 
         Assert.True(await first.Acquire(_lost.SetResult));
         FencingToken token = first.Token!;
@@ -145,7 +147,8 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture) : IClas
     public async Task Acquire_OutcomeStaysUnknown_TimesOut_AndItsKeyIsDeleted()
     {
         var written = new TaskCompletionSource();
-        IHarmonyDb mute = Intercepted.Create(Database, nameof(IHarmonyDb.TxnAsync), args => TxnAsync((TxnRequest)args[0]!));
+        IHarmonyDb mute = Intercepted.Create(
+            Database, nameof(IHarmonyDb.TxnAsync), args => TxnAsync((TxnRequest)args[0]!));
         HarmonyLease lease = LeaseWith(mute, TimeProvider.System, TimeSpan.FromMilliseconds(300));
 
         await Poll.UntilAsync("an attempt has written the key", async () =>
@@ -266,7 +269,8 @@ public sealed class HarmonyLeaseTests(HarmonyLeaseTests.Fixture fixture) : IClas
     {
         private long _skipped;
 
-        public void Skip(TimeSpan time) => Interlocked.Add(ref _skipped, (long)(time.TotalSeconds * TimestampFrequency));
+        public void Skip(TimeSpan time) =>
+            Interlocked.Add(ref _skipped, (long)(time.TotalSeconds * TimestampFrequency));
 
         public override long GetTimestamp() => base.GetTimestamp() + Volatile.Read(ref _skipped);
     }

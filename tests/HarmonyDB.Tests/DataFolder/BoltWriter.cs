@@ -40,7 +40,8 @@ internal sealed class BoltWriter(int pageBytes = 4096)
             using var meta = new BinaryWriter(new MemoryStream(database, page * pageBytes, pageBytes));
             uint[] words =
             [
-                (uint)page, 0, 4, 0, 0xED0CDAED, 2, (uint)pageBytes, 0, (uint)root, 0, 0, 0, uint.MaxValue, uint.MaxValue,
+                (uint)page, 0, 4, 0, 0xED0CDAED, 2, (uint)pageBytes, 0, (uint)root, 0, 0, 0, uint.MaxValue,
+                uint.MaxValue,
                 (uint)(database.Length / pageBytes), 0, (uint)(9 - page), 0,
             ];
             Array.ForEach(words, meta.Write);
@@ -68,7 +69,8 @@ internal sealed class BoltWriter(int pageBytes = 4096)
         });
 
     private static byte[] Node(
-        ushort kind, (byte[] Key, byte[] Value)[] entries, Action<BinaryWriter, int, (byte[] Key, byte[] Value)> element)
+        ushort kind, (byte[] Key, byte[] Value)[] entries,
+        Action<BinaryWriter, int, (byte[] Key, byte[] Value)> element)
     {
         using var bytes = new MemoryStream();
         using var node = new BinaryWriter(bytes);

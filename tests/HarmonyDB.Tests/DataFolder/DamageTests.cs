@@ -47,7 +47,8 @@ public sealed class DamageTests
             Assert.Equal((0ul, 0ul, 0ul), (restore.HardState.Term.Value, restore.LastIndex.Value, restore.Applied.Value));
         }
 
-        Assert.Contains(told, t => t.Contains("is corrupt at byte 4096", StringComparison.Ordinal) && t.Contains(QuarantineDirectory, StringComparison.Ordinal));
+        Assert.Contains(told, t => t.Contains("is corrupt at byte 4096", StringComparison.Ordinal) && t.Contains(
+            QuarantineDirectory, StringComparison.Ordinal));
         string[] kept = [.. disk.ListFiles(QuarantineDirectory).Select(name => $"{QuarantineDirectory}/{name}")];
         Assert.Equal(log, Read(disk, kept.Single(f => f.EndsWith(".log", StringComparison.Ordinal))));
         Assert.Equal(store, Read(disk, $"{QuarantineDirectory}/1-store.hdb"));
@@ -93,7 +94,8 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Member(5, others: Others);
         DamageLog(disk);
-        AssertRefusedUnchanged(disk, Alone, "127.0.0.1:4063, 127.0.0.1:4073 may have the data", "harmony.cluster.members");
+        AssertRefusedUnchanged(
+            disk, Alone, "127.0.0.1:4063, 127.0.0.1:4073 may have the data", "harmony.cluster.members");
 
         using (SimulatedDisk unreadable = disk.CrashedCopy(CrashKind.PowerLost, 0))
         {
@@ -182,13 +184,15 @@ public sealed class DamageTests
         string segment = Segments(disk)[0];
         byte[] log = Read(disk, segment);
         Write(disk, segment, IdentityBytes.WithFormat(log, 9, (0, 4092, 0)));
-        AssertRefusedUnchanged(disk, Settings, "The log has format version 9", "Start the release of HarmonyDB that wrote it");
+        AssertRefusedUnchanged(
+            disk, Settings, "The log has format version 9", "Start the release of HarmonyDB that wrote it");
         Write(disk, segment, log);
 
         byte[] store = Read(disk, StorePath);
         (int, int, int)[] metas = [.. new[] { 0, 4096 }.Select(at => (at, 124, 128 + (12 * BitConverter.ToInt32(store, at + 88))))];
         Write(disk, StorePath, IdentityBytes.WithFormat(store, 9, metas));
-        AssertRefusedUnchanged(disk, Settings, "The store has format version 9", "Start the release of HarmonyDB that wrote it");
+        AssertRefusedUnchanged(
+            disk, Settings, "The store has format version 9", "Start the release of HarmonyDB that wrote it");
     }
 
     [Fact]
@@ -210,7 +214,12 @@ public sealed class DamageTests
     {
         using SimulatedDisk disk = Shortened();
         DamageStore(disk);
-        AssertRefusedUnchanged(disk, Alone, "neither meta page is valid", "it cannot rebuild the store", "harmony.cluster.members names no other member");
+        AssertRefusedUnchanged(
+            disk,
+            Alone,
+            "neither meta page is valid",
+            "it cannot rebuild the store",
+            "harmony.cluster.members names no other member");
 
         Lose(disk, StorePath);
         AssertRefusedUnchanged(disk, Alone, "store.hdb' is missing", "harmony.cluster.members names no other member");

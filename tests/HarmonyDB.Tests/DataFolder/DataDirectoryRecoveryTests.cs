@@ -12,7 +12,9 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>The last of three members has ten puts in its log that it has neither applied nor recorded as committed.</summary>
+/// <summary>
+/// The last of three members has ten puts in its log that it has neither applied nor recorded as committed.
+/// </summary>
 public sealed class DataDirectoryRecoveryTests
 {
     private const int Puts = 10;
@@ -24,7 +26,9 @@ public sealed class DataDirectoryRecoveryTests
 
         RecoveredMember member = Recover(disk);
 
-        Assert.Equal((ClusterId, 2ul, 1ul + Puts, 1ul), (member.Before.ClusterId, member.Before.LastTerm, member.Before.LastIndex, member.Before.CommitIndex));
+        Assert.Equal(
+            (ClusterId, 2ul, 1ul + Puts, 1ul),
+            (member.Before.ClusterId, member.Before.LastTerm, member.Before.LastIndex, member.Before.CommitIndex));
         Assert.Equal(("n1", "127.0.0.1:4053", Puts), (member.Name, member.RaftAddress, member.Content.Keys));
         Assert.Equal(member.ClusterId, AssertRecovered(disk).ClusterId);
     }

@@ -134,7 +134,8 @@ public sealed class IncomingSnapshotTests
         using SimulatedDisk disk = Member(OldIndex);
         using var stopping = new CancellationTokenSource();
         using var stream = new EndingStream(Stream.Value, stopping);
-        Assert.Throws<OperationCanceledException>(() => StoreSnapshot.Restore(stream, Path, disk, BirthId(9), pages: null, stopping.Token));
+        Assert.Throws<OperationCanceledException>(
+            () => StoreSnapshot.Restore(stream, Path, disk, BirthId(9), pages: null, stopping.Token));
         Assert.Equal(stream.Length, stream.Position);
         Assert.False(disk.FileExists(Path));
     }

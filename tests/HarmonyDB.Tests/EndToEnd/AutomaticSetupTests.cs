@@ -34,7 +34,8 @@ public sealed class AutomaticSetupTests : IAsyncLifetime, IDisposable
 
         Assert.Null(await main.GetAsync(Bytes("k")));
         Assert.Same(orders, HarmonyDb.Connect(system, "orders"));
-        Assert.Equal((5, 128), (main.Settings.Limits.TxnOperationsMaximum, orders.Settings.Limits.TxnOperationsMaximum));
+        Assert.Equal(
+            (5, 128), (main.Settings.Limits.TxnOperationsMaximum, orders.Settings.Limits.TxnOperationsMaximum));
         await system.ActorSelection("/user/harmony/raft").ResolveOne(TimeSpan.FromSeconds(30));
         await system.ActorSelection("/user/harmony-orders/raft").ResolveOne(TimeSpan.FromSeconds(30));
         Assert.Contains((2, "database=orders"), Observe("harmonydb.revision"));
@@ -124,7 +125,8 @@ public sealed class AutomaticSetupTests : IAsyncLifetime, IDisposable
     private ActorSystem Create(string settings)
     {
         _systems.Add(ActorSystem.Create(
-            "shop", HarmonyConfig.ForRemoting(HarmonyConfig.Parse($"akka.loglevel = OFF, akka.stdout-loglevel = OFF\n{settings}"))));
+            "shop", HarmonyConfig.ForRemoting(HarmonyConfig.Parse("akka.loglevel = OFF, akka.stdout-loglevel = "
+            + $"OFF\n{settings}"))));
         return _systems[^1];
     }
 }

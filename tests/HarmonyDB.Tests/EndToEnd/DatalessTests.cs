@@ -17,7 +17,8 @@ public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<D
     {
         PutResult put = await _db.PutAsync(Bytes("k/1"), Bytes("one"));
         var isNew = TxnCompare.Version(Bytes("k/2"), TxnCompareResult.Equal, 0);
-        TxnResult written = await _db.TxnAsync(new() { Compares = [isNew], Success = [new PutRequest(Bytes("k/2"), Bytes("two"))] });
+        TxnResult written = await _db.TxnAsync(
+            new() { Compares = [isNew], Success = [new PutRequest(Bytes("k/2"), Bytes("two"))] });
         TxnResult read = await _db.TxnAsync(new() { Compares = [isNew], Failure = [new RangeRequest(Bytes("k/2"))] });
 
         Assert.Equal((true, false), (written.Succeeded, read.Succeeded));
@@ -33,7 +34,8 @@ public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<D
         long revision = (await _db.PutAsync(Bytes("f"), Bytes("1"))).Header.Revision;
         await _db.CompactAsync(new(revision));
 
-        var compacted = await Assert.ThrowsAsync<CompactedRevisionException>(() => _db.RangeAsync(new(Bytes("f")) { Revision = 1 }));
+        var compacted = await Assert.ThrowsAsync<CompactedRevisionException>(
+            () => _db.RangeAsync(new(Bytes("f")) { Revision = 1 }));
         var invalid = await Assert.ThrowsAsync<InvalidRequestException>(() => _db.RangeAsync(new(default)));
         var lease = await Assert.ThrowsAsync<LeaseException>(() => _db.KeepAliveAsync(404));
         var member = await Assert.ThrowsAsync<MembershipException>(() => _db.RemoveMemberAsync(404));
@@ -84,7 +86,8 @@ public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<D
         IEventStreams streams = _db.Streams("restarts");
         await using IAsyncEnumerator<KeyValue> scan = _db
             .ScanAsync(new(Bytes("s/"), Bytes("s0")) { PageKeysMaximum = 1 }, deadline.Token).GetAsyncEnumerator();
-        await using IAsyncEnumerator<WatchResponse> watch = _db.WatchAsync(new(Bytes("s/299")), deadline.Token).GetAsyncEnumerator();
+        await using IAsyncEnumerator<WatchResponse> watch =
+            _db.WatchAsync(new(Bytes("s/299")), deadline.Token).GetAsyncEnumerator();
         await using IAsyncEnumerator<IReadOnlyList<StoredEvent>> query =
             streams.ReadAsync(new() { Tag = "t", Follow = true }, deadline.Token).GetAsyncEnumerator();
         Assert.True(await scan.MoveNextAsync() && await watch.MoveNextAsync() && watch.Current.IsCreated);
@@ -96,7 +99,8 @@ public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<D
             await streams.AppendAsync(new("a", [new StreamEvent(round, default) { Tags = ["t"] }]));
 
             Assert.True(await watch.MoveNextAsync() && await query.MoveNextAsync());
-            Assert.Equal((round + 1L, round), (watch.Current.Events.Single().KeyValue.Version, query.Current.Single().Position));
+            Assert.Equal(
+                (round + 1L, round), (watch.Current.Events.Single().KeyValue.Version, query.Current.Single().Position));
             await nodes.Cluster.StartAsync($"n{round}");
             await nodes.Cluster.LeaderAsync();
         }

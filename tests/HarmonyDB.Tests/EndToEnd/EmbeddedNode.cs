@@ -21,7 +21,8 @@ internal sealed record EmbeddedNode(TestNode Node)
     public static async Task<EmbeddedNode> StartAsync(Config config)
     {
         var settings = HarmonySettings.From(config);
-        return new(await TestNode.StartAsync(settings.Name, settings.ActorSystemName, settings.Self.RaftAddress, config, new()));
+        return new(await TestNode.StartAsync(
+            settings.Name, settings.ActorSystemName, settings.Self.RaftAddress, config, new()));
     }
 
     /// <summary>Ends the ActorSystem, as its application would; the node goes with it.</summary>

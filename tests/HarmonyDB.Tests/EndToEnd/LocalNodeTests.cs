@@ -53,7 +53,8 @@ public sealed class LocalNodeTests : IAsyncLifetime
     public async Task Stop_WhatPartsAreBusyWithForLong_IsGivenUpBeforeTheyStop()
     {
         bool? hasStopped = null;
-        using CancellationTokenRegistration _ = _node.Incarnation.Stopping.Register(() => hasStopped = _node.Completion.IsCompleted);
+        using CancellationTokenRegistration _ =
+            _node.Incarnation.Stopping.Register(() => hasStopped = _node.Completion.IsCompleted);
         NodeStopReason reason = await _node.StopAsync(Patience);
         Assert.Equal((false, false), (hasStopped, reason.Failed));
     }
@@ -178,9 +179,11 @@ public sealed class LocalNodeTests : IAsyncLifetime
         var options = new RequestOptions(Patience, UsesSession: false);
         foreach (byte[] key in (byte[][])["a"u8.ToArray(), "b"u8.ToArray()])
         {
-            await _node.Gateway.WriteAsync(new Command { Put = new PutRequest(key, default).ToCommand() }, options, default);
+            await _node.Gateway.WriteAsync(
+                new Command { Put = new PutRequest(key, default).ToCommand() }, options, default);
         }
 
-        await new NodeReads(_node, Patience).ReadRangeAsync("a"u8.ToArray(), RangeEnd.ToLastKey, read, static (_, read) => read(), ReadConsistency.Serializable, default);
+        await new NodeReads(_node, Patience).ReadRangeAsync(
+            "a"u8.ToArray(), RangeEnd.ToLastKey, read, static (_, read) => read(), ReadConsistency.Serializable, default);
     }
 }

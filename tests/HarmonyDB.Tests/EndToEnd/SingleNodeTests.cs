@@ -136,7 +136,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
         NodeIncarnation before = node.Incarnation;
         await Poll.UntilAsync("the node leads", () => node.View.IsLeader);
         ReportAsWrong(system);
-        await Poll.UntilAsync("the node has begun anew", () => node.Incarnation != before && node.Incarnation.IsServing);
+        await Poll.UntilAsync(
+            "the node has begun anew", () => node.Incarnation != before && node.Incarnation.IsServing);
 
         // A long read of the old store may come upon it only now.
         Assert.IsType<RequestTimeoutException>(node.StoppedBy(before, new StoreDamagedException("store.hdb", new PageId(7), "It is a test.")));
@@ -298,7 +299,10 @@ public sealed class SingleNodeTests : IAsyncLifetime
             harmony.limits.max-request-bytes = 1537KiB
             harmony.cluster.members = [{ name = n1, raft-address = "127.0.0.1:1" }, { name = n2, raft-address = "127.0.0.1:2" }]
             """)));
-        Assert.Contains("akka.remote.dot-netty.tcp.maximum-frame-size is 1638400 bytes", exception.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "akka.remote.dot-netty.tcp.maximum-frame-size is 1638400 bytes",
+            exception.Message,
+            StringComparison.Ordinal);
         Assert.Contains("at least 1639424", exception.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(Data));
     }

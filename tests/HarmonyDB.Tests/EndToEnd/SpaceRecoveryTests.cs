@@ -104,7 +104,8 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
 
         IHarmonyDb database = (await _cluster.LeaderAsync()).Database;
         await FillAsync(() => "status");
-        await Poll.UntilAsync("every member raised its alarm", async () => (await database.AlarmsAsync()).Alarms.Count == 3);
+        await Poll.UntilAsync(
+            "every member raised its alarm", async () => (await database.AlarmsAsync()).Alarms.Count == 3);
 
         await ReclaimAsync();
         await Assert.ThrowsAsync<DiskSpaceException>(() => database.PutAsync(Bytes("a"), Bytes("1")));

@@ -44,7 +44,8 @@ public sealed class TestKitTests() : TestKit(TestSettings.ForActors)
         await cluster.ConvergeAsync();
         Assert.Equal("during", Text((await old.Database.GetAsync(Key, ReadConsistency.Serializable))!.Value));
         await AwaitAssertAsync(
-            async () => Assert.Equal("back", await echo.Ask("back", TimeSpan.FromSeconds(1))), TimeSpan.FromSeconds(50));
+            async () => Assert.Equal("back", await echo.Ask("back", TimeSpan.FromSeconds(1))),
+            TimeSpan.FromSeconds(50));
     }
 
     [Fact]
@@ -78,7 +79,8 @@ public sealed class TestKitTests() : TestKit(TestSettings.ForActors)
     public async Task Misuse_Throws_AndDisposingDeletesTheData()
     {
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => TestCluster.StartAsync(new() { Members = 0 }));
-        await Assert.ThrowsAsync<ConfigurationProblemException>(() => TestCluster.StartAsync(new() { Hocon = "harmony.typo = 1" }));
+        await Assert.ThrowsAsync<ConfigurationProblemException>(
+            () => TestCluster.StartAsync(new() { Hocon = "harmony.typo = 1" }));
         TestCluster cluster = await TestCluster.StartAsync(new() { Members = 1 });
         await using (cluster)
         {

@@ -11,7 +11,8 @@ public sealed class SpaceMonitorTests
     [InlineData(0, 900, 5000, 1000, false)]
     [InlineData(1000, 900, 5000, 1000, true)]
     [InlineData(1000, 500, 5000, 1000, false)]
-    public void ShouldWarn_OnlyWhenRoomIsShortAndHistoryDominates(long quota, long used, long free, long changes, bool warns)
+    public void ShouldWarn_OnlyWhenRoomIsShortAndHistoryDominates(
+        long quota, long used, long free, long changes, bool warns)
     {
         var space = new StoreSpace(FileBytes: 900, used, free);
         Assert.Equal(warns, new SpaceMonitor(quota).ShouldWarn(TimeSpan.Zero, space, keys: 10, changes));

@@ -230,7 +230,8 @@ public sealed class AuthTests : IDisposable
 
     private AuthRefusal? Manage(
         AuthAction action, string user = "", string role = "", KeyPermission? permission = null) =>
-        Run(new Command { Auth = new AuthCommand { Action = action, User = user, Role = role, Permission = permission } });
+        Run(
+            new Command { Auth = new AuthCommand { Action = action, User = user, Role = role, Permission = permission } });
 
     private AuthRefusal? Grant(string role, Kind kind, string key, string end) => Manage(
         AuthAction.RoleGrantPermission, "", role,

@@ -53,7 +53,8 @@ internal sealed class KeyspaceFixture : IDisposable
         var self = new NodeIdentity("n1", "127.0.0.1:4053", [], Guid.AllBitsSet, 0, 0);
         using var batch = StateMachine.BeginApply();
         batch.ApplyConfiguration(
-            StateMachine.AppliedIndex + 1, ClusterConfiguration.Initial(1, [self]).WithVersion(ClusterVersion.Newest).ToPayload());
+            StateMachine.AppliedIndex + 1,
+            ClusterConfiguration.Initial(1, [self]).WithVersion(ClusterVersion.Newest).ToPayload());
         batch.Commit();
     }
 

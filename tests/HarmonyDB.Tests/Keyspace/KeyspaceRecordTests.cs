@@ -127,6 +127,7 @@ public sealed class KeyspaceRecordTests
     {
         Assert.True(KeyspaceLayout.KeyBytesMax + KeyspaceLayout.LeaseIdBytes <= StoreLimits.MaxKeyBytes);
         Assert.True(
-            ClusterVersion.MaxV1KeyBytes + KeyspaceLayout.LeaseIdBytes <= StoreLimits.MaxInlineKeyBytes(StoreLimits.PageBytesMinimum));
+            ClusterVersion.MaxV1KeyBytes
+                + KeyspaceLayout.LeaseIdBytes <= StoreLimits.MaxInlineKeyBytes(StoreLimits.PageBytesMinimum));
     }
 }

@@ -33,7 +33,8 @@ public sealed class LongKeyTests : IDisposable
 
         Assert.Equal(version, ClusterVersion.RequiredBy(new Command { Put = put }));
         Assert.Equal(version, ClusterVersion.RequiredBy(new Command { Txn = outer }));
-        Assert.Equal(ClusterVersion.V1, ClusterVersion.RequiredBy(new Command { DeleteRange = new() { Key = put.Key } }));
+        Assert.Equal(
+            ClusterVersion.V1, ClusterVersion.RequiredBy(new Command { DeleteRange = new() { Key = put.Key } }));
     }
 
     [Fact]
@@ -52,10 +53,12 @@ public sealed class LongKeyTests : IDisposable
         _keyspace.Reopen();
         Assert.Equal(Keys, KeysOf(_keyspace.Everything()));
 
-        Assert.Equal(Keys.Length, _keyspace.Apply(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = 7 } }).Deleted);
+        Assert.Equal(
+            Keys.Length, _keyspace.Apply(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = 7 } }).Deleted);
 
         Assert.Equal(Keys, EventKeys(revision + 1));
-        Assert.Equal(Keys, KeysOf(_keyspace.Range(new RangeRequest("k"u8.ToArray(), "l"u8.ToArray()) { Revision = revision })));
+        Assert.Equal(
+            Keys, KeysOf(_keyspace.Range(new RangeRequest("k"u8.ToArray(), "l"u8.ToArray()) { Revision = revision })));
         _keyspace.Compact(_keyspace.Put("other", "v").Revision);
         Assert.Empty(_keyspace.Store.Check().Problems);
         Assert.InRange(_keyspace.Store.Statistics.UsedPageCount, 1, 5);

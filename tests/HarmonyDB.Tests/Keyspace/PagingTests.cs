@@ -6,7 +6,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Keyspace;
 
-/// <summary>Ranges that are read a page at a time: by a client with a limit, or by the server from a snapshot.</summary>
+/// <summary>
+/// Ranges that are read a page at a time: by a client with a limit, or by the server from a snapshot.
+/// </summary>
 public sealed class PagingTests : IDisposable
 {
     private readonly KeyspaceFixture _keyspace = new();
@@ -39,7 +41,8 @@ public sealed class PagingTests : IDisposable
             using var share = new AnswerBudget(1 << 20).Begin();
             share.DeferredRanges = [];
             var head = KeyspaceReader.Range(read, request with { Share = share }, default);
-            HistoryAssert.Same(seed, model.Range(request), head with { KeyValues = [.. share.DeferredRanges.Single()] });
+            HistoryAssert.Same(
+                seed, model.Range(request), head with { KeyValues = [.. share.DeferredRanges.Single()] });
 
             for (var pages = 0; pages < 20; pages++, continued++)
             {
@@ -75,7 +78,8 @@ public sealed class PagingTests : IDisposable
         var request = Everything with { Limit = 10, Revision = revision, SortOrder = order };
         using (var before = _keyspace.Store.BeginRead())
         {
-            request = Next(request, KeyspaceReader.Range(before, request, default, counter), order == RangeSortOrder.Descend);
+            request = Next(
+                request, KeyspaceReader.Range(before, request, default, counter), order == RangeSortOrder.Descend);
         }
 
         // Behind the keyspace's back: reading the damaged key would throw, and counting would miss the other one.
@@ -104,7 +108,8 @@ public sealed class PagingTests : IDisposable
             write.OpenTree(KeyspaceLayout.DeletedTree),
             _keyspace.StateMachine.State);
         using var share = new AnswerBudget(1 << 20).Begin();
-        RangeReader.Range(view, Everything with { Limit = 3, SortOrder = RangeSortOrder.Descend, Share = share }, default);
+        RangeReader.Range(
+            view, Everything with { Limit = 3, SortOrder = RangeSortOrder.Descend, Share = share }, default);
 
         // Each key of 5 bytes counts once for the sort and once for the result, with 320 bytes of overhead.
         Assert.Equal(3 * 2 * (5 + 320), share.Bytes);
@@ -119,6 +124,7 @@ public sealed class PagingTests : IDisposable
     private long PutKeys(int count)
     {
         var puts = Enumerable.Range(0, count).Select(i => new PutCommand { Key = ByteString.CopyFromUtf8($"k{i:d4}") });
-        return _keyspace.Apply([new CommandBatch { Commands = { puts.Select(put => new Command { Put = put }) } }])[^1].Revision;
+        return _keyspace.Apply([new CommandBatch { Commands = { puts.Select(put => new Command { Put = put }) } }])[^1]
+            .Revision;
     }
 }

@@ -43,8 +43,10 @@ public sealed class PutFastPathTests : IDisposable
     public void Entry_WithAnythingElse_IsNotTaken(string what)
     {
         Command other = OtherCommands[what];
-        Assert.True(PutFastPath.Count(new CommandBatch { Commands = { other, Put(_ => { }) } }.ToByteArray()) == 0, what);
-        Assert.True(PutFastPath.Count(new CommandBatch { Commands = { Put(_ => { }), other } }.ToByteArray()) == 0, what);
+        Assert.True(
+            PutFastPath.Count(new CommandBatch { Commands = { other, Put(_ => { }) } }.ToByteArray()) == 0, what);
+        Assert.True(
+            PutFastPath.Count(new CommandBatch { Commands = { Put(_ => { }), other } }.ToByteArray()) == 0, what);
     }
 
     [Fact]
@@ -52,7 +54,8 @@ public sealed class PutFastPathTests : IDisposable
     {
         byte[] entry = new CommandBatch { Commands = { Put(p => p.Value = ByteString.CopyFrom(new byte[200])) } }.ToByteArray();
         Assert.Equal(1, PutFastPath.Count(entry));
-        Assert.All(Enumerable.Range(0, entry.Length), length => Assert.Equal(0, PutFastPath.Count(entry.AsSpan(0, length))));
+        Assert.All(
+            Enumerable.Range(0, entry.Length), length => Assert.Equal(0, PutFastPath.Count(entry.AsSpan(0, length))));
         Assert.Equal(0, PutFastPath.Count([.. entry, 0x78, 1]));
     }
 
@@ -90,7 +93,8 @@ public sealed class PutFastPathTests : IDisposable
 
         Assert.True(PutFastPath.TryTake(ref rest, out PlainPut put));
         Assert.Equal(new SessionSequence(id, sequence, answeredThrough), put.Session);
-        Assert.All(Enumerable.Range(0, entry.Length), length => Assert.Equal(0, PutFastPath.Count(entry.AsSpan(0, length))));
+        Assert.All(
+            Enumerable.Range(0, entry.Length), length => Assert.Equal(0, PutFastPath.Count(entry.AsSpan(0, length))));
     }
 
     [Theory]

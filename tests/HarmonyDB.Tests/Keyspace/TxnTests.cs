@@ -115,7 +115,10 @@ public sealed class TxnTests : IDisposable
     [Fact]
     public void Put_KeepingTheValueOfAMissingKeyWithAMissingLease_NamesTheLeaseFromClusterVersion2()
     {
-        var put = new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8("a"), IgnoreValue = true, Lease = 7 } };
+        var put = new Command
+        {
+            Put = new PutCommand { Key = ByteString.CopyFromUtf8("a"), IgnoreValue = true, Lease = 7 },
+        };
         Assert.Equal(CommandRefusal.KeyNotFound, _keyspace.Apply(put).Refusal);
         _keyspace.RaiseClusterVersion();
         Assert.Equal(CommandRefusal.LeaseNotFound, _keyspace.Apply(put).Refusal);

@@ -102,7 +102,9 @@ internal static class MessageSamples
             $"{frame.ClusterId:x} {append with { Entries = [] }} {string.Join(' ', append.Entries.Select(Text))}",
         PeerFrame frame => $"{frame.ClusterId:x} {frame.Message}",
         Hello greeting => $"greeting {Text(greeting.Sender)} listed {string.Join(',', greeting.Listed)}",
-        HelloResponse answer => $"answer {Text(answer.Sender)} {answer.Configuration?.ToMessage()} at {answer.ConfigurationIndex} refusal '{answer.Refusal}' of {answer.GreetedBirthId} {answer.GreetedMemberId} {answer.Settings} leader {answer.LeaderAddress}",
+        HelloResponse answer => $"answer {Text(answer.Sender)} {answer.Configuration?.ToMessage()} at "
+            + $"{answer.ConfigurationIndex} refusal '{answer.Refusal}' of {answer.GreetedBirthId} "
+            + $"{answer.GreetedMemberId} {answer.Settings} leader {answer.LeaderAddress}",
         SnapshotChunk chunk => $"chunk {chunk with { Data = default, Snapshot = chunk.Snapshot with { Configuration = HarmonyDB.Raft.Configuration.Empty } }} "
             + $"{chunk.Snapshot.Configuration} {Hex(chunk.Snapshot.Configuration.Payload)} {Hex(chunk.Data)}",
         SnapshotAnswer answer => $"{answer}",

@@ -62,7 +62,8 @@ public sealed class PeerSerializerTests : TestKit
     {
         Assert.Equal(4053, _serializer.Identifier);
         Assert.Equal(
-            ["raft1", "greet1", "greet-answer1", "snapshot1", "snapshot-answer1", "lease1", "calls1", "responses1", "lease-answer1", "change1", "change-answer1", "forward1", "forward-answer1"],
+            ["raft1", "greet1", "greet-answer1", "snapshot1", "snapshot-answer1", "lease1", "calls1",
+                "responses1", "lease-answer1", "change1", "change-answer1", "forward1", "forward-answer1"],
             All.DistinctBy(m => m.GetType()).Select(_serializer.Manifest));
     }
 
@@ -117,8 +118,10 @@ public sealed class PeerSerializerTests : TestKit
     public void FromBinary_BirthIdOfAnotherLength_IsRefused(int length)
     {
         ByteString birthId = ByteString.CopyFrom(new byte[length]);
-        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(new HelloMessage { BirthId = birthId }.ToByteArray(), "greet1"));
-        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(new HelloResponseMessage { BirthId = birthId }.ToByteArray(), "greet-answer1"));
+        Assert.Throws<MalformedMessageException>(
+            () => _serializer.FromBinary(new HelloMessage { BirthId = birthId }.ToByteArray(), "greet1"));
+        Assert.Throws<MalformedMessageException>(() =>
+            _serializer.FromBinary(new HelloResponseMessage { BirthId = birthId }.ToByteArray(), "greet-answer1"));
     }
 
     [Fact]

@@ -102,7 +102,8 @@ public sealed class HarmonySupervisorTests : TestKit
     public void A17_PartsAreToStopForAFailure_WhatTheyAreBusyWithIsGivenUpFirst(bool beginsAnew)
     {
         IActorRef test = TestActor;
-        IActorRef node = Start(made => made with { Stopping = () => test.Tell("stopping"), RebuildBlocker = _ => beginsAnew ? null : "" });
+        IActorRef node = Start(
+            made => made with { Stopping = () => test.Tell("stopping"), RebuildBlocker = _ => beginsAnew ? null : "" });
         node.Tell(new PartFailed("The state is wrong", new InvalidDataException("It is.")));
         ExpectMsg("stopping");
         ExpectMsg("stopped");
@@ -134,7 +135,8 @@ public sealed class HarmonySupervisorTests : TestKit
     public void R52_AskedToStopAfterItBeganAnew_TheReasonIsThat()
     {
         NodeParts? parts = null;
-        IActorRef node = Start(made => parts = made with { RebuildBlocker = _ => null, Rebuild = _ => Task.FromResult(parts!) });
+        IActorRef node = Start(
+            made => parts = made with { RebuildBlocker = _ => null, Rebuild = _ => Task.FromResult(parts!) });
         node.Tell(new PartFailed("The state is wrong", new InvalidDataException("It is.")));
         ExpectMsg("stopped");
         ExpectMsg("started");

@@ -46,10 +46,12 @@ public sealed class NodeIncarnationTests : TestKit
             _ = _incarnation.ActorsAsync(Patience, default).AsTask();
         }
 
-        await Assert.ThrowsAsync<TooManyRequestsException>(() => _incarnation.ActorsAsync(TimeSpan.Zero, default).AsTask());
+        await Assert.ThrowsAsync<TooManyRequestsException>(
+            () => _incarnation.ActorsAsync(TimeSpan.Zero, default).AsTask());
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.WaitAsync(Patience));
-        await Assert.ThrowsAsync<RequestTimeoutException>(() => _incarnation.ActorsAsync(TimeSpan.Zero, default).AsTask());
+        await Assert.ThrowsAsync<RequestTimeoutException>(
+            () => _incarnation.ActorsAsync(TimeSpan.Zero, default).AsTask());
     }
 
     [Fact]

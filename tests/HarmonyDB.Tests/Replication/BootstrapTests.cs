@@ -78,7 +78,10 @@ public sealed class BootstrapTests
         Assert.Empty(Reminders(cluster["n1"]));
         cluster.Run(TimeSpan.FromSeconds(70));
         Assert.Equal(2, Reminders(cluster["n1"]).Length);
-        Assert.All(Reminders(cluster["n1"]), text => Assert.Contains("no response from n3@n3:4053. All members in harmony.cluster.members must be running", text, StringComparison.Ordinal));
+        Assert.All(Reminders(cluster["n1"]), text => Assert.Contains(
+            "no response from n3@n3:4053. All members in harmony.cluster.members must be running",
+            text,
+            StringComparison.Ordinal));
 
         cluster.Down.Clear();
         cluster.Run(TimeSpan.FromMinutes(2));
@@ -94,7 +97,10 @@ public sealed class BootstrapTests
         cluster.Down.UnionWith(["n1", "n2", "n3"]);
         cluster.Join("n4");
         cluster.Run(TimeSpan.FromSeconds(12));
-        Assert.Contains("no response from any member that it knows: n1@n1:4053, n2@n2:4053, n3@n3:4053", Assert.Single(Reminders(cluster["n4"])), StringComparison.Ordinal);
+        Assert.Contains(
+            "no response from any member that it knows: n1@n1:4053, n2@n2:4053, n3@n3:4053",
+            Assert.Single(Reminders(cluster["n4"])),
+            StringComparison.Ordinal);
 
         cluster.Down.Clear();
         cluster.Down.Add("n3");
@@ -111,7 +117,10 @@ public sealed class BootstrapTests
         cluster.Loses = (from, to, _) => (from == "n4" && to == leader) || (from == leader && to == "n4");
         cluster.Join("n4");
         cluster.Run(TimeSpan.FromSeconds(12));
-        Assert.Contains($"the leader at {leader}:4053 has not admitted it", Assert.Single(Reminders(cluster["n4"])), StringComparison.Ordinal);
+        Assert.Contains(
+            $"the leader at {leader}:4053 has not admitted it",
+            Assert.Single(Reminders(cluster["n4"])),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -120,7 +129,8 @@ public sealed class BootstrapTests
         NodeIdentity self = Node("n1", Guid.NewGuid(), 0, 0);
         var birth = new Bootstrap(
             [self, Node("n2", default, 0, 0), Node("n3", default, 0, 0)], AWhile, new SeededRandomSource(1), ElectionSettings.From(TestSettings.Raft(new MemberId(1))), joins: false, isPatient: true);
-        void Refuse(NodeIdentity peer, string refusal) => birth.Take(new HelloResponse(peer, null, refusal) { GreetedBirthId = self.BirthId }, self, null);
+        void Refuse(NodeIdentity peer, string refusal) =>
+            birth.Take(new HelloResponse(peer, null, refusal) { GreetedBirthId = self.BirthId }, self, null);
 
         Refuse(Node("n2", Guid.NewGuid(), 0, 0), "it founds none");
         Assert.Null(birth.Remind(self, TimeSpan.Zero));
@@ -139,7 +149,10 @@ public sealed class BootstrapTests
         cluster.Down.Add(gone);
         cluster.Damage(damaged, 999);
         cluster.Run(TimeSpan.FromSeconds(12));
-        Assert.Contains($"is waiting to rejoin its cluster, and has no response from {gone}@{gone}:4053", Assert.Single(Reminders(cluster[damaged])), StringComparison.Ordinal);
+        Assert.Contains(
+            $"is waiting to rejoin its cluster, and has no response from {gone}@{gone}:4053",
+            Assert.Single(Reminders(cluster[damaged])),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -184,7 +197,9 @@ public sealed class BootstrapTests
     }
 
     private static string[] Reminders(ReplicaCluster.Node node) =>
-        [.. node.Told.OfType<NoticeEffect>().Where(n => n.IsWarning && n.Text.StartsWith("This node is waiting", StringComparison.Ordinal)).Select(n => n.Text)];
+        [.. node.Told.OfType<NoticeEffect>()
+            .Where(n => n.IsWarning && n.Text.StartsWith("This node is waiting", StringComparison.Ordinal))
+            .Select(n => n.Text)];
 
     [Fact]
     public void Settings_PeerHasOthers_IsToldOnceForEachDifference()
@@ -192,7 +207,8 @@ public sealed class BootstrapTests
         var own = new ElectionSettings(TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(500), CheckQuorum: true, LeaseReads: false);
         NodeIdentity[] members = [.. new[] { "n1", "n2" }.Select(n => new NodeIdentity(n, ReplicaCluster.Address(n), [], default, 0, 0))];
         var birth = new Bootstrap(members, AWhile, new SeededRandomSource(1), own, joins: false);
-        string? Take(ElectionSettings? settings) => birth.Take(new HelloResponse(members[1], null, "") { Settings = settings }, members[0], null).Warning;
+        string? Take(ElectionSettings? settings) =>
+            birth.Take(new HelloResponse(members[1], null, "") { Settings = settings }, members[0], null).Warning;
 
         Assert.Null(Take(own));
         Assert.Null(Take(null));
@@ -230,7 +246,9 @@ public sealed class BootstrapTests
         Assert.NotNull(NewBirth(joins: false).Take(Answer(configuration, member), member, null).Stop);
 
         static HelloResponse Answer(ClusterConfiguration configuration, NodeIdentity greeter) => (HelloResponse)NewBirth(joins: false)
-            .Answer(new Hello(greeter, []), Node("n1", configuration.Members[0].BirthId, 0xC1, 1), configuration, new LogIndex(9), leads: true).Message;
+            .Answer(
+                new Hello(greeter, []), Node("n1", configuration.Members[0].BirthId, 0xC1, 1), configuration,
+                new LogIndex(9), leads: true).Message;
     }
 
     [Fact]
@@ -238,7 +256,8 @@ public sealed class BootstrapTests
     {
         NodeIdentity first = Node("n1", Guid.NewGuid(), 0, 0);
         NodeIdentity second = Node("n2", Guid.NewGuid(), 0, 0);
-        var answer = (HelloResponse)NewBirth(joins: true).Answer(new Hello(second, ["another list"]), first, null, default, leads: false).Message;
+        var answer = (HelloResponse)NewBirth(joins: true)
+            .Answer(new Hello(second, ["another list"]), first, null, default, leads: false).Message;
         Assert.Contains("does not bootstrap one", answer.Refusal, StringComparison.Ordinal);
 
         Assert.Null(NewBirth(joins: true).Take(answer, second, null).Stop);

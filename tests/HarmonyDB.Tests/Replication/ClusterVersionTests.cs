@@ -20,7 +20,8 @@ public sealed class ClusterVersionTests
     {
         ReplicaCluster cluster = Start(old);
 
-        Assert.All(Names, name => Assert.Equal(expected, ClusterConfiguration.VersionOf(cluster[name].Log[0].Payload.Span)));
+        Assert.All(
+            Names, name => Assert.Equal(expected, ClusterConfiguration.VersionOf(cluster[name].Log[0].Payload.Span)));
         AssertVersion(expected, cluster);
     }
 
@@ -36,7 +37,8 @@ public sealed class ClusterVersionTests
         Upgrade(cluster, "n3");
 
         AssertVersion(2, cluster);
-        Assert.Single(cluster["n1"].Told.OfType<NoticeEffect>(), n => n.Text.Contains("version is now 2", StringComparison.Ordinal));
+        Assert.Single(cluster["n1"].Told.OfType<NoticeEffect>(), n => n.Text.Contains(
+            "version is now 2", StringComparison.Ordinal));
     }
 
     [Fact]

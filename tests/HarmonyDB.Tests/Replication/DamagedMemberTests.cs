@@ -29,7 +29,8 @@ public sealed class DamagedMemberTests
         Assert.False(configuration.Find(new MemberId(4))!.IsLearner);
         Assert.Equal(3, configuration.Members.Count);
         Assert.Equal(cluster.Leader.Replica.View.Applied, view.Applied);
-        Assert.Contains(cluster.Leader.Told.OfType<NoticeEffect>(), n => n.IsWarning && n.Text.Contains("were corrupt", StringComparison.Ordinal));
+        Assert.Contains(cluster.Leader.Told.OfType<NoticeEffect>(), n => n.IsWarning && n.Text.Contains(
+            "were corrupt", StringComparison.Ordinal));
 
         // What the leader still has to say to the old member is not for the new one.
         Assert.DoesNotContain(cluster[damaged].Told.OfType<NoticeEffect>(), n => n.Kind == NoticeKind.Refusal);
@@ -94,7 +95,8 @@ public sealed class DamagedMemberTests
 
         cluster.Run(Settled);
         Assert.All(new[] { "n1", "n2", "n3" }, n => Assert.True(cluster[n].Replica.View.Identity.IsBlank));
-        Assert.All(new[] { "n1", "n2", "n3" }, n => Assert.Contains("all listed members lost their files", cluster[n].StopReasons.First(), StringComparison.Ordinal));
+        Assert.All(new[] { "n1", "n2", "n3" }, n => Assert.Contains(
+            "all listed members lost their files", cluster[n].StopReasons.First(), StringComparison.Ordinal));
     }
 
     [Fact]
@@ -108,7 +110,8 @@ public sealed class DamagedMemberTests
         }
 
         cluster.Run(Settled);
-        Assert.Contains("all listed members lost their files", cluster["n1"].StopReasons.First(), StringComparison.Ordinal);
+        Assert.Contains(
+            "all listed members lost their files", cluster["n1"].StopReasons.First(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -194,7 +197,8 @@ public sealed class DamagedMemberTests
         cluster.Run(TimeSpan.FromSeconds(6));
 
         string reason = cluster["n2"].StopReasons.First();
-        Assert.Contains("n1 did not respond, n3 is up, but the members have no leader", reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "n1 did not respond, n3 is up, but the members have no leader", reason, StringComparison.Ordinal);
         Assert.Contains("harmony.recovery.quorum-timeout (300 s)", reason, StringComparison.Ordinal);
     }
 

@@ -47,7 +47,9 @@ internal sealed class ReplicaCluster
     /// <summary>Says of a message, by who sends it and to whom, whether it is lost on its way.</summary>
     public Func<string, string, IPeerMessage, bool> Loses { get; set; } = (_, _, _) => false;
 
-    /// <summary>The newest cluster version of the release that a node runs from its next start on, if it is old.</summary>
+    /// <summary>
+    /// The newest cluster version of the release that a node runs from its next start on, if it is old.
+    /// </summary>
     public Dictionary<string, int> Releases { get; } = [];
 
     /// <summary>The nodes that have auto-upgrade off from their next start on.</summary>
@@ -245,7 +247,10 @@ internal sealed class ReplicaCluster
         {
             Name = identity.Name;
             Members = members;
-            identity = identity with { SupportedVersion = cluster.Releases.GetValueOrDefault(Name, ClusterVersion.Newest) };
+            identity = identity with
+            {
+                SupportedVersion = cluster.Releases.GetValueOrDefault(Name, ClusterVersion.Newest),
+            };
             restore = restore is null ? null : restore with { Identity = identity };
             var options = new ReplicaOptions(
                 members, TimeSpan.FromMilliseconds(100), id => cluster._configure(TestSettings.Raft(id)))

@@ -181,7 +181,8 @@ public sealed class RequestGatewayTests : TestKit
     {
         _gateway.Connect(_client);
         using var release = new ManualResetEventSlim();
-        Task blocked = _gateway.WriteAsync(Put(0), new RequestOptions(Timeout, false), _ => release.Wait(Patience), default);
+        Task blocked = _gateway.WriteAsync(
+            Put(0), new RequestOptions(Timeout, false), _ => release.Wait(Patience), default);
         Task[] others = [WriteAsync(1), WriteAsync(2), WriteAsync(3)];
 
         for (int i = 0; i <= others.Length; i++)
@@ -198,7 +199,11 @@ public sealed class RequestGatewayTests : TestKit
 
     private static Command Put(int key, int valueBytes = 0) => new()
     {
-        Put = new PutCommand { Key = ByteString.CopyFromUtf8($"{key}"), Value = ByteString.CopyFrom(new byte[valueBytes]) },
+        Put = new PutCommand
+        {
+            Key = ByteString.CopyFromUtf8($"{key}"),
+            Value = ByteString.CopyFrom(new byte[valueBytes]),
+        },
     };
 
     private static CommandAnswer Applied(long revision) => new(new CommandResult { Revision = revision }, null);
@@ -206,6 +211,7 @@ public sealed class RequestGatewayTests : TestKit
     private static SubmitCommand ExpectWrite(TestProbe client, int key) =>
         client.ExpectMsg<SubmitCommand>(submit => submit.Command.Put.Key.ToStringUtf8() == $"{key}");
 
-    private Task<CommandResult> WriteAsync(int key, int valueBytes = 0, CancellationToken cancellationToken = default) =>
+    private Task<CommandResult> WriteAsync(
+        int key, int valueBytes = 0, CancellationToken cancellationToken = default) =>
         _gateway.WriteAsync(Put(key, valueBytes), new RequestOptions(Timeout, UsesSession: false), cancellationToken);
 }

@@ -128,11 +128,13 @@ public sealed class SlowOperationTests : ClientScenario
     public void Write_NoAnswerByItsDeadline_IsToldWithHowManyLeadersHadIt()
     {
         Submit("key");
-        EventFilter.Warning(contains: "Put failed after 5000 ms. Leaders that received it and did not respond: 0. Key of 3 bytes").ExpectOne(() => Pass(Timeout));
+        EventFilter.Warning(contains: "Put failed after 5000 ms. Leaders that received it and did not respond: 0. Key "
+            + "of 3 bytes").ExpectOne(() => Pass(Timeout));
         Lead();
         Submit("key");
         Raft.ExpectMsg<ProposeBatch>();
-        EventFilter.Warning(contains: "Put failed after 5000 ms. Leaders that received it and did not respond: 1.").ExpectOne(() => Pass(Timeout));
+        EventFilter.Warning(contains: "Put failed after 5000 ms. Leaders that received it and did not respond: 1.")
+            .ExpectOne(() => Pass(Timeout));
     }
 
     [Fact]

@@ -49,7 +49,8 @@ public sealed class EventStreamTests : IDisposable
     {
         await Streams.SaveSnapshotAsync("a", new StreamSnapshot(5, 0, "old"u8.ToArray()));
         _fixture.BeforeWrite = command => _ = command.SaveSnapshot is null ? 0 : throw new OperationCanceledException();
-        await Assert.ThrowsAsync<OperationCanceledException>(() => Streams.SaveSnapshotAsync("a", new StreamSnapshot(5, 0, Large)));
+        await Assert.ThrowsAsync<OperationCanceledException>(
+            () => Streams.SaveSnapshotAsync("a", new StreamSnapshot(5, 0, Large)));
         var upkeep = new StreamUpkeep(TimeSpan.FromSeconds(30));
 
         Assert.Equal(1, (await Streams.StatisticsAsync()).Pending);
@@ -58,7 +59,8 @@ public sealed class EventStreamTests : IDisposable
         Due(upkeep, 130).ForEach(command => _fixture.Apply(command.Stream));
 
         Assert.Equal("old"u8.ToArray(), (await Streams.LoadSnapshotAsync("a", new()))!.Data.ToArray());
-        Assert.Equal([StreamTree.Journals, StreamTree.Names, StreamTree.Streams, StreamTree.Snapshots], _fixture.UsedTrees());
+        Assert.Equal(
+            [StreamTree.Journals, StreamTree.Names, StreamTree.Streams, StreamTree.Snapshots], _fixture.UsedTrees());
         Assert.Empty(Due(upkeep, 200));
     }
 
@@ -103,7 +105,8 @@ public sealed class EventStreamTests : IDisposable
             if (query.Of == StreamQuery.Types.Kind.Chunks)
             {
                 _fixture.AfterPage = null;
-                Assert.True(Streams.SaveSnapshotAsync("a", new StreamSnapshot(5, 1, "new"u8.ToArray())).IsCompletedSuccessfully);
+                Assert.True(
+                    Streams.SaveSnapshotAsync("a", new StreamSnapshot(5, 1, "new"u8.ToArray())).IsCompletedSuccessfully);
                 _fixture.Sweep();
             }
         };
@@ -140,8 +143,14 @@ public sealed class EventStreamTests : IDisposable
         }
 
         using ReadTransaction read = _fixture.Keyspace.Store.BeginRead();
-        var all = new StreamQuery { Of = StreamQuery.Types.Kind.AllEvents, Through = long.MaxValue, Limit = long.MaxValue };
-        Assert.InRange(HarmonyDB.Streams.StreamEncoding.Decode(StreamPageReader.Read(read, all).Data.Memory).Count, 1, 1_000);
+        var all = new StreamQuery
+        {
+            Of = StreamQuery.Types.Kind.AllEvents,
+            Through = long.MaxValue,
+            Limit = long.MaxValue,
+        };
+        Assert.InRange(
+            HarmonyDB.Streams.StreamEncoding.Decode(StreamPageReader.Read(read, all).Data.Memory).Count, 1, 1_000);
     }
 
     [Fact]
@@ -152,7 +161,8 @@ public sealed class EventStreamTests : IDisposable
         [
             new("", [one]), new(new string('x', 1025), [one]), new("\ud800", [one]), new("a", []), new("a", [one, one]),
             new("a", [one with { SequenceNumber = 0 }]), new("a", [one with { Tags = [""] }]),
-            new("a", [one with { Tags = [.. Enumerable.Repeat("t", 257)] }]), new("a", [one]) { FirstSequenceNumber = 2 },
+            new("a", [one with { Tags = [.. Enumerable.Repeat("t", 257)] }]),
+            new("a", [one]) { FirstSequenceNumber = 2 },
         ];
         foreach (AppendRequest request in invalid)
         {
@@ -172,7 +182,9 @@ public sealed class EventStreamTests : IDisposable
     }
 
     private Task<AppendResult> AppendAsync(string stream, long first, int count) => Streams.AppendAsync(
-        new(stream, [.. Enumerable.Range(0, count).Select(i => new StreamEvent(first + i, new byte[10]) { Tags = ["t"] })]));
+        new(
+            stream,
+            [.. Enumerable.Range(0, count).Select(i => new StreamEvent(first + i, new byte[10]) { Tags = ["t"] })]));
 
     private ValueTask<List<long>> PositionsAsync(EventQuery query) =>
         Streams.ReadAsync(query).SelectMany(page => page).Select(e => e.Position).ToListAsync();

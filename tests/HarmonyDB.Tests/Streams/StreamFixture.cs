@@ -37,7 +37,8 @@ internal sealed class StreamFixture : IDisposable
     /// <summary>Called after each page is read.</summary>
     public Action<StreamQuery>? AfterPage { get; set; }
 
-    public IEventStreams Journal(string name = "") => new EventStreams(new(MaxRequestBytes, WriteAsync, ReadAsync), name);
+    public IEventStreams Journal(string name = "") =>
+        new EventStreams(new(MaxRequestBytes, WriteAsync, ReadAsync), name);
 
     public StreamResult Apply(StreamCommand command)
     {

@@ -42,7 +42,8 @@ public sealed class StreamModelTests
         fixture.Sweep();
         fixture.AssertHashIsOfContent();
         Assert.Equal([StreamTree.Journals], fixture.UsedTrees());
-        Assert.Equal(new JournalStatistics(journals[0].Position, 0, 0, 0, 0, 0, 0), await journals[0].Streams.StatisticsAsync());
+        Assert.Equal(
+            new JournalStatistics(journals[0].Position, 0, 0, 0, 0, 0, 0), await journals[0].Streams.StatisticsAsync());
         Assert.Equal(KeyspaceLayout.FirstRevision, fixture.Keyspace.StateMachine.Revision);
     }
 
@@ -69,7 +70,9 @@ public sealed class StreamModelTests
                     _snapshots.RemoveAll(s => s.Stream == name);
                     break;
                 case < 3:
-                    long through = random.Next(8) == 0 ? long.MaxValue : random.NextInt64(stream.HighestSequenceNumber + 1);
+                    long through = random.Next(8) == 0
+                        ? long.MaxValue
+                        : random.NextInt64(stream.HighestSequenceNumber + 1);
                     await streams.DeleteAsync(name, through);
                     _events.RemoveAll(e => e.Stream == name && e.SequenceNumber <= through);
                     through = Math.Clamp(through, stream.DeletedThrough, stream.HighestSequenceNumber);
@@ -115,10 +118,13 @@ public sealed class StreamModelTests
             };
             IEnumerable<StoredEvent> expected = _events
                 .Where(e => (query.Stream ?? e.Stream) == e.Stream && (query.Tag is null || e.Tags.Contains(query.Tag)))
-                .Where(e => (kind == 0 ? e.SequenceNumber : e.Position) is var n && n > query.After && n <= query.Through)
+                .Where(e =>
+                    (kind == 0 ? e.SequenceNumber : e.Position) is var n && n > query.After && n <= query.Through)
                 .TakeLast((int)(query.Last ?? int.MaxValue))
                 .Take((int)query.Limit);
-            Assert.Equal(expected.Select(Text), await streams.ReadAsync(query).SelectMany(page => page).Select(Text).ToListAsync());
+            Assert.Equal(
+                expected.Select(Text),
+                await streams.ReadAsync(query).SelectMany(page => page).Select(Text).ToListAsync());
 
             SnapshotCriteria criteria = Criteria();
             StreamSnapshot[] matching =
@@ -129,11 +135,14 @@ public sealed class StreamModelTests
             Assert.Equal(
                 matching.Select(s => new SnapshotInfo(s.SequenceNumber, s.Timestamp, s.Data.Length)),
                 await streams.ListSnapshotsAsync(name, criteria).ToListAsync());
-            Assert.Equal(matching.FirstOrDefault()?.Data.ToArray(), (await streams.LoadSnapshotAsync(name, criteria))?.Data.ToArray());
+            Assert.Equal(
+                matching.FirstOrDefault()?.Data.ToArray(),
+                (await streams.LoadSnapshotAsync(name, criteria))?.Data.ToArray());
         }
 
         private static bool Matches(StreamSnapshot snapshot, SnapshotCriteria criteria) =>
-            snapshot.SequenceNumber >= criteria.MinSequenceNumber && snapshot.SequenceNumber <= criteria.MaxSequenceNumber
+            snapshot.SequenceNumber >= criteria.MinSequenceNumber
+                && snapshot.SequenceNumber <= criteria.MaxSequenceNumber
             && snapshot.Timestamp >= criteria.MinTimestamp && snapshot.Timestamp <= criteria.MaxTimestamp;
 
         private static string Text(StoredEvent e) =>
@@ -152,7 +161,11 @@ public sealed class StreamModelTests
                     Tags = random.GetItems(Tags, random.Next(3)),
                 }),
             ];
-            var request = new AppendRequest(stream.Name, events) { FirstSequenceNumber = first, LastSequenceNumber = next };
+            var request = new AppendRequest(stream.Name, events)
+            {
+                FirstSequenceNumber = first,
+                LastSequenceNumber = next,
+            };
 
             AppendResult result = await streams.AppendAsync(request);
 
@@ -164,7 +177,8 @@ public sealed class StreamModelTests
                 Set(stream with { HighestSequenceNumber = next }, creates: true);
             }
 
-            Assert.Equal((Find(stream.Name).HighestSequenceNumber, Position), (result.HighestSequenceNumber, result.Position));
+            Assert.Equal(
+                (Find(stream.Name).HighestSequenceNumber, Position), (result.HighestSequenceNumber, result.Position));
         }
 
         private async Task ImportAsync()
@@ -174,10 +188,12 @@ public sealed class StreamModelTests
             List<StoredEvent> events = [];
             foreach (string name in random.GetItems(Names, random.Next(8)))
             {
-                long highest = events.FindLast(e => e.Stream == name)?.SequenceNumber ?? Find(name).HighestSequenceNumber;
+                long highest = events.FindLast(e => e.Stream == name)?.SequenceNumber
+                    ?? Find(name).HighestSequenceNumber;
                 long sequence = Math.Max(1, highest + (random.Next(20) == 0 ? 0 : random.Next(1, 3)));
                 isValid &= sequence > highest;
-                events.Add(new(name, position += random.Next(1, 4), sequence, position, random.GetItems(Tags, 1), Data(20_000)));
+                events.Add(new(
+                    name, position += random.Next(1, 4), sequence, position, random.GetItems(Tags, 1), Data(20_000)));
             }
 
             position += random.Next(2);
@@ -188,7 +204,8 @@ public sealed class StreamModelTests
             {
                 Position = position;
                 _events.AddRange(events);
-                events.ForEach(e => Set(Find(e.Stream) with { HighestSequenceNumber = e.SequenceNumber }, creates: true));
+                events.ForEach(
+                    e => Set(Find(e.Stream) with { HighestSequenceNumber = e.SequenceNumber }, creates: true));
             }
         }
 

@@ -81,7 +81,8 @@ public sealed class WatchHubTests
         Assert.Equal(["2 PUT a=1"], Events(fixture.Watch(fromFirst).ReadAll()));
 
         fixture.Keyspace.Compact(2);
-        Assert.Equal(2, Assert.Throws<CompactedRevisionException>(() => fixture.Watch(fromFirst).ReadAll()).OldestRevision);
+        Assert.Equal(
+            2, Assert.Throws<CompactedRevisionException>(() => fixture.Watch(fromFirst).ReadAll()).OldestRevision);
     }
 
     [Fact]

@@ -12,7 +12,8 @@ internal sealed class BenchCommand(CommandHost host, GlobalOptions globals) : IC
 {
     private static readonly (string Name, double Share)[] Percentiles = [("p50", 0.5), ("p99", 0.99), ("max", 1)];
 
-    private readonly Argument<string[]> _operations = new("OPERATION") { Description = "What to measure. Default: both." };
+    private readonly Argument<string[]> _operations =
+        new("OPERATION") { Description = "What to measure. Default: both." };
     private readonly Option<int> _clients = Number("--clients", "The number of requests in flight.", 64, 1, 4096);
     private readonly Option<int> _keys = Number("--keys", "The number of distinct keys.", 1000, 1, 10_000_000);
     private readonly Option<int> _valueSize = Number("--value-size", "The size of a value in bytes.", 256, 0, 16 << 20);
@@ -79,13 +80,19 @@ internal sealed class BenchCommand(CommandHost host, GlobalOptions globals) : IC
 
         Print(results, globals.Format(arguments));
         return results.Select(result => result.Run.FirstError).OfType<string>().FirstOrDefault() is { } error
-            ? throw new CommandException(ExitCode.Failed, $"some requests failed; the first: {error}", "fewer --clients")
+            ? throw new CommandException(
+                ExitCode.Failed, $"some requests failed; the first: {error}", "fewer --clients")
             : ExitCode.Success;
     }
 
     private static Option<int> Number(string name, string description, int standard, int min, int max)
     {
-        var option = new Option<int>(name) { Description = description, HelpName = "N", DefaultValueFactory = _ => standard };
+        var option = new Option<int>(name)
+        {
+            Description = description,
+            HelpName = "N",
+            DefaultValueFactory = _ => standard,
+        };
         option.Expect(number => number >= min && number <= max, $"{name} must be {min} to {max}.");
         return option;
     }
@@ -98,7 +105,8 @@ internal sealed class BenchCommand(CommandHost host, GlobalOptions globals) : IC
         }
         catch (HarmonyException)
         {
-            host.Terminal.WriteRemark($"warning: keys may be left; remove them with harmony del --prefix {workload.Prefix}");
+            host.Terminal.WriteRemark(
+                $"warning: keys may be left; remove them with harmony del --prefix {workload.Prefix}");
         }
     }
 

@@ -45,7 +45,8 @@ internal sealed class ElectCommand(CommandHost host, GlobalOptions globals) : Ow
         string? proposal = arguments.GetValue(_proposal);
         if (arguments.GetValue(_listen) == proposal is not null || KeyArguments.IsDamaged(proposal))
         {
-            throw new CommandException(ExitCode.Usage, "give either a PROPOSAL in UTF-8 or --listen", "harmony elect --help");
+            throw new CommandException(
+                ExitCode.Usage, "give either a PROPOSAL in UTF-8 or --listen", "harmony elect --help");
         }
 
         if (proposal is not null)
@@ -58,7 +59,8 @@ internal sealed class ElectCommand(CommandHost host, GlobalOptions globals) : Ow
         using HarmonyDbClient client = Globals.Connect(arguments);
         try
         {
-            await Queue(client, arguments).ObserveAsync(leader => Print(arguments, leader, withValue: true), stopping.Token);
+            await Queue(client, arguments)
+                .ObserveAsync(leader => Print(arguments, leader, withValue: true), stopping.Token);
         }
         catch (OperationCanceledException) when (readerGone.IsCancellationRequested)
         {

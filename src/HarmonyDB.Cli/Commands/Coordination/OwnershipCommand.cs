@@ -81,11 +81,15 @@ internal abstract class OwnershipCommand(CommandHost host, GlobalOptions globals
             watching = queue.DeletionAsync(own, lost.Token).ContinueWith(_ => lost.Cancel(), TaskScheduler.Default);
             return await owner(own, lost.Token);
         }
-        catch (OperationCanceledException exception) when (session.Lost.IsCancellationRequested || lost.IsCancellationRequested)
+        catch (OperationCanceledException exception)
+            when (session.Lost.IsCancellationRequested || lost.IsCancellationRequested)
         {
-            string cause = session.Lost.IsCancellationRequested ? "its lease could not be renewed" : "its key was deleted";
+            string cause = session.Lost.IsCancellationRequested
+                ? "its lease could not be renewed"
+                : "its key was deleted";
             throw new CommandException(
-                ExitCode.Failed, $"lost {name}: {cause}", "check harmony status --cluster, or use a longer --ttl", exception);
+                ExitCode.Failed, $"lost {name}: {cause}", "check harmony status --cluster, or use a longer --ttl",
+                exception);
         }
         finally
         {

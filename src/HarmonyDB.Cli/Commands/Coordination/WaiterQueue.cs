@@ -45,7 +45,8 @@ internal sealed class WaiterQueue(IHarmonyDb client, string name, TimeProvider t
             TxnResult state = await RetryAsync(() => client.TxnAsync(check, cancellationToken), cancellationToken);
             if (state.Results is not [RangeResult older])
             {
-                throw new CommandException(ExitCode.Failed, "the key of this waiter was deleted", "run the command again");
+                throw new CommandException(
+                    ExitCode.Failed, "the key of this waiter was deleted", "run the command again");
             }
 
             if (older.KeyValues is not [var predecessor])

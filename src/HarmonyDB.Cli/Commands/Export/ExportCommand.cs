@@ -68,7 +68,8 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
         if (file == "-")
         {
             await using Stream output = host.OpenOutput();
-            await ExportAsync(new ExportWriter(output, isCsv), arguments, !host.Terminal.IsInteractive, cancellationToken);
+            await ExportAsync(
+                new ExportWriter(output, isCsv), arguments, !host.Terminal.IsInteractive, cancellationToken);
             return ExitCode.Success;
         }
 
@@ -112,13 +113,15 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
             : await CopyAsync(_ => { });
         if (leased > 0)
         {
-            host.Terminal.WriteRemark($"warning: {ByteText.Count(leased, "key")} with a lease will not expire after an import");
+            host.Terminal.WriteRemark(
+                $"warning: {ByteText.Count(leased, "key")} with a lease will not expire after an import");
         }
 
         if (writer.EscapedCells > 0)
         {
             host.Terminal.WriteRemark(
-                $"warning: {ByteText.Count(writer.EscapedCells, "cell")} escaped for spreadsheets; JSON Lines is exact");
+                $"warning: {ByteText.Count(writer.EscapedCells, "cell")} escaped for spreadsheets; JSON Lines "
+                + "is exact");
         }
 
         return (keys, read.Revision);

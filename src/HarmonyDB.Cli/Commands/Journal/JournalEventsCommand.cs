@@ -37,7 +37,8 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
 
     /// <inheritdoc/>
     public override string Notes =>
-        "Each line has the offset, id, sequence number, time, tags, serializer's manifest and payload, separated by tabs.";
+        "Each line has the offset, id, sequence number, time, tags, serializer's manifest and payload, separated "
+        + "by tabs.";
 
     /// <inheritdoc/>
     public override bool Lasts => true;
@@ -111,8 +112,10 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
             ? new DateTime(e.Timestamp, DateTimeKind.Utc)
                 .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
             : $"{e.Timestamp}";
-        return $"{e.Position}\t{ByteText.ForLine(e.Stream)}\t{e.SequenceNumber}\t{time}\t{ByteText.ForLine(string.Join(',', e.Tags))}"
-            + $"\t{ByteText.ForLine(payload?.SerializerManifest ?? "")}\t{ByteText.ForLine((payload?.Bytes ?? e.Data).Span)}";
+        return $"{e.Position}\t{ByteText.ForLine(e.Stream)}\t{e.SequenceNumber}\t{time}\t"
+            + $"{ByteText.ForLine(string.Join(',', e.Tags))}"
+            + $"\t{ByteText.ForLine(payload?.SerializerManifest ?? "")}"
+            + $"\t{ByteText.ForLine((payload?.Bytes ?? e.Data).Span)}";
     }
 
     private static void Write(Utf8JsonWriter json, StoredEvent e)

@@ -24,7 +24,8 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
 
     /// <inheritdoc/>
     public override string Notes =>
-        "It has the events that existed when it began. For one point in time, stop the writers or use 'harmony snapshot save'.";
+        "It has the events that existed when it began. For one point in time, stop the writers or use 'harmony "
+        + "snapshot save'.";
 
     protected override Command DescribeOwn()
     {

@@ -14,7 +14,8 @@ internal sealed class JournalStatsCommand(CommandHost host, GlobalOptions global
 
     /// <inheritdoc/>
     public override string Notes =>
-        "Deleted events count until their space is free. PENDING is the number of such deletes and of large writes in progress.";
+        "Deleted events count until their space is free. PENDING is the number of such deletes and of large writes in "
+        + "progress.";
 
     protected override Command DescribeOwn() => new("stats", "Print the position and the size of a journal.");
 

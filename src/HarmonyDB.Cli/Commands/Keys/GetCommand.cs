@@ -74,7 +74,8 @@ internal sealed class GetCommand(CommandHost host, GlobalOptions globals) : ICom
         {
             string name = ByteText.ForLine(arguments.GetRequiredValue(_key));
             string at = request.Revision > 0 ? $" at revision {request.Revision}" : "";
-            throw new CommandException(ExitCode.NotFound, $"there is no key {name}{at}", $"harmony get --prefix {name}");
+            throw new CommandException(
+                ExitCode.NotFound, $"there is no key {name}{at}", $"harmony get --prefix {name}");
         }
 
         if (isValue)

@@ -10,7 +10,9 @@ internal sealed class KeyValuePrinter(CommandHost host, OutputFormat format, boo
 {
     private Terminal Terminal => host.Terminal;
 
-    /// <summary>Prints one line for each key: the key, a tab and the value. A terminal gets one page as a table.</summary>
+    /// <summary>
+    /// Prints one line for each key: the key, a tab and the value. A terminal gets one page as a table.
+    /// </summary>
     public async Task PrintAsync(PagedRead read, RangeRequest request, CancellationToken cancellationToken)
     {
         long total = request.CountOnly ? 0 : read.IsLimited ? request.Limit : read.Count;

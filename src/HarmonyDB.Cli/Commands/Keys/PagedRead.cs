@@ -80,7 +80,8 @@ internal sealed class PagedRead
                 return await client.RangeAsync(request, cancellationToken);
             }
             catch (HarmonyException exception)
-                when (request.Limit > 1 && RequestFailure.Of(exception)!.Kind is FailureKind.TooLarge or FailureKind.Busy)
+                when (request.Limit > 1
+                    && RequestFailure.Of(exception)!.Kind is FailureKind.TooLarge or FailureKind.Busy)
             {
                 request = request with { Limit = Math.Max(1, request.Limit / 8) };
             }

@@ -73,13 +73,15 @@ internal sealed class PutCommand(CommandHost host, GlobalOptions globals) : ICom
 
     private byte[] ReadValue(string? file, CancellationToken cancellationToken)
     {
-        using var input = new InputBuffer(file is null or "-" ? host.OpenInput() : TextInput.OpenFile(file), cancellationToken);
+        using var input = new InputBuffer(
+            file is null or "-" ? host.OpenInput() : TextInput.OpenFile(file), cancellationToken);
         while ((file is not null || !host.Terminal.IsInputInteractive) && input.Fill())
         {
             if (input.Buffered.Length > MaxValueBytes)
             {
                 throw new CommandException(
-                    ExitCode.Failed, $"the value is larger than {ByteText.Size(MaxValueBytes)}", "split it over several keys");
+                    ExitCode.Failed, $"the value is larger than {ByteText.Size(MaxValueBytes)}",
+                    "split it over several keys");
             }
         }
 

@@ -42,7 +42,8 @@ internal abstract class LeaseCommand : ICommand
         return ExitCode.Success;
     }
 
-    private protected abstract Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken);
+    private protected abstract Task RunAsync(
+        IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken);
 
     /// <summary>Prints a line for people, or a document for programs.</summary>
     private protected void Print(ParseResult arguments, string line, Func<string> json) =>

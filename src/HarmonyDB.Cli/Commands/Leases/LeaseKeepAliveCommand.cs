@@ -29,7 +29,8 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
     /// <inheritdoc/>
     public override Command Describe() => new("keep-alive", "Keep renewing a lease until interrupted.") { _id, _once };
 
-    private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
+    private protected override async Task RunAsync(
+        IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var id = arguments.GetValue(_id);
         var (renewedAt, life, isFailing, isUnheard) = (0L, TimeSpan.Zero, false, false);

@@ -14,7 +14,8 @@ internal sealed class LeaseListCommand(CommandHost host, GlobalOptions globals) 
     /// <inheritdoc/>
     public override Command Describe() => new("list", "List the IDs of all leases.");
 
-    private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
+    private protected override async Task RunAsync(
+        IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var all = await client.LeasesAsync(cancellationToken);
         Print(arguments, string.Join('\n', all.Ids.Select(LeaseId.Text).Prepend($"found {all.Ids.Count} leases")), () => JsonReport.Leases(all));

@@ -16,7 +16,8 @@ internal sealed class LeaseRevokeCommand(CommandHost host, GlobalOptions globals
     /// <inheritdoc/>
     public override Command Describe() => new("revoke", "End a lease now, and delete its keys.") { _id };
 
-    private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
+    private protected override async Task RunAsync(
+        IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var id = arguments.GetValue(_id);
         var revoked = await client.RevokeLeaseAsync(id, cancellationToken);

@@ -17,7 +17,8 @@ internal sealed class LeaseTimeToLiveCommand(CommandHost host, GlobalOptions glo
     /// <inheritdoc/>
     public override Command Describe() => new("timetolive", "Print the remaining TTL of a lease.") { _id, _keys };
 
-    private protected override async Task RunAsync(IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
+    private protected override async Task RunAsync(
+        IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var hasKeys = arguments.GetValue(_keys);
         var request = new TimeToLiveRequest(arguments.GetValue(_id)) { Keys = hasKeys };

@@ -18,10 +18,12 @@ internal sealed class AlarmCommand(CommandHost host, GlobalOptions globals, bool
     };
 
     /// <inheritdoc/>
-    public string[] Examples => disarms ? ["harmony alarm disarm", "harmony alarm disarm --member n2"] : ["harmony alarm list"];
+    public string[] Examples =>
+        disarms ? ["harmony alarm disarm", "harmony alarm disarm --member n2"] : ["harmony alarm list"];
 
     /// <inheritdoc/>
-    public string Notes => disarms ? "Remove the cause first: a node raises its alarm again while the cause lasts." : "";
+    public string Notes =>
+        disarms ? "Remove the cause first: a node raises its alarm again while the cause lasts." : "";
 
     /// <inheritdoc/>
     public string UnknownOutcomeRemedy => "harmony alarm list shows what is left";

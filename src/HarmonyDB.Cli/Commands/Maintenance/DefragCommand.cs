@@ -30,11 +30,13 @@ internal sealed class DefragCommand(CommandHost host, GlobalOptions globals) : I
         {
             long before = (await client.StatusAsync(node, cancellationToken)).DbSize;
             await ProgressDisplay.SpinAsync(
-                host.Terminal, $"defragmenting {node.Authority}", () => client.DefragmentAsync(node, cancellationToken));
+                host.Terminal, $"defragmenting {node.Authority}",
+                () => client.DefragmentAsync(node, cancellationToken));
             long after = (await client.StatusAsync(node, cancellationToken)).DbSize;
             if (!isJson)
             {
-                host.Terminal.WriteLine($"{node.Authority} defragmented: {ByteText.Size(before)} to {ByteText.Size(after)}");
+                host.Terminal.WriteLine(
+                    $"{node.Authority} defragmented: {ByteText.Size(before)} to {ByteText.Size(after)}");
             }
 
             return (Before: before, After: after);

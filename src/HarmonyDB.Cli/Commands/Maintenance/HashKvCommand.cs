@@ -54,7 +54,8 @@ internal sealed class HashKvCommand(CommandHost host, GlobalOptions globals) : I
             host.Terminal.WriteTable(
                 ["endpoint", ">hash", ">revision", ">compacted"],
                 hashes.Select(hash => (string[])
-                    [hash.Node.Authority, $"{hash.Result.Hash}", $"{revision}", $"{Math.Max(0, hash.Result.CompactRevision)}"]));
+                    [hash.Node.Authority, $"{hash.Result.Hash}", $"{revision}",
+                        $"{Math.Max(0, hash.Result.CompactRevision)}"]));
         }
 
         var byCompaction = hashes.ToLookup(hash => hash.Result.CompactRevision, hash => hash.Result.Hash);
@@ -64,7 +65,8 @@ internal sealed class HashKvCommand(CommandHost host, GlobalOptions globals) : I
         }
         else if (byCompaction.Count > 1)
         {
-            host.Terminal.WriteRemark("warning: a compaction is in progress, so the hashes differ; run the command again");
+            host.Terminal.WriteRemark(
+                "warning: a compaction is in progress, so the hashes differ; run the command again");
         }
 
         return _nodes.ExitCode;

@@ -32,7 +32,8 @@ internal sealed class MemberAddCommand : MemberChangeCommand
     {
         string address = arguments.GetRequiredValue(_address);
         using var client = Globals.ConnectEtcd(arguments);
-        var added = await client.MemberAddAsync(MemberLists.Adding(address, arguments.GetValue(_learner)), cancellationToken);
+        var added = await client.MemberAddAsync(
+            MemberLists.Adding(address, arguments.GetValue(_learner)), cancellationToken);
         var (id, members) = (added.Member.ID, added.Members.ToMembers());
         Print(arguments, $"member {MemberId.Text(id)} added; now start its node with harmony.cluster.join = on and raft-address {address}", members);
         return ExitCode.Success;

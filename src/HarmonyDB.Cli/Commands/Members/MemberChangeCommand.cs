@@ -52,7 +52,8 @@ internal abstract class MemberChangeCommand : ICommand
     };
 
     /// <summary>Returns the ID of the member that an argument names.</summary>
-    private protected async Task<ulong> ResolveAsync(EtcdClient client, string member, CancellationToken cancellationToken) =>
+    private protected async Task<ulong> ResolveAsync(
+        EtcdClient client, string member, CancellationToken cancellationToken) =>
         MemberId.Resolve(member, await client.MembersAsync(cancellationToken), Host.Terminal);
 
     /// <summary>Prints the members, after a line that says what happened.</summary>

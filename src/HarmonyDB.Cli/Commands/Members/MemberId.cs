@@ -27,12 +27,14 @@ internal static class MemberId
     public static ulong Resolve(string text, IReadOnlyList<Member> members, Terminal terminal)
     {
         bool isId = ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id);
-        ulong[] named = [.. members.Where(member => text.Length > 0 && member.Name == text).Select(member => member.Id)];
+        ulong[] named = [.. members.Where(member => text.Length > 0 && member.Name == text)
+            .Select(member => member.Id)];
         if (isId && id != 0 && (named is [] || members.Any(member => member.Id == id)))
         {
             foreach (ulong other in named.Where(other => other != id))
             {
-                terminal.WriteRemark($"warning: {text} is read as an ID; the member with that name has ID {Text(other)}");
+                terminal.WriteRemark(
+                    $"warning: {text} is read as an ID; the member with that name has ID {Text(other)}");
             }
 
             return id;

@@ -78,7 +78,8 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
         return ExitCode.Success;
     }
 
-    private static async Task<IReadOnlyList<Member>> ReplaceAsync(EtcdClient client, ulong old, ulong id, TimeSpan patience, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<Member>> ReplaceAsync(
+        EtcdClient client, ulong old, ulong id, TimeSpan patience, CancellationToken cancellationToken)
     {
         long began = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(PollInterval);

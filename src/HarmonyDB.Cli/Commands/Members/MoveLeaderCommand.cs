@@ -55,7 +55,8 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
     {
         IReadOnlyList<Uri> endpoints = Globals.Endpoints(arguments);
         EndpointReport[] reports = await Task.WhenAll(
-            endpoints.Select(endpoint => EndpointReport.AskAsync(endpoint, one => Globals.ConnectEtcd(arguments, one), cancellationToken)));
+            endpoints.Select(endpoint =>
+                EndpointReport.AskAsync(endpoint, one => Globals.ConnectEtcd(arguments, one), cancellationToken)));
 
         // A leader that was deposed may not know it yet; whoever is of the newest term does.
         EndpointReport? newest = reports.Where(report => report.IsHealthy).MaxBy(report => report.Status!.RaftTerm);

@@ -5,7 +5,9 @@ using HarmonyDB.DataFolder;
 namespace HarmonyDB.Cli.Commands.Snapshots;
 
 /// <summary>The options that <c>snapshot restore</c> and <c>recover</c> share.</summary>
-/// <param name="needsMember">Whether name and address must be given, as there is no old member to take them from.</param>
+/// <param name="needsMember">
+/// Whether name and address must be given, as there is no old member to take them from.
+/// </param>
 internal sealed class NewClusterArguments(bool needsMember)
 {
     private readonly Option<string> _name = new("--name")
@@ -51,7 +53,8 @@ internal sealed class NewClusterArguments(bool needsMember)
     }
 
     /// <summary>Runs the work with the given options, and shows its progress.</summary>
-    public Task<T> RunAsync<T>(Terminal terminal, string title, ParseResult arguments, Func<NewClusterOptions, T> work) =>
+    public Task<T> RunAsync<T>(
+        Terminal terminal, string title, ParseResult arguments, Func<NewClusterOptions, T> work) =>
         SnapshotFiles.RunAsync(terminal, title, progress => work(new NewClusterOptions
         {
             Name = arguments.GetValue(_name),

@@ -35,14 +35,18 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
 
     /// <inheritdoc/>
     public string Notes =>
-        "Only for a cluster that has lost its majority for good. Stop all its nodes first. The member keeps its whole log, and its\n"
-        + "name and addresses unless others are given. If the command is interrupted, run it again. Then start the member, and have\n"
-        + "others join with empty directories: harmony member add ADDRESS, and start each with harmony.cluster.join = on.";
+        "Only for a cluster that has lost its majority for good. Stop all its nodes first. "
+        + "The member keeps its whole log, and its\n"
+        + "name and addresses unless others are given. If the command is interrupted, run it again. "
+        + "Then start the member, and have\n"
+        + "others join with empty directories: harmony member add ADDRESS, and start each with "
+        + "harmony.cluster.join = on.";
 
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("recover", "Create a new cluster from the data directory of one member.") { _dataDir, _dryRun };
+        var command =
+            new Command("recover", "Create a new cluster from the data directory of one member.") { _dataDir, _dryRun };
         _cluster.AddTo(command);
         globals.RefuseClusterIn(command);
         return command;
@@ -66,12 +70,14 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
             ? JsonReport.Snapshot(member.Content, new RestoredMember(member.ClusterId, member.MemberId, member.Content))
             : $"{Describe(member.Before)}\n"
                 + $"{ByteText.Number(member.Content.Keys)} keys at revision {member.Content.Revision} recovered: "
-                + $"cluster {member.ClusterId:x16}, member {member.MemberId:x}. Start it as {member.Name} at {member.RaftAddress}.");
+                + $"cluster {member.ClusterId:x16}, member {member.MemberId:x}. Start it as {member.Name} at "
+                + $"{member.RaftAddress}.");
         return ExitCode.Success;
     }
 
     private static string Describe(SurvivingMember member) =>
-        $"{member.Name}, member {member.MemberId:x} of cluster {member.ClusterId:x16}: the log ends in term {member.LastTerm} "
+        $"{member.Name}, member {member.MemberId:x} of cluster {member.ClusterId:x16}: "
+        + $"the log ends in term {member.LastTerm} "
         + $"at index {member.LastIndex}; up to {member.CommitIndex} it is known to be committed.";
 
     private static T Guard<T>(Func<T> work)
@@ -86,7 +92,8 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
         }
         catch (DataFolderException exception)
         {
-            throw new CommandException(ExitCode.Failed, exception.Message, "the data directory of a member that has run", exception);
+            throw new CommandException(
+                ExitCode.Failed, exception.Message, "the data directory of a member that has run", exception);
         }
         catch (FileLockedException exception)
         {

@@ -13,7 +13,8 @@ internal static class SnapshotFiles
 
     public static Option<bool> SkipHashCheckOption() => new("--skip-hash-check")
     {
-        Description = "Reads a file of etcd without checking its SHA-256, such as member/snap/db of its data directory.",
+        Description =
+            "Reads a file of etcd without checking its SHA-256, such as member/snap/db of its data directory.",
     };
 
     /// <summary>Runs work that reports its progress from 0 to 1, and shows that.</summary>
@@ -22,7 +23,8 @@ internal static class SnapshotFiles
             terminal,
             title,
             Percent,
-            report => Task.Run(() => work(done => report(new TransferProgress((long)(done * Percent), (long)(done * Percent))))),
+            report => Task.Run(
+                () => work(done => report(new TransferProgress((long)(done * Percent), (long)(done * Percent))))),
             unit: "%");
 
     /// <summary>Prints what else a snapshot of etcd holds, and warns of values over the default limit.</summary>
@@ -39,7 +41,8 @@ internal static class SnapshotFiles
         if (etcd.LargestValueBytes > DefaultMaxRequestBytes)
         {
             terminal.Error.WriteLine(
-                $"warning: the largest value has {etcd.LargestValueBytes} bytes; to write it again, raise harmony.limits.max-request-bytes");
+                $"warning: the largest value has {etcd.LargestValueBytes} bytes; to write it again, raise "
+                + "harmony.limits.max-request-bytes");
         }
     }
 

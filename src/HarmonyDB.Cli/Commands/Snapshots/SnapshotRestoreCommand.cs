@@ -11,7 +11,8 @@ internal sealed class SnapshotRestoreCommand : ICommand
 {
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
-    private readonly Argument<string> _file = new("FILE") { Description = "A snapshot of HarmonyDB, or of etcd 3.4 to 3.6." };
+    private readonly Argument<string> _file =
+        new("FILE") { Description = "A snapshot of HarmonyDB, or of etcd 3.4 to 3.6." };
     private readonly Option<string> _dataDir = new("--data-dir")
     {
         Description = "The data directory to create, as in harmony.data-dir.",
@@ -30,8 +31,10 @@ internal sealed class SnapshotRestoreCommand : ICommand
     /// <inheritdoc/>
     public string[] Examples =>
     [
-        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 --client-urls http://10.0.0.1:2379",
-        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 --bump-revision 1000000000 --mark-compacted",
+        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 "
+        + "--client-urls http://10.0.0.1:2379",
+        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 "
+        + "--bump-revision 1000000000 --mark-compacted",
     ];
 
     /// <inheritdoc/>
@@ -66,7 +69,8 @@ internal sealed class SnapshotRestoreCommand : ICommand
         else
         {
             _host.Terminal.WriteLine(
-                $"{ByteText.Number(member.Content.Keys)} keys at revision {member.Content.Revision} restored to {folder}: "
+                $"{ByteText.Number(member.Content.Keys)} keys at revision {member.Content.Revision} "
+                + $"restored to {folder}: "
                 + $"cluster {member.ClusterId:x16}, member {member.MemberId:x}");
             SnapshotFiles.PrintEtcd(_host.Terminal, member.Content.Etcd);
         }

@@ -47,19 +47,23 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
                     : DownloadAsync(client, client.Endpoints[i], output, cancellationToken));
                 return ExitCode.Success;
             }
-            catch (EtcdException exception) when (i + 1 < client.Endpoints.Count && !(output is not null && _hasWrittenOutput))
+            catch (EtcdException exception)
+                when (i + 1 < client.Endpoints.Count && !(output is not null && _hasWrittenOutput))
             {
-                host.Terminal.WriteRemark($"warning: {RequestFailure.Of(exception)!.Message}; trying the next endpoint");
+                host.Terminal.WriteRemark(
+                    $"warning: {RequestFailure.Of(exception)!.Message}; trying the next endpoint");
             }
             catch (InvalidDataException exception)
             {
                 throw new CommandException(
-                    ExitCode.Failed, $"the download is not a valid snapshot: {exception.Message}", "run the command again", exception);
+                    ExitCode.Failed, $"the download is not a valid snapshot: {exception.Message}",
+                    "run the command again", exception);
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
                 throw new CommandException(
-                    ExitCode.Failed, exception.Message, "use a writable directory with space for the snapshot", exception);
+                    ExitCode.Failed, exception.Message, "use a writable directory with space for the snapshot",
+                    exception);
             }
         }
     }
@@ -87,10 +91,12 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
     }
 
     /// <summary>Copies the stream, and checks that it ends with the SHA-256 of what came before.</summary>
-    private async Task DownloadAsync(EtcdClient client, Uri endpoint, Stream target, CancellationToken cancellationToken)
+    private async Task DownloadAsync(
+        EtcdClient client, Uri endpoint, Stream target, CancellationToken cancellationToken)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        await using var chunks = client.SnapshotAsync(endpoint, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        await using var chunks = client.SnapshotAsync(endpoint, cancellationToken)
+            .GetAsyncEnumerator(cancellationToken);
         bool hasChunk = await chunks.MoveNextAsync();
         long total = hasChunk ? chunks.Current.Blob.Length + (long)chunks.Current.RemainingBytes : 0;
         ReadOnlyMemory<byte> last = await ProgressDisplay.RunAsync(host.Terminal, "downloading", total, CopyAsync, "%");

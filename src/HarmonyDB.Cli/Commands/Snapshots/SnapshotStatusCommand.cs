@@ -12,7 +12,8 @@ internal sealed class SnapshotStatusCommand : ICommand
 {
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
-    private readonly Argument<string> _file = new("FILE") { Description = "A snapshot of HarmonyDB, or of etcd 3.4 to 3.6." };
+    private readonly Argument<string> _file =
+        new("FILE") { Description = "A snapshot of HarmonyDB, or of etcd 3.4 to 3.6." };
     private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption();
 
     public SnapshotStatusCommand(CommandHost host, GlobalOptions globals)
@@ -31,7 +32,8 @@ internal sealed class SnapshotStatusCommand : ICommand
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("status", "Verify a snapshot, and print its hash, revision, number of keys and size.") { _file, _skipHashCheck };
+        var command = new Command("status", "Verify a snapshot, and print its hash, revision, number of keys "
+            + "and size.") { _file, _skipHashCheck };
         _globals.RefuseClusterIn(command);
         return command;
     }
@@ -41,7 +43,8 @@ internal sealed class SnapshotStatusCommand : ICommand
     {
         var content = await SnapshotFiles.RunAsync(_host.Terminal, "checking", progress => SnapshotFiles.Guard(
             () => SnapshotFile.Inspect(
-                arguments.GetRequiredValue(_file), Path.GetTempPath(), arguments.GetValue(_skipHashCheck), progress, cancellationToken)));
+                arguments.GetRequiredValue(_file), Path.GetTempPath(), arguments.GetValue(_skipHashCheck), progress,
+                cancellationToken)));
         if (_globals.Format(arguments) == OutputFormat.Json)
         {
             _host.Terminal.WriteLine(JsonReport.Snapshot(content));

@@ -59,7 +59,8 @@ internal sealed record MemberHealth(Member Member, MemberProgress Progress, ulon
                 long? lag = status.Leader == 0
                     ? null
                     : (long)(status.RaftAppliedIndex - Math.Min(status.RaftAppliedIndex, response.RaftIndex));
-                var progress = new MemberProgress(member.Id, lag, TimeSpan.Zero, false, (int)own.SupportedClusterVersion);
+                var progress = new MemberProgress(
+                    member.Id, lag, TimeSpan.Zero, false, (int)own.SupportedClusterVersion);
                 return new MemberHealth(member, progress, status.Leader);
             }
 

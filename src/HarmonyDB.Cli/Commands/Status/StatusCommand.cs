@@ -6,7 +6,9 @@ using HarmonyDB.Cli.Output;
 
 namespace HarmonyDB.Cli.Commands.Status;
 
-/// <summary><c>harmony status</c>: the state of each endpoint, or of all members. It serves as a health check.</summary>
+/// <summary>
+/// <c>harmony status</c>: the state of each endpoint, or of all members. It serves as a health check.
+/// </summary>
 internal sealed class StatusCommand : ICommand
 {
     private static readonly string[] Columns =
@@ -76,7 +78,8 @@ internal sealed class StatusCommand : ICommand
         return reports.All(report => report.IsHealthy) ? ExitCode.Success : ExitCode.Unavailable;
 
         Task<EndpointReport> AskAsync(Uri endpoint) =>
-            EndpointReport.AskAsync(endpoint, endpoints => _globals.ConnectEtcd(arguments, endpoints), cancellationToken);
+            EndpointReport.AskAsync(
+                endpoint, endpoints => _globals.ConnectEtcd(arguments, endpoints), cancellationToken);
     }
 
     /// <summary>The first endpoint that knows a leader, or else the one that knows the most members.</summary>
@@ -104,8 +107,10 @@ internal sealed class StatusCommand : ICommand
         _host.Terminal.WriteTable(Columns, reports.Select(report => (IReadOnlyList<string>)(report.Status is { } status
             ?
             [
-                report.Endpoint, report.Name, MemberId.Text(status.Header.MemberId), report.Role, MemberId.Text(status.Leader),
-                $"{status.RaftTerm}", $"{status.RaftIndex}", $"{status.RaftAppliedIndex}", $"{status.Header.Revision}", ByteText.Size(status.DbSize),
+                report.Endpoint, report.Name, MemberId.Text(status.Header.MemberId), report.Role,
+                MemberId.Text(status.Leader),
+                $"{status.RaftTerm}", $"{status.RaftIndex}", $"{status.RaftAppliedIndex}", $"{status.Header.Revision}",
+                ByteText.Size(status.DbSize),
                 $"{report.ClusterVersion}",
                 $"{report.SupportedClusterVersion}",
                 string.Join("; ", report.Errors),

@@ -38,7 +38,8 @@ internal sealed class StoreRestoreCommand(CommandHost host, GlobalOptions global
         path = FullPathOfNewFile(path);
         await using var input = OpenSource(arguments.GetRequiredValue(_source), cancellationToken);
         var summary = await StoreReplacement.WriteAsync(Disk, path, temporary => WithPagesAsync(
-            "restoring", 0, report => StoreBackup.Restore(input, temporary, Disk, new Reports<long>(report), cancellationToken)));
+            "restoring", 0,
+            report => StoreBackup.Restore(input, temporary, Disk, new Reports<long>(report), cancellationToken)));
         Terminal.WriteLine(IsJson(arguments)
             ? StoreBackupCommand.Json(summary)
             : $"{ByteText.Number(summary.PageCount)} pages of transaction {summary.TxId} restored to {path}");

@@ -70,9 +70,11 @@ internal abstract class StoreToolCommand : ICommand
         catch (StoreDamagedException exception)
         {
             throw new CommandException(
-                ExitCode.Failed, $"page {exception.Page} of {exception.Path} is corrupt: {exception.Reason}", $"harmony store salvage {path} NEW_FILE", exception);
+                ExitCode.Failed, $"page {exception.Page} of {exception.Path} is corrupt: {exception.Reason}",
+                $"harmony store salvage {path} NEW_FILE", exception);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or InvalidDataException
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or InvalidDataException
             or NotSupportedException or DecoderFallbackException)
         {
             throw new CommandException(ExitCode.Failed, exception.Message, "", exception);

@@ -42,7 +42,8 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
                     $"the event's position must be above {position}, and at most the journal's {header.Position}",
                 { Type: RecordType.Event, SequenceNumber: null or < 1 } => "an event needs a sequence_number from 1",
                 { Type: RecordType.Event, Tags.Count: > MaxTags } => $"an event may have {MaxTags} tags at most",
-                { Type: RecordType.Snapshot, SequenceNumber: null or < 0 } => "a snapshot needs a sequence_number from 0",
+                { Type: RecordType.Snapshot, SequenceNumber: null or < 0 } =>
+                    "a snapshot needs a sequence_number from 0",
                 { Type: RecordType.Event or RecordType.Snapshot, Data: null } => "it has no data",
                 { Type: RecordType.Stream } when !(record.DeletedThrough >= 0
                     && record.DeletedThrough <= record.HighestSequenceNumber) =>
@@ -65,7 +66,8 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
         if ((record.Events ?? events, record.Streams ?? streams, record.Snapshots ?? snapshots) != counted)
         {
             throw Invalid(
-                $"the file has {events} events, {streams} streams and {snapshots} snapshots, but its last line counts others",
+                $"the file has {events} events, {streams} streams and {snapshots} snapshots, but its last line "
+                + "counts others",
                 $"{ExportAgain}; after filtering it, remove the counts from the last line");
         }
 
@@ -87,7 +89,8 @@ internal sealed class JournalFileReader(InputBuffer input, CancellationToken can
     {
         not { Type: RecordType.Journal } => throw NotAnExport(),
         { Format: not JournalRecord.CurrentFormat } other =>
-            throw Invalid($"this version of harmony does not read format {other.Format}", "the harmony that exported it"),
+            throw Invalid(
+                $"this version of harmony does not read format {other.Format}", "the harmony that exported it"),
         { Position: >= 0 and <= MaxPosition } header => header,
         _ => throw Invalid("the journal needs a position from 0 to 2^62"),
     };

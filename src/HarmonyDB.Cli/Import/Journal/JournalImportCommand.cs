@@ -27,7 +27,8 @@ internal sealed class JournalImportCommand(CommandHost host, GlobalOptions globa
 
     /// <inheritdoc/>
     public override string Notes =>
-        "The journal must be empty. Events keep their offsets. If an import is interrupted, run it again: it continues.\n"
+        "The journal must be empty. Events keep their offsets. "
+        + "If an import is interrupted, run it again: it continues.\n"
         + "A file is checked before anything is written; a pipe is checked as it is read.";
 
     protected override Command DescribeOwn() => new("import", "Restore the export of a journal.") { _file };

@@ -144,7 +144,9 @@ internal sealed class JsonRecordReader(
     private ImportRecord ToRecord(long lineNumber, JsonElement record)
     {
         byte[]? key = Field(record, _keyField, isKey: true);
-        byte[]? value = _valueField is null ? JsonMarshal.GetRawUtf8Value(record).ToArray() : Field(record, _valueField);
+        byte[]? value = _valueField is null
+            ? JsonMarshal.GetRawUtf8Value(record).ToArray()
+            : Field(record, _valueField);
 
         // etcd omits an empty value.
         value ??= layout.IsEtcdResponse ? [] : null;
@@ -154,7 +156,8 @@ internal sealed class JsonRecordReader(
             throw _hasCheckedFields ? new FormatException(problem) : UnknownFields(lineNumber, problem, record);
         }
 
-        if (record.TryGetProperty("lease", out JsonElement lease) && lease.ToString() != "0" && options.KeyField is null)
+        if (record.TryGetProperty("lease", out JsonElement lease) && lease.ToString() != "0"
+            && options.KeyField is null)
         {
             warnings.Add("some keys had a lease; they are imported without one, and do not expire");
         }
@@ -175,7 +178,8 @@ internal sealed class JsonRecordReader(
     private byte[]? Field(JsonElement record, string name, bool isKey = false)
     {
         string encodedName = name + "_base64";
-        JsonProperty[] found = [.. record.EnumerateObject().Where(p => p.NameEquals(name) || p.NameEquals(encodedName))];
+        JsonProperty[] found = [.. record.EnumerateObject()
+            .Where(p => p.NameEquals(name) || p.NameEquals(encodedName))];
         if (found is not [JsonProperty property])
         {
             return found is [] ? null : throw new FormatException($"has the field '{name}' twice");

@@ -82,7 +82,8 @@ internal sealed class JsonScanner(InputBuffer input)
 
     /// <summary>The parser's message without its positions, which are relative to one value.</summary>
     public static string Reason(JsonException exception) =>
-        exception.Message.Split([" LineNumber:", " Change the reader options"], StringSplitOptions.None)[0].TrimEnd('.');
+        exception.Message.Split([" LineNumber:", " Change the reader options"], StringSplitOptions.None)[0]
+            .TrimEnd('.');
 
     // Each attempt parses the value from its start, so a large one is retried only after it has doubled.
     private void FillValue()

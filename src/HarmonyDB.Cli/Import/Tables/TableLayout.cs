@@ -54,7 +54,9 @@ internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
 
     /// <summary>The number that a field option gives; null if it gives a name.</summary>
     public static int? Number(string field) =>
-        int.TryParse(field, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int number) ? number : null;
+        int.TryParse(field, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int number)
+            ? number
+            : null;
 
     private static int Index(Row? header, string field)
     {

@@ -103,7 +103,8 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
         IEnumerable<Permission> permissions = request.Role == AuthLayout.Root
             ? [new Permission { PermType = Permission.Types.Type.Readwrite, RangeEnd = ByteString.CopyFromUtf8("\0") }]
             : role.Stored.Permissions.Select(
-                stored => new Permission { PermType = (Permission.Types.Type)stored.Kind, Key = stored.Key, RangeEnd = stored.RangeEnd });
+                stored =>
+                    new Permission { PermType = (Permission.Types.Type)stored.Kind, Key = stored.Key, RangeEnd = stored.RangeEnd });
         return new() { Perm = { permissions } };
     }
 
@@ -151,7 +152,8 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
             AuthState state = await auth.ReadAsync(cancellationToken);
             StoredUser? user = state.Users.GetValueOrDefault(request.Name);
             AuthException.ThrowIf(
-                !state.IsEnabled ? AuthRefusal.NotEnabled : user is { NoPassword: true } ? AuthRefusal.NoPasswordUser : null);
+                !state.IsEnabled ? AuthRefusal.NotEnabled : user is { NoPassword: true } ? AuthRefusal.NoPasswordUser
+                    : null);
             string hash = user?.PasswordHash.ToStringUtf8() ?? "";
             if (request.Password.Length > MaxLoginPasswordLength
                 || !await PasswordHasher.Shared.VerifyAsync(request.Password, hash, cost, cancellationToken))
@@ -163,7 +165,11 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
             {
                 // The token has the revision at which the hash was read, so a change of password since invalidates it.
                 var caller = new Caller { User = request.Name, Revision = state.Status.Revision };
-                return new() { Token = await tokens.IssueAsync(caller, cancellationToken), Header = auth.Header.ToWire() };
+                return new()
+                {
+                    Token = await tokens.IssueAsync(caller, cancellationToken),
+                    Header = auth.Header.ToWire(),
+                };
             }
             catch (AuthException e) when (e.Reason == AuthRefusal.OldRevision && attempt < MaxLoginAttempts)
             {

@@ -93,7 +93,8 @@ internal sealed class ElectionService
         var changed = await _turns.WriteAsync(new Db.TxnRequest
         {
             Compares = [Db.TxnCompare.CreateRevision(place.Own.Key, Db.TxnCompareResult.Equal, place.Own.CreateRevision)],
-            Success = [new Db.PutRequest(place.Own.Key, request.Value.Memory) { Lease = place.Own.Lease }, WaiterQueue.FirstKeyOf(place.Name)],
+            Success = [new Db.PutRequest(place.Own.Key, request.Value.Memory) { Lease = place.Own.Lease },
+                WaiterQueue.FirstKeyOf(place.Name)],
         });
         if (!changed.Succeeded)
         {

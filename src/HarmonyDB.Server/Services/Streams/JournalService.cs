@@ -50,7 +50,11 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             IReadOnlyList<StoredEvent>? first = await streams
                 .ReadAsync(query with { Through = end, Limit = 1, Follow = false }, cancellationToken)
                 .FirstOrDefaultAsync(cancellationToken);
-            query = query with { After = first is null ? Math.Max(query.After, end) : Number(query, first[0]) - 1, Last = null };
+            query = query with
+            {
+                After = first is null ? Math.Max(query.After, end) : Number(query, first[0]) - 1,
+                Last = null,
+            };
         }
 
         return query.Follow ? query : query with { Through = end };
@@ -90,7 +94,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             { HasDeleteThrough: true } => streams.DeleteAsync(request.Stream, request.DeleteThrough, cancellationToken),
             { Purge: true } => streams.PurgeAsync(request.Stream, cancellationToken),
             { SaveSnapshot: { } s } =>
-                streams.SaveSnapshotAsync(request.Stream, new(s.SequenceNumber, s.Timestamp, s.Data.Memory), cancellationToken),
+                streams.SaveSnapshotAsync(
+                    request.Stream, new(s.SequenceNumber, s.Timestamp, s.Data.Memory), cancellationToken),
             { DeleteSnapshots: { } filter } =>
                 streams.DeleteSnapshotsAsync(request.Stream, ToCriteria(filter), cancellationToken),
             _ => throw Invalid("the write has no action"),

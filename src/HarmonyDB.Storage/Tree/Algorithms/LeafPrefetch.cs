@@ -2,7 +2,9 @@ using System.Runtime.Intrinsics.X86;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>Prefetches the leaf that a scan reaches next, a few cache lines for each entry of the current one.</summary>
+/// <summary>
+/// Prefetches the leaf that a scan reaches next, a few cache lines for each entry of the current one.
+/// </summary>
 /// <param name="leaf">That leaf, or null. It is never read.</param>
 /// <param name="pageSizeBytes">Its size.</param>
 internal unsafe struct LeafPrefetch(byte* leaf, int pageSizeBytes)

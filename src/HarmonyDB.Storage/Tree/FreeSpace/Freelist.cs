@@ -103,7 +103,8 @@ internal sealed partial class Freelist
     /// How many pages a write transaction has to leave free: those of a space map, without which no commit becomes durable; and if it adds entries, enough for one
     /// that deletes some, so that a full store can be emptied.
     /// </summary>
-    internal long KeptCount(bool addsEntries) => KeptCount(PageCount, _used.Count + _uncommitted.Set.Count, _pageSizeBytes, addsEntries);
+    internal long KeptCount(bool addsEntries) =>
+        KeptCount(PageCount, _used.Count + _uncommitted.Set.Count, _pageSizeBytes, addsEntries);
 
     /// <summary>The same for a store that is not open.</summary>
     internal static long KeptCount(ulong pageCount, long usedCount, int pageSizeBytes, bool addsEntries)

@@ -59,7 +59,8 @@ internal sealed class PendingPages(Action<ulong> release)
     }
 
     /// <summary>Pending pages whose newest user is the given state, as of the last <see cref="Reclaim"/>.</summary>
-    internal long PinnedCount(ulong txId) => _groups.Where(group => group.Barrier == txId).Sum(static group => group.Pages.PageCount);
+    internal long PinnedCount(ulong txId) =>
+        _groups.Where(group => group.Barrier == txId).Sum(static group => group.Pages.PageCount);
 
     /// <summary>Takes back what a transaction unlinked.</summary>
     internal void TakeBack(ulong txId)

@@ -76,7 +76,10 @@ internal sealed unsafe class PageMover
         _treeName = [.. _treeName, 0];
     }
 
-    /// <summary>Moves the leaf of the current key, the branches above it, and their long keys and large values, as far as they lie behind the target. After many of those it is the current one still.</summary>
+    /// <summary>
+    /// Moves the leaf of the current key, the branches above it, and their long keys and large values, as far as they
+    /// lie behind the target. After many of those it is the current one still.
+    /// </summary>
     /// <returns>False if it is the last leaf of the tree.</returns>
     private bool VisitLeaf(UncommittedPages pages, TreeWriter tree, long maximumPages)
     {
@@ -112,7 +115,8 @@ internal sealed unsafe class PageMover
             }
 
             MoveKey(pages, tree, leafDepth, ref node, i);
-            if (node.TryGetOverflow(i, out OverflowReference run, out int valueBytes) && TryMove(pages, ref run, valueBytes))
+            if (node.TryGetOverflow(i, out OverflowReference run, out int valueBytes)
+                && TryMove(pages, ref run, valueBytes))
             {
                 node = CopyPath(pages, tree, leafDepth);
                 run.Write(new Span<byte>(node.Payload(i), OverflowReference.SizeBytes));

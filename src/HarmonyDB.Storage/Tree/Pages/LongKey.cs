@@ -7,8 +7,8 @@ namespace HarmonyDB.Storage.Tree;
 /// fits, four zeros, the length of the key and the reference to the run. Each stub owns its run.
 /// </summary>
 /// <remarks>
-/// Code that edits nodes treats a stub as an ordinary key. A key that fits compares with a stub as it does with the long
-/// key, so only a search for a long key reads runs. The zeros keep the reference out of the head.
+/// Code that edits nodes treats a stub as an ordinary key. A key that fits compares with a stub as it does with the
+/// long key, so only a search for a long key reads runs. The zeros keep the reference out of the head.
 /// </remarks>
 internal static class LongKey
 {

@@ -98,7 +98,8 @@ internal sealed record MetaPage
         if (version is not (FormatVersion or LongKeysFormatVersion))
         {
             throw new NotSupportedException(
-                $"The store has format version {version}; this program reads versions {FormatVersion} and {LongKeysFormatVersion}.");
+                $"The store has format version {version}; this program reads versions {FormatVersion} and "
+                + $"{LongKeysFormatVersion}.");
         }
 
         meta = new MetaPage

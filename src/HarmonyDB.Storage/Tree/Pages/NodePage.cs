@@ -201,7 +201,9 @@ internal readonly unsafe struct NodePage
         CellBytesOf(Level, SuffixBytes(index), IsLeaf ? PayloadBytes(ValueHeader(index)) : 0);
 
     /// <summary>The first slot, from <paramref name="from"/> on, whose key is not below <paramref name="key"/>.</summary>
-    /// <remarks>Like all searches here, only for keys that fit into a node; <see cref="PageSource"/> takes any key.</remarks>
+    /// <remarks>
+    /// Like all searches here, only for keys that fit into a node; <see cref="PageSource"/> takes any key.
+    /// </remarks>
     internal int LowerBound(ReadOnlySpan<byte> key, int from, out bool found)
     {
         if (!TrySkipPrefix(ref key, out bool isBelow))
@@ -419,7 +421,8 @@ internal readonly unsafe struct NodePage
             return "a cell reaches beyond the page";
         }
 
-        if (TryGetLongKey(index, out _, out int keyBytes) && (keyBytes <= maxInlineBytes || keyBytes > StoreLimits.MaxKeyBytes))
+        if (TryGetLongKey(index, out _, out int keyBytes)
+            && (keyBytes <= maxInlineBytes || keyBytes > StoreLimits.MaxKeyBytes))
         {
             return "a long key has an impossible length";
         }

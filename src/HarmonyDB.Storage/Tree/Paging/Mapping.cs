@@ -21,8 +21,8 @@ internal sealed unsafe class Mapping : IDisposable
     private ulong* _verified;
 
     /// <summary>
-    /// Where the pages are that are not in the file yet; 0 for the others. In blocks that are allocated when first used:
-    /// one table for the whole mapping would count 128 MiB against a limit on the process's data.
+    /// Where the pages are that are not in the file yet; 0 for the others. In blocks that are allocated when first
+    /// used: one table for the whole mapping would count 128 MiB against a limit on the process's data.
     /// </summary>
     private readonly nint* _made;
 

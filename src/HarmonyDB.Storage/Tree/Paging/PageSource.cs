@@ -21,7 +21,9 @@ internal abstract unsafe class PageSource
     /// <summary>Keys above this length are <see cref="LongKey"/>s.</summary>
     internal int MaxInlineKeyBytes { get; private init; }
 
-    /// <summary>The page, verified. Levels fall by one with each step down, so no damage can make a descent endless (B29).</summary>
+    /// <summary>
+    /// The page, verified. Levels fall by one with each step down, so no damage can make a descent endless (B29).
+    /// </summary>
     /// <exception cref="StoreDamagedException">The page is damaged, or not a node of this level.</exception>
     internal abstract NodePage GetNode(ulong pageId, int level);
 
@@ -39,7 +41,9 @@ internal abstract unsafe class PageSource
     /// <summary>The first slot, from <paramref name="from"/> on, whose key is not below a key of any length.</summary>
     /// <exception cref="StoreDamagedException">The run of a long key is damaged.</exception>
     internal int LowerBound(NodePage node, ReadOnlySpan<byte> key, int from, out bool found) =>
-        key.Length <= MaxInlineKeyBytes ? node.LowerBound(key, from, out found) : LongLowerBound(node, key, from, out found);
+        key.Length <= MaxInlineKeyBytes
+            ? node.LowerBound(key, from, out found)
+            : LongLowerBound(node, key, from, out found);
 
     /// <summary>The slot of the child that holds a key of any length.</summary>
     /// <exception cref="StoreDamagedException">The run of a long key is damaged.</exception>

@@ -289,7 +289,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         }
     }
 
-    /// <summary>Writes a long key to an overflow run. May be called within an operation: pages in memory do not move.</summary>
+    /// <summary>
+    /// Writes a long key to an overflow run. May be called within an operation: pages in memory do not move.
+    /// </summary>
     /// <returns>The stub for a node.</returns>
     internal byte[] WriteLongKey(ReadOnlySpan<byte> key)
     {

@@ -14,5 +14,8 @@ internal sealed record LeaseReply(LeaseAnswer Answer, HarmonyException? Failure)
 /// <summary>From RaftActor to LeaseActor: these entries are applied, and leases with them.</summary>
 internal sealed record LeasesChanged(IReadOnlyList<AppliedEntry> Entries) : INoSerializationVerificationNeeded;
 
-/// <summary>From MembershipActor to RaftActor, and from there to LeaseActor, which answers with the transfer: replicate what is left of leases, and then hand leadership over.</summary>
+/// <summary>
+/// From MembershipActor to RaftActor, and from there to LeaseActor, which answers with the transfer: replicate what is
+/// left of leases, and then hand leadership over.
+/// </summary>
 internal sealed record PrepareTransfer(ProposeTransfer Transfer) : INoSerializationVerificationNeeded;

@@ -17,7 +17,9 @@ internal sealed record IdentitySaved(NodeIdentity Identity) : INoSerializationVe
 /// <summary>From StorageActor: these entries are applied and visible to readers.</summary>
 internal sealed record EntriesApplied(IReadOnlyList<AppliedEntry> Entries) : INoSerializationVerificationNeeded;
 
-/// <summary>From StorageActor: the store is durable, and the older of its two durable states has applied this entry.</summary>
+/// <summary>
+/// From StorageActor: the store is durable, and the older of its two durable states has applied this entry.
+/// </summary>
 internal sealed record StoreCheckpointed(LogIndex OlderDurable) : INoSerializationVerificationNeeded;
 
 /// <summary>From LogActor: segments are deleted, and this is the first entry now.</summary>
@@ -27,7 +29,8 @@ internal sealed record LogTruncated(LogIndex FirstIndex) : INoSerializationVerif
 internal sealed record SnapshotOpened(ulong TransferId, LogIndex Index) : INoSerializationVerificationNeeded;
 
 /// <summary>From SnapshotActor: the next part of a pinned state.</summary>
-internal sealed record SnapshotRead(ulong TransferId, ReadOnlyMemory<byte> Data, bool IsEnd) : INoSerializationVerificationNeeded;
+internal sealed record SnapshotRead(ulong TransferId, ReadOnlyMemory<byte> Data, bool IsEnd)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>From SnapshotActor: this much of a snapshot is written aside.</summary>
 internal sealed record SnapshotWritten(long Bytes) : INoSerializationVerificationNeeded;
@@ -49,16 +52,23 @@ internal sealed class StoreSwapped : INoSerializationVerificationNeeded
 /// <summary>From LogActor and StorageActor: the disk is full for this part of the node, or is not any more.</summary>
 internal sealed record DiskSpaceChanged(DiskPart Part, bool IsFull) : INoSerializationVerificationNeeded;
 
-/// <summary>From ClusterMembershipActor to RaftActor: whom a blank node is to be born with, or to ask to be taken in.</summary>
-internal sealed record ListMembers(IReadOnlyList<NodeIdentity> Members, bool Joins) : INoSerializationVerificationNeeded;
+/// <summary>
+/// From ClusterMembershipActor to RaftActor: whom a blank node is to be born with, or to ask to be taken in.
+/// </summary>
+internal sealed record ListMembers(IReadOnlyList<NodeIdentity> Members, bool Joins)
+    : INoSerializationVerificationNeeded;
 
-/// <summary>From MembershipActor to RaftActor: change the members. Answered with <see cref="AnswerChangeEffect"/>.</summary>
+/// <summary>
+/// From MembershipActor to RaftActor: change the members. Answered with <see cref="AnswerChangeEffect"/>.
+/// </summary>
 internal sealed record ProposeChange(ulong ChangeId, MemberChange Change) : INoSerializationVerificationNeeded;
 
 /// <summary>To RaftActor: hand leadership over. MembershipActor is told <see cref="AnswerChangeEffect"/>.</summary>
 internal sealed record ProposeTransfer(ulong ChangeId, MemberId Target) : INoSerializationVerificationNeeded;
 
-/// <summary>From ClientActor to RaftActor: put this batch in the log. Answered with <see cref="AnswerBatchEffect"/>.</summary>
+/// <summary>
+/// From ClientActor to RaftActor: put this batch in the log. Answered with <see cref="AnswerBatchEffect"/>.
+/// </summary>
 internal sealed record ProposeBatch(ulong BatchId, ReadOnlyMemory<byte> Payload) : INoSerializationVerificationNeeded
 {
     /// <summary>The term that the node must lead in to take it; none for whichever it is.</summary>
@@ -68,5 +78,8 @@ internal sealed record ProposeBatch(ulong BatchId, ReadOnlyMemory<byte> Payload)
     public BatchPlace? Place { get; init; }
 }
 
-/// <summary>From ClientActor to RaftActor: from when on are reads linearizable here? Answered with <see cref="AnswerReadEffect"/>.</summary>
+/// <summary>
+/// From ClientActor to RaftActor: from when on are reads linearizable here? Answered with
+/// <see cref="AnswerReadEffect"/>.
+/// </summary>
 internal sealed record AskReadIndex(ulong RequestId) : INoSerializationVerificationNeeded;

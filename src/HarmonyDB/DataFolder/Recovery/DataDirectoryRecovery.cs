@@ -12,7 +12,9 @@ namespace HarmonyDB.DataFolder;
 public static class DataDirectoryRecovery
 {
     /// <summary>Says how far a member got, so that the best of several survivors can be chosen.</summary>
-    /// <param name="dataDirectory">The member's data directory. Only a torn tail of its log is cut, as by a start.</param>
+    /// <param name="dataDirectory">
+    /// The member's data directory. Only a torn tail of its log is cut, as by a start.
+    /// </param>
     /// <exception cref="DataFolderException">It is no member's, or too much of it is corrupt.</exception>
     /// <exception cref="FileLockedException">A node runs on it.</exception>
     /// <exception cref="IOException">It cannot be read.</exception>
@@ -23,18 +25,20 @@ public static class DataDirectoryRecovery
     }
 
     /// <summary>
-    /// Applies the member's whole log, committed or not, and makes the directory that of the only member of a cluster with
-    /// a new id, in place. The result is durable on return.
+    /// Applies the member's whole log, committed or not, and makes the directory that of the only member of a cluster
+    /// with a new id, in place. The result is durable on return.
     /// </summary>
     /// <param name="dataDirectory">The member's data directory.</param>
     /// <param name="options">What is to change; null keeps name, addresses and revision.</param>
     /// <param name="cancellationToken">Ends it between two steps.</param>
     /// <returns>The new member.</returns>
     /// <remarks>
-    /// Everything is checked before the first change. After a later failure or a crash nothing is lost: no node starts on
-    /// the directory, and calling this again finishes the work.
+    /// Everything is checked before the first change. After a later failure or a crash nothing is lost: no node starts
+    /// on the directory, and calling this again finishes the work.
     /// </remarks>
-    /// <exception cref="ArgumentException">An option cannot be used, or the directory does not know its own address.</exception>
+    /// <exception cref="ArgumentException">
+    /// An option cannot be used, or the directory does not know its own address.
+    /// </exception>
     /// <exception cref="DataFolderException">It is no member's, or too much of it is corrupt.</exception>
     /// <exception cref="FileLockedException">A node runs on it.</exception>
     /// <exception cref="IOException">It cannot be read or written, or the disk is full.</exception>
@@ -60,7 +64,8 @@ public static class DataDirectoryRecovery
         var cluster = new NewCluster(options, files.Identity.BirthId);
         files.Check(done => options.Progress?.Invoke(done / 2), cancellationToken);
 
-        // From here on the store may hold entries that the old cluster never committed, so the old member must not start.
+        // From here on the store may hold entries that the old cluster never committed, so the old member must not
+        // start.
         SpaceReserve.GiveUp(disk, files.Directory);
         disk.Open(UnfinishedPath(files.Directory), DiskFileMode.OpenOrCreate).Dispose();
         disk.FlushDirectory(files.Directory);

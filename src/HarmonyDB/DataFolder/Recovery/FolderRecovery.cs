@@ -236,7 +236,8 @@ internal sealed class FolderRecovery
         return store!;
     }
 
-    private FolderIdentity Rebuild(FolderIdentity identity, ClusterConfiguration? configuration, string damage, Exception? cause)
+    private FolderIdentity Rebuild(
+        FolderIdentity identity, ClusterConfiguration? configuration, string damage, Exception? cause)
     {
         if (RebuildBlocker(identity, configuration) is { } obstacle)
         {
@@ -264,7 +265,9 @@ internal sealed class FolderRecovery
         string[] others = [.. configuration?.ToMessage().Members.Where(m => m.MemberId != identity.MemberId && !m.IsLearner).Select(m => m.RaftAddress) ?? []];
         if (identity.ClusterId == 0 || (configuration is not null && others.Length == 0))
         {
-            return hasLearners ? $"No other member is a voter, so none could readmit this node. {Remedy}" : $"No other member has the data. {Remedy}";
+            return hasLearners
+                ? $"No other member is a voter, so none could readmit this node. {Remedy}"
+                : $"No other member has the data. {Remedy}";
         }
 
         if (!_settings.RejoinsWhenDamaged)

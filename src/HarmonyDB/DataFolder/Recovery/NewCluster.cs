@@ -25,26 +25,31 @@ internal sealed class NewCluster
     /// <exception cref="ArgumentException">An option cannot be used.</exception>
     public NewCluster(NewClusterOptions options, Guid birthId)
     {
-        if (string.IsNullOrWhiteSpace(options.Name) || Encoding.UTF8.GetByteCount(options.Name) > IdentityFile.NameBytesMaximum)
+        if (string.IsNullOrWhiteSpace(options.Name)
+            || Encoding.UTF8.GetByteCount(options.Name) > IdentityFile.NameBytesMaximum)
         {
             throw new ArgumentException(
-                $"\"{options.Name}\" cannot be a member's name; it must have 1 to {IdentityFile.NameBytesMaximum} bytes.");
+                $"\"{options.Name}\" cannot be a member's name; it must have 1 to "
+                + $"{IdentityFile.NameBytesMaximum} bytes.");
         }
 
         if (options.RaftAddress is null || !SettingsReader.IsPeerAddress(options.RaftAddress))
         {
-            throw new ArgumentException($"\"{options.RaftAddress}\" cannot be a member's address; it must be host:port.");
+            throw new ArgumentException(
+                $"\"{options.RaftAddress}\" cannot be a member's address; it must be host:port.");
         }
 
         if (options.ClientUrls?.FirstOrDefault(url => !SettingsReader.IsClientUrl(url)) is { } wrong)
         {
-            throw new ArgumentException($"\"{wrong}\" cannot be a client URL; it must be one such as http://127.0.0.1:2379.");
+            throw new ArgumentException(
+                $"\"{wrong}\" cannot be a client URL; it must be one such as http://127.0.0.1:2379.");
         }
 
         if (options.BumpRevision is < 0 or > NewClusterOptions.MaxBumpRevision)
         {
             throw new ArgumentException(
-                $"The revision cannot be raised by {options.BumpRevision}; 0 to {NewClusterOptions.MaxBumpRevision} is allowed.");
+                $"The revision cannot be raised by {options.BumpRevision}; 0 to {NewClusterOptions.MaxBumpRevision} is "
+                + "allowed.");
         }
 
         _options = options;

@@ -9,8 +9,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The files of a member whose cluster is gone, locked and open. Unlike a starting node it never gives them up in the hope
-/// of a peer's: a corrupt store is rebuilt from the log, or else reported.
+/// The files of a member whose cluster is gone, locked and open. Unlike a starting node it never gives them up in the
+/// hope of a peer's: a corrupt store is rebuilt from the log, or else reported.
 /// </summary>
 internal sealed class SurvivorFiles : IDisposable
 {
@@ -37,10 +37,12 @@ internal sealed class SurvivorFiles : IDisposable
                 throw new DataFolderException($"'{directory}' is not a data directory: it has no file 'identity'.");
             }
 
-            if (disk is SystemDisk && SystemDisk.FindForeignOwner(Path.Combine(directory, "identity")) is (uint owner, uint self))
+            if (disk is SystemDisk
+                && SystemDisk.FindForeignOwner(Path.Combine(directory, "identity")) is (uint owner, uint self))
             {
                 throw new DataFolderException(
-                    $"The files in '{directory}' belong to user {owner}, who could not read what user {self} writes there. "
+                    $"The files in '{directory}' belong to user {owner}, "
+                    + $"who could not read what user {self} writes there. "
                     + $"Run this as user {owner}.");
             }
 
@@ -49,7 +51,8 @@ internal sealed class SurvivorFiles : IDisposable
             Identity = IdentityFile.Read(disk, directory)!;
             if (Identity.Replaces != default || Quarantine.IsFolderMarked(disk, directory))
             {
-                throw new DataFolderException($"The files in '{directory}' were found corrupt and quarantined. {Remedy}");
+                throw new DataFolderException(
+                    $"The files in '{directory}' were found corrupt and quarantined. {Remedy}");
             }
 
             _held.Push(Log = OpenLog());
@@ -193,7 +196,8 @@ internal sealed class SurvivorFiles : IDisposable
         }
         catch (LogDamagedException e)
         {
-            throw new DataFolderException($"The log '{e.Path}' is corrupt at byte {e.Offset}: {e.Finding}. {Remedy}", e);
+            throw new DataFolderException(
+                $"The log '{e.Path}' is corrupt at byte {e.Offset}: {e.Finding}. {Remedy}", e);
         }
     }
 

@@ -23,9 +23,12 @@ internal sealed class BackupDirectory(string directory, string node, ulong clust
 
     /// <summary>The file of the backup that started at a time.</summary>
     public string PathOf(DateTimeOffset time) =>
-        Path.Combine(directory, _prefix + time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture) + Extension);
+        Path.Combine(
+            directory, _prefix + time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture) + Extension);
 
-    /// <summary>Writes a backup. It gets its name only after it was flushed, read back and restored as a test.</summary>
+    /// <summary>
+    /// Writes a backup. It gets its name only after it was flushed, read back and restored as a test.
+    /// </summary>
     /// <exception cref="InvalidDataException">What was written is not a valid snapshot.</exception>
     public async Task<SnapshotContent> WriteAsync(
         DateTimeOffset time, IAsyncEnumerable<SnapshotPart> parts, CancellationToken cancellationToken)
@@ -79,7 +82,9 @@ internal sealed class BackupDirectory(string directory, string node, ulong clust
         }
     }
 
-    /// <summary>Deletes all but the latest backups. Those dated after the newest stay until their time has come.</summary>
+    /// <summary>
+    /// Deletes all but the latest backups. Those dated after the newest stay until their time has come.
+    /// </summary>
     public void Prune(DateTimeOffset newest, int keep)
     {
         foreach (DateTimeOffset time in List().Where(time => time <= newest).Skip(keep))

@@ -90,7 +90,8 @@ internal sealed class IncomingSnapshot : IDisposable
         try
         {
             _disk.Delete(path);
-            ulong mark = StoreSnapshot.Restore(new DiskFileStream(_stream, _streamBytes), path, _disk, _storeId, pages: null, stopping);
+            ulong mark = StoreSnapshot.Restore(
+                new DiskFileStream(_stream, _streamBytes), path, _disk, _storeId, pages: null, stopping);
             CloseStream();
             if (mark == check.Index.Value)
             {

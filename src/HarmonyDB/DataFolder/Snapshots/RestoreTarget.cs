@@ -13,7 +13,8 @@ internal sealed class RestoreTarget : IDisposable
 
     private const string LockName = "lock";
 
-    private static readonly string[] ContentNames = ["identity.new", "log", "store.hdb", "store.hdb.new", "store.hdb.lock"];
+    private static readonly string[] ContentNames =
+        ["identity.new", "log", "store.hdb", "store.hdb.new", "store.hdb.lock"];
 
     private readonly Disk _disk;
     private readonly string _directory;
@@ -67,7 +68,8 @@ internal sealed class RestoreTarget : IDisposable
     {
         try
         {
-            // Not through the disk, which refuses everything after a failed flush. The mark goes after what it stands for.
+            // Not through the disk, which refuses everything after a failed flush. The mark goes after what it stands
+            // for.
             Delete(_isMarked ? ["identity", .. ContentNames, MarkName] : []);
             _lock?.Dispose();
             Delete(_isMarked ? [LockName] : []);
@@ -82,7 +84,8 @@ internal sealed class RestoreTarget : IDisposable
 
     private void RefuseContent(bool isLocked)
     {
-        string[] allowed = File.Exists(SnapshotFile.UnfinishedPath(_directory)) ? [.. ContentNames, MarkName, LockName] : isLocked ? [LockName] : [];
+        string[] allowed = File.Exists(SnapshotFile.UnfinishedPath(_directory)) ? [.. ContentNames, MarkName, LockName]
+            : isLocked ? [LockName] : [];
         if (Directory.Exists(_directory)
             && Directory.EnumerateFileSystemEntries(_directory).Any(path => !allowed.Contains(Path.GetFileName(path))))
         {

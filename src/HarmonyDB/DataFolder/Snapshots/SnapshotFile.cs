@@ -7,7 +7,10 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.DataFolder;
 
-/// <summary>A snapshot of a cluster in a file: what <see cref="Client.IHarmonyDb.SnapshotAsync"/> gives, and etcd's <c>Maintenance/Snapshot</c>.</summary>
+/// <summary>
+/// A snapshot of a cluster in a file: what <see cref="Client.IHarmonyDb.SnapshotAsync"/> gives, and etcd's
+/// <c>Maintenance/Snapshot</c>.
+/// </summary>
 /// <remarks>
 /// Snapshots that etcd 3.4 to 3.6 wrote are read too, with their revisions, history, leases, users and roles. Safe for
 /// use from any thread. No node has to run.
@@ -18,11 +21,14 @@ public static class SnapshotFile
 
     /// <summary>Reads all of a snapshot, checks it, and says what is in it.</summary>
     /// <param name="path">The file.</param>
-    /// <param name="scratchDirectory">An existing directory with space for the store in it, where one is made and deleted again.</param>
+    /// <param name="scratchDirectory">
+    /// An existing directory with space for the store in it, where one is made and deleted again.
+    /// </param>
     /// <param name="cancellationToken">Ends it between two parts of the file.</param>
     /// <exception cref="InvalidDataException">The file is not a snapshot, or is truncated or corrupt.</exception>
     /// <exception cref="IOException">It cannot be read, or there is no space.</exception>
-    public static SnapshotContent Inspect(string path, string scratchDirectory, CancellationToken cancellationToken = default) =>
+    public static SnapshotContent Inspect(
+        string path, string scratchDirectory, CancellationToken cancellationToken = default) =>
         Inspect(path, scratchDirectory, skipHashCheck: false, progress: null, cancellationToken);
 
     /// <inheritdoc cref="Inspect(string, string, CancellationToken)"/>
@@ -32,7 +38,8 @@ public static class SnapshotFile
     /// <param name="progress">As <see cref="NewClusterOptions.Progress"/>.</param>
     /// <param name="cancellationToken">Ends it between two parts of the file.</param>
     public static SnapshotContent Inspect(
-        string path, string scratchDirectory, bool skipHashCheck, Action<double>? progress, CancellationToken cancellationToken = default)
+        string path, string scratchDirectory, bool skipHashCheck, Action<double>? progress,
+        CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(scratchDirectory);
         using FileStream file = Open(path);
@@ -40,8 +47,10 @@ public static class SnapshotFile
         string storePath = Path.Combine(scratchDirectory, $"snapshot-{Guid.NewGuid():n}.hdb");
         try
         {
-            EtcdSnapshotDetails? etcd = RestoreStore(file, storePath, disk, Guid.NewGuid(), skipHashCheck, progress, cancellationToken);
-            using Store store = Store.Open(storePath, new StoreOptions { Disk = disk, ReadOnly = true, IsLockedByCaller = true });
+            EtcdSnapshotDetails? etcd =
+                RestoreStore(file, storePath, disk, Guid.NewGuid(), skipHashCheck, progress, cancellationToken);
+            using Store store = Store.Open(
+                storePath, new StoreOptions { Disk = disk, ReadOnly = true, IsLockedByCaller = true });
             return Describe(store, file.Length) with { Etcd = etcd };
         }
         finally
@@ -63,7 +72,8 @@ public static class SnapshotFile
     /// <param name="cancellationToken">Ends it, like a failure.</param>
     /// <returns>What was restored, under its new ids.</returns>
     /// <remarks>
-    /// A failure leaves nothing behind. What a crash leaves is rejected by every start, and replaced by the next restore.
+    /// A failure leaves nothing behind. What a crash leaves is rejected by every start, and replaced by the next
+    /// restore.
     /// </remarks>
     /// <exception cref="ArgumentException">The name or an address cannot be used.</exception>
     /// <exception cref="DataFolderException">The directory is not empty.</exception>
@@ -72,7 +82,8 @@ public static class SnapshotFile
     /// </exception>
     /// <exception cref="IOException">Something cannot be read or written, or there is no space.</exception>
     public static RestoredMember Restore(
-        string path, string dataDirectory, string name, string raftAddress, IReadOnlyList<string> clientUrls, CancellationToken cancellationToken = default)
+        string path, string dataDirectory, string name, string raftAddress, IReadOnlyList<string> clientUrls,
+        CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         ArgumentNullException.ThrowIfNull(clientUrls);
@@ -182,13 +193,15 @@ public static class SnapshotFile
     }
 
     // Leaves the file at its beginning.
-    private static void CheckHash(FileStream file, bool isEtcd, Action<double> progress, CancellationToken cancellationToken)
+    private static void CheckHash(
+        FileStream file, bool isEtcd, Action<double> progress, CancellationToken cancellationToken)
     {
         if (file.Length % SnapshotTrailer.BlockBytes != SnapshotTrailer.HashBytes)
         {
             throw new InvalidDataException(isEtcd
                 ? $"'{file.Name}' is an etcd database without a SHA-256 at its end: a snapshot that ends early, or "
-                    + "member/snap/db of a data directory. That one needs --skip-hash-check, and may lack the newest writes."
+                    + "member/snap/db of a data directory. That one needs --skip-hash-check, and may lack the newest "
+                    + "writes."
                 : $"'{file.Name}' is not a snapshot, or ends early: {file.Length} bytes is not a valid length.");
         }
 

@@ -33,7 +33,8 @@ internal static class StoreSnapshot
     /// <exception cref="NotSupportedException">It comes from a version with another format.</exception>
     /// <exception cref="DiskFullException">No space is left.</exception>
     public static ulong Restore(
-        Stream source, string path, Disk disk, Guid storeId, IProgress<long>? pages = null, CancellationToken cancellationToken = default)
+        Stream source, string path, Disk disk, Guid storeId, IProgress<long>? pages = null,
+        CancellationToken cancellationToken = default)
     {
         BackupSummary summary = StoreBackup.Restore(source, path, disk, storeId, pages, cancellationToken);
         string? problem;

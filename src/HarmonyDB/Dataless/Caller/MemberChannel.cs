@@ -98,7 +98,9 @@ internal sealed class MemberChannel(string address, ICanTell member, IActorRef s
         }
     }
 
-    /// <summary>Fails the open calls and starts over. The member drops the old channel when it sees the new one.</summary>
+    /// <summary>
+    /// Fails the open calls and starts over. The member drops the old channel when it sees the new one.
+    /// </summary>
     public void Reset()
     {
         foreach (RemoteCall call in _calls.Values)

@@ -58,7 +58,8 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
                 {
                     throw method.IsIdempotent
                         ? new NodeStoppedException("The node has stopped.")
-                        : new OutcomeUnknownException("The node has stopped: the request may or may not have happened.");
+                        : new OutcomeUnknownException(
+                            "The node has stopped: the request may or may not have happened.");
                 }
                 catch (RequestTimeoutException) when (Left() > RetryPause)
                 {
@@ -116,7 +117,8 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
                 (partial ??= frame.EndsResponse ? null : new())?.Write(frame.Piece.Span);
                 if (frame.EndsResponse)
                 {
-                    yield return RemoteMethod.Decode<TResponse>(partial is null ? frame.Piece.Span : partial.WrittenSpan);
+                    yield return RemoteMethod.Decode<TResponse>(
+                        partial is null ? frame.Piece.Span : partial.WrittenSpan);
                     partial = null;
                 }
             }

@@ -183,7 +183,9 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
 
     private bool TryAssign(RemoteCall call)
     {
-        MemberChannel? channel = call.Method.NeedsLeader ? _channels.GetValueOrDefault(_cluster.LeaderAddress) : _preferred;
+        MemberChannel? channel = call.Method.NeedsLeader
+            ? _channels.GetValueOrDefault(_cluster.LeaderAddress)
+            : _preferred;
         if (channel?.State is not { IsServing: true })
         {
             return false;

@@ -14,7 +14,8 @@ internal static class RemoteReads
         byte[] encoded = RemoteMethod.Encode(request with { Share = null });
         List<KeyValue> keyValues = [];
         RangeResult? last = null;
-        IAsyncEnumerable<RangeResult> chunks = caller.StreamAsync(RemoteMethods.Range, Restart, null, cancellationToken);
+        IAsyncEnumerable<RangeResult> chunks =
+            caller.StreamAsync(RemoteMethods.Range, Restart, null, cancellationToken);
         await foreach (RangeResult chunk in chunks.ConfigureAwait(false))
         {
             keyValues.AddRange((last = chunk).KeyValues);
@@ -59,7 +60,8 @@ internal static class RemoteReads
         this RemoteCaller caller, StreamQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         IAsyncEnumerable<StreamPage> pages = caller.StreamAsync(
-            RemoteMethods.ReadStreams, () => RemoteMethod.Encode(query), query.Follows ? new() : null, cancellationToken);
+            RemoteMethods.ReadStreams, () => RemoteMethod.Encode(query), query.Follows ? new() : null,
+            cancellationToken);
         await foreach (StreamPage page in pages.ConfigureAwait(false))
         {
             yield return page;
@@ -77,7 +79,8 @@ internal static class RemoteReads
         this RemoteCaller caller, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         bool hasBegun = false;
-        IAsyncEnumerable<SnapshotPart> parts = caller.StreamAsync(RemoteMethods.Snapshot, Begin, null, cancellationToken);
+        IAsyncEnumerable<SnapshotPart> parts =
+            caller.StreamAsync(RemoteMethods.Snapshot, Begin, null, cancellationToken);
         await foreach (SnapshotPart part in parts.ConfigureAwait(false))
         {
             hasBegun = true;
@@ -116,7 +119,9 @@ internal static class RemoteReads
             }
 
             int skipped = Math.Min(repeated, response.Events.Count);
-            WatchResponse fresh = skipped == 0 ? response : response with { Events = [.. response.Events.Skip(skipped)] };
+            WatchResponse fresh = skipped == 0
+                ? response
+                : response with { Events = [.. response.Events.Skip(skipped)] };
             delivered = (response.ResumeFrom == resumeFrom ? delivered : 0)
                 + fresh.Events.Count(e => e.Revision == response.ResumeFrom);
             (resumeFrom, clusterId, repeated) = (response.ResumeFrom, response.Header.ClusterId, repeated - skipped);

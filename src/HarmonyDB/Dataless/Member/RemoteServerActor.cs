@@ -141,7 +141,8 @@ internal sealed class RemoteServerActor : ReceiveActor, IWithTimers
         }
 
         var full = new TooManyRequestsException($"This node has {FrameBatch.MaxCalls} calls open on one member.");
-        Enqueue(new Emitted(channel, new() { Call = frame.Call, EndsCall = true, Failure = RemoteFailures.ToWire(full) }));
+        Enqueue(
+            new Emitted(channel, new() { Call = frame.Call, EndsCall = true, Failure = RemoteFailures.ToWire(full) }));
     }
 
     // Frames that are in the mailbox by now share messages.

@@ -4,7 +4,9 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Dataless;
 
-/// <summary>One remote call on a member: runs it, and emits its responses in pieces as the caller grants credit.</summary>
+/// <summary>
+/// One remote call on a member: runs it, and emits its responses in pieces as the caller grants credit.
+/// </summary>
 internal sealed class ServedCall
 {
     private readonly CancellationTokenSource _cancellation = new();
@@ -52,7 +54,8 @@ internal sealed class ServedCall
         RemoteMethod method = RemoteMethods.Find(opening.Method)
             ?? throw new ClusterVersionException($"This member does not know {opening.Method}. Upgrade it.");
         var timeout = TimeSpan.FromMilliseconds(Math.Max(1, opening.TimeoutMilliseconds));
-        var context = new RemoteCallContext((IMemberDatabase)database.WithTimeout(timeout), _progress, _cancellation.Token);
+        var context = new RemoteCallContext(
+            (IMemberDatabase)database.WithTimeout(timeout), _progress, _cancellation.Token);
         await foreach (byte[] response in method.ServeAsync(opening.Request.Memory, context).ConfigureAwait(false))
         {
             ReadOnlyMemory<byte> rest = response;

@@ -32,7 +32,10 @@ internal static class KeyspaceLayout
     /// <summary>Tree of the sessions: id, 8 bytes, big-endian, to <see cref="SessionRecord"/>.</summary>
     public static ReadOnlySpan<byte> SessionsTree => "sessions"u8;
 
-    /// <summary>Tree of the answers that sessions may ask for again: id of the session, sequence of the first answer, both 8 bytes, big-endian, to <see cref="CachedResults"/>.</summary>
+    /// <summary>
+    /// Tree of the answers that sessions may ask for again: id of the session, sequence of the first answer, both 8
+    /// bytes, big-endian, to <see cref="CachedResults"/>.
+    /// </summary>
     public static ReadOnlySpan<byte> SessionAnswersTree => "session-answers"u8;
 
     /// <summary>Length of a session's id in the keys of <see cref="SessionsTree"/> and <see cref="SessionAnswersTree"/>.</summary>
@@ -59,7 +62,9 @@ internal static class KeyspaceLayout
     /// <summary>What each command of an entry has room for at least, in bytes, however large the answers to the others are.</summary>
     public const long SmallAnswerBytes = 16 << 10;
 
-    /// <summary>Longest key that can be stored, in bytes. The store takes more, as <see cref="LeaseKeysTree"/> needs.</summary>
+    /// <summary>
+    /// Longest key that can be stored, in bytes. The store takes more, as <see cref="LeaseKeysTree"/> needs.
+    /// </summary>
     public const int KeyBytesMax = 32 << 10;
 
     /// <summary>Length of a lease's id in the keys of <see cref="LeasesTree"/> and <see cref="LeaseKeysTree"/>.</summary>

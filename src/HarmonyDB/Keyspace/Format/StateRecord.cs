@@ -40,7 +40,8 @@ internal static class StateRecord
             new StateHash(BinaryPrimitives.ReadUInt64LittleEndian(stored[HashOffset..])),
             BinaryPrimitives.ReadInt64LittleEndian(stored[CompactedOffset..]),
             new HistoryKey(
-                BinaryPrimitives.ReadInt64LittleEndian(stored[SweptOffset..]), BinaryPrimitives.ReadUInt32LittleEndian(stored[SweptSubRevisionOffset..])))
+                BinaryPrimitives.ReadInt64LittleEndian(stored[SweptOffset..]),
+                BinaryPrimitives.ReadUInt32LittleEndian(stored[SweptSubRevisionOffset..])))
         {
             ClusterVersion = (int)(format - KeyspaceLayout.FirstFormat) + 1,
         };
@@ -55,7 +56,8 @@ internal static class StateRecord
     /// <param name="state">What to write.</param>
     public static void Write(Span<byte> destination, KeyspaceState state)
     {
-        BinaryPrimitives.WriteUInt32LittleEndian(destination, KeyspaceLayout.FirstFormat + (uint)state.ClusterVersion - 1);
+        BinaryPrimitives.WriteUInt32LittleEndian(
+            destination, KeyspaceLayout.FirstFormat + (uint)state.ClusterVersion - 1);
         BinaryPrimitives.WriteUInt32LittleEndian(destination[SweptSubRevisionOffset..], state.Swept.SubRevision);
         BinaryPrimitives.WriteInt64LittleEndian(destination[RevisionOffset..], state.Revision);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[HashOffset..], state.Hash.Value);

@@ -24,7 +24,9 @@ internal static class HistorySize
         HistoryKey swept = KeyspaceReader.State(transaction).Swept;
         long bytes = 0;
         using var cursor = latest.OpenCursor();
-        for (bool found = cursor.SeekCeiling(range.Start); found && range.IsBeforeEnd(cursor.Key); found = cursor.Next())
+        for (bool found = cursor.SeekCeiling(range.Start);
+            found && range.IsBeforeEnd(cursor.Key);
+            found = cursor.Next())
         {
             // A value that a compaction has removed from the history goes back into it.
             int value = KeyRecord.ReadLatest(cursor.Value).ModifiedAt < swept ? cursor.Value.Length : 0;
@@ -50,7 +52,9 @@ internal static class HistorySize
         KeyspaceLayout.WriteLeaseId(id, lease);
         long bytes = 0;
         using var cursor = keys.OpenCursor();
-        for (bool found = cursor.SeekCeiling(id); found && bytes <= limit && cursor.Key.StartsWith(id); found = cursor.Next())
+        for (bool found = cursor.SeekCeiling(id);
+            found && bytes <= limit && cursor.Key.StartsWith(id);
+            found = cursor.Next())
         {
             bytes += OfDelete(transaction, RangeBounds.Of(cursor.Key[id.Length..], []), limit);
         }

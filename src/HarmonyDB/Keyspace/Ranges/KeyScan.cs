@@ -3,8 +3,9 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// Goes through the keys of a range as they were at a revision, in key order or against it. At the newest revision that is a walk of the latest versions; at an older one a
-/// walk of these and of the keys that were deleted since side by side, in which a key costs little more when it has many versions.
+/// Goes through the keys of a range as they were at a revision, in key order or against it. At the newest revision that
+/// is a walk of the latest versions; at an older one a walk of these and of the keys that were deleted since side by
+/// side, in which a key costs little more when it has many versions.
 /// </summary>
 /// <remarks>For one thread, inside its transaction; in a write transaction nothing may be changed meanwhile.</remarks>
 internal ref struct KeyScan

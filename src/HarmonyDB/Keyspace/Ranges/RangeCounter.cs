@@ -41,7 +41,9 @@ internal sealed class RangeCounter
             : CountByScan(view, range, revision);
     }
 
-    /// <summary>Counts the range of a request whose limit cut its result short, so that more pages may follow.</summary>
+    /// <summary>
+    /// Counts the range of a request whose limit cut its result short, so that more pages may follow.
+    /// </summary>
     public long CountPaged(KeyspaceView view, RangeRequest request, long revision)
     {
         var range = RangeBounds.Of(request.Key.Span, request.RangeEnd.Span);

@@ -2,7 +2,9 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>Answers reads by etcd's rules, in a snapshot or in the midst of a transaction. The answers are copies.</summary>
+/// <summary>
+/// Answers reads by etcd's rules, in a snapshot or in the midst of a transaction. The answers are copies.
+/// </summary>
 /// <remarks>
 /// As in etcd the count is that of the range at the revision, whatever the limit and the filters. Filters come before
 /// the sort, and the sort before the limit. A read in key order, ascending or descending, stops at its limit.
@@ -20,7 +22,9 @@ internal static class RangeReader
     /// <param name="counter">Remembers counts from one page to the next; null to count each time.</param>
     /// <exception cref="CompactedRevisionException">It asks for a revision that is compacted.</exception>
     /// <exception cref="FutureRevisionException">It asks for a revision that is still to come.</exception>
-    /// <exception cref="TooManyRequestsException">The request has a share of a budget, and the answer finds no room in it.</exception>
+    /// <exception cref="TooManyRequestsException">
+    /// The request has a share of a budget, and the answer finds no room in it.
+    /// </exception>
     public static RangeResult Range(
         KeyspaceView view, RangeRequest request, ResponseHeader origin, RangeCounter? counter = null)
     {
@@ -50,7 +54,8 @@ internal static class RangeReader
         var count = !request.HasFilter() && (!more || (request.WithoutCount && !isSorted)) ? found
             : more && counter is not null ? counter.CountPaged(view, request, revision)
             : RangeCounter.Count(view, request.Bounds(), revision);
-        return new RangeResult(header, deferred is null ? keyValues as List<KeyValue> ?? [.. keyValues] : [], more, count);
+        return new RangeResult(
+            header, deferred is null ? keyValues as List<KeyValue> ?? [.. keyValues] : [], more, count);
     }
 
     /// <summary>Reads the first keys of a range at a revision, without counting the rest.</summary>
@@ -93,7 +98,8 @@ internal static class RangeReader
         var limit = request.MaxKeys();
         if (request.Share is { DeferredRanges: not null })
         {
-            var keys = Measure(view, request, revision, limit == long.MaxValue ? limit : limit + 1, withValues: false).Keys;
+            var keys = Measure(view, request, revision, limit == long.MaxValue ? limit : limit + 1, withValues: false)
+                .Keys;
             return (Pages(view, request, revision, Math.Min(keys, limit)), Math.Min(keys, limit), keys > limit);
         }
 
@@ -158,7 +164,8 @@ internal static class RangeReader
         if (request.Share is { } share)
         {
             // Which keys will be kept is not known yet, only that none is larger than the largest.
-            var (all, bytes, largest) = Measure(view, request, revision, RangeSorter.MaxCandidates(request), copiesValues);
+            var (all, bytes, largest) =
+                Measure(view, request, revision, RangeSorter.MaxCandidates(request), copiesValues);
             var kept = Math.Min(all, request.MaxKeys());
             share.Take(kept, kept < all ? Math.Min(bytes, kept * largest) : bytes);
         }
@@ -195,5 +202,6 @@ internal static class RangeReader
     }
 
     private static KeyValue Copy(ReadOnlySpan<byte> key, KeyRecord record, bool keyOnly) => new(
-        key.ToArray(), keyOnly ? default : record.Value.ToArray(), record.CreateRevision, record.ModRevision, record.Version, record.Lease);
+        key.ToArray(), keyOnly ? default : record.Value.ToArray(), record.CreateRevision, record.ModRevision,
+        record.Version, record.Lease);
 }

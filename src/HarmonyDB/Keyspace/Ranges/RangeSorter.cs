@@ -5,7 +5,9 @@ namespace HarmonyDB.Keyspace;
 /// <summary>Sorts the keys of a range, and holds no more of them than the limit.</summary>
 internal static class RangeSorter
 {
-    /// <summary>How many keys are sorted. As in etcd, without an order or a filter only one more than the limit.</summary>
+    /// <summary>
+    /// How many keys are sorted. As in etcd, without an order or a filter only one more than the limit.
+    /// </summary>
     public static long MaxCandidates(RangeRequest request) =>
         request.MaxKeys() == long.MaxValue || request.SortOrder != RangeSortOrder.None || request.HasFilter()
             ? long.MaxValue

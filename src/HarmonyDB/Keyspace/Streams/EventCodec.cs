@@ -79,7 +79,9 @@ internal readonly ref struct EventCodec
         }
     }
 
-    /// <summary>Whether a page of events is whole, within the limits, and ascends within a range of positions.</summary>
+    /// <summary>
+    /// Whether a page of events is whole, within the limits, and ascends within a range of positions.
+    /// </summary>
     public static bool IsValidPage(ReadOnlySpan<byte> page, long after, long through)
     {
         try

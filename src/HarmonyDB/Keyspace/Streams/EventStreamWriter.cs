@@ -199,7 +199,8 @@ internal sealed class EventStreamWriter
     private StreamRecord Find(in StreamKey journal, ReadOnlySpan<byte> name) => StreamRecord.Find(
         new TreeView(_trees[StreamTree.Names]), new TreeView(_trees[StreamTree.Streams]), journal, name);
 
-    private Outcome SaveSnapshot(in StreamKey journal, JournalRecord counters, StreamRecord stream, StreamCommand command)
+    private Outcome SaveSnapshot(
+        in StreamKey journal, JournalRecord counters, StreamRecord stream, StreamCommand command)
     {
         if (_uploads.Take(journal, command) is not { } upload)
         {
@@ -252,7 +253,8 @@ internal sealed class EventStreamWriter
         for (int deleted = 0; deleted < MaxSnapshotsDeletedAtOnce;)
         {
             if (from < 0
-                || !_trees.TryFirst(StreamTree.Snapshots, prefix, from, out long sequence, out ReadOnlySpan<byte> stored)
+                || !_trees.TryFirst(
+                    StreamTree.Snapshots, prefix, from, out long sequence, out ReadOnlySpan<byte> stored)
                 || sequence > filter.MaxSequence)
             {
                 return Outcome.Done;
@@ -273,13 +275,15 @@ internal sealed class EventStreamWriter
     }
 
     // Stores a stream's record, and gives a new stream its number.
-    private StreamRecord Write(in StreamKey journal, JournalRecord counters, StreamRecord stream, ReadOnlySpan<byte> name)
+    private StreamRecord Write(
+        in StreamKey journal, JournalRecord counters, StreamRecord stream, ReadOnlySpan<byte> name)
     {
         if (stream.Number == 0)
         {
             stream = stream with { Number = ++counters.Number };
             counters.Streams++;
-            _trees.Put(StreamTree.Names, journal.With(name, stackalloc byte[StreamKey.MaxNameKeyBytes]), [stream.Number]);
+            _trees.Put(
+                StreamTree.Names, journal.With(name, stackalloc byte[StreamKey.MaxNameKeyBytes]), [stream.Number]);
             Topics.Add(StreamLayout.Topic(Kind.Streams, StreamKey.JournalOf(journal.Span), []));
         }
 

@@ -69,7 +69,8 @@ internal static class StreamLayout
             { ActionCase: StreamCommand.ActionOneofCase.None } => "no action",
             { Append: { } range } when range.First < 1 || range.Last < range.First =>
                 $"the sequence numbers {range.First} to {range.Last}",
-            { Import: { } range } when range.After < 0 || range.Through < range.After || range.Through > MaxImportedPosition =>
+            { Import: { } range } when range.After < 0 || range.Through < range.After
+                || range.Through > MaxImportedPosition =>
                 $"the positions {range.After} to {range.Through}",
             { SaveSnapshot.Sequence: < 0 } or { DeleteThrough: < 0 } => "a negative sequence number",
             { Upload: < 0 } or { UploadBytes: < 0 } or { Stage: < 0 or > MaxSnapshotBytes } => "an impossible upload",
@@ -77,7 +78,9 @@ internal static class StreamLayout
         };
     }
 
-    /// <summary>What is wrong with the lengths of a journal's name and a stream's or tag's; null if nothing is.</summary>
+    /// <summary>
+    /// What is wrong with the lengths of a journal's name and a stream's or tag's; null if nothing is.
+    /// </summary>
     public static string? Problem(int journalBytes, int nameBytes, bool needsName) =>
         journalBytes > MaxJournalBytes ? $"a journal name of {journalBytes} bytes, where {MaxJournalBytes} are the most"
         : nameBytes > MaxNameBytes || (needsName && nameBytes == 0)

@@ -90,7 +90,9 @@ internal sealed class StreamPageReader
             using Cursor cursor = view.OpenCursor();
             _page.After = _query.HasLast ? BeforeLast(view, prefix, end) : _page.After;
             bool found = _page.After < end && cursor.SeekCeiling(prefix.With(_page.After + 1).Span);
-            for (int examined = 0; found && prefix.TryReadNext(cursor.Key, out long number) && number <= end; examined++)
+            for (int examined = 0;
+                found && prefix.TryReadNext(cursor.Key, out long number) && number <= end;
+                examined++)
             {
                 if (_page.Limit <= 0 || examined == MaxExaminedKeys || IsFull(cursor.Value.Length))
                 {
@@ -197,7 +199,9 @@ internal sealed class StreamPageReader
             StreamKey prefix = _journal.With(_stream.Number);
             using Cursor cursor = view.OpenCursor();
             bool found = cursor.SeekFloor(prefix.With(_page.Through).Span);
-            for (int examined = 0; found && prefix.TryReadNext(cursor.Key, out long sequence) && sequence > _page.After; examined++)
+            for (int examined = 0;
+                found && prefix.TryReadNext(cursor.Key, out long sequence) && sequence > _page.After;
+                examined++)
             {
                 if (_page.Limit <= 0 || examined == MaxExaminedKeys || IsFull(0))
                 {
@@ -220,7 +224,8 @@ internal sealed class StreamPageReader
         {
             ByteString tail = _query.WithData ? ByteString.CopyFrom(stored) : ByteString.Empty;
             var id = new SnapshotId { Sequence = sequence, Timestamp = snapshot.Timestamp };
-            _page.Snapshots.Add(new StoredSnapshot { Id = id, Bytes = snapshot.Bytes, Upload = snapshot.Upload, Tail = tail });
+            _page.Snapshots.Add(
+                new StoredSnapshot { Id = id, Bytes = snapshot.Bytes, Upload = snapshot.Upload, Tail = tail });
             _page.Limit--;
             _bytes += tail.Length + (4 * Varint.BytesMax);
         }

@@ -35,7 +35,9 @@ internal sealed class JournalRecord
 }
 
 /// <summary>A stream. Its record has the two sequence numbers as varints, and then its name.</summary>
-/// <param name="Number">Stands for it in keys; 0 for a stream that does not exist. Never used again after a purge.</param>
+/// <param name="Number">
+/// Stands for it in keys; 0 for a stream that does not exist. Never used again after a purge.
+/// </param>
 /// <param name="Highest">The highest sequence number that it has used.</param>
 /// <param name="DeletedThrough">Events up to this number are hidden, whether or not their space is free yet.</param>
 internal readonly record struct StreamRecord(long Number, long Highest, long DeletedThrough)
@@ -47,7 +49,8 @@ internal readonly record struct StreamRecord(long Number, long Highest, long Del
             : default;
 
     /// <summary>Finds a stream by its number.</summary>
-    public static StreamRecord Find(TreeView streams, scoped in StreamKey journal, long number, out ReadOnlySpan<byte> name)
+    public static StreamRecord Find(
+        TreeView streams, scoped in StreamKey journal, long number, out ReadOnlySpan<byte> name)
     {
         StreamKey key = journal.With(number);
         return streams.TryGet(key.Span, out name)

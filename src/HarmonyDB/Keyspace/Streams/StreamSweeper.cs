@@ -19,7 +19,8 @@ internal sealed class StreamSweeper(StreamTrees trees)
     public void Add(in StreamKey journal, long number) => trees.Put(StreamTree.Garbage, journal.With(number).Span, []);
 
     /// <summary>Deletes a snapshot that exists. Its chunks become garbage.</summary>
-    public void DeleteSnapshot(in StreamKey journal, JournalRecord counters, long stream, long sequence, SnapshotRecord snapshot)
+    public void DeleteSnapshot(
+        in StreamKey journal, JournalRecord counters, long stream, long sequence, SnapshotRecord snapshot)
     {
         trees.Delete(StreamTree.Snapshots, journal.With(stream).With(sequence).Span);
         counters.Snapshots--;
@@ -106,7 +107,8 @@ internal sealed class StreamSweeper(StreamTrees trees)
     private void SweepSnapshotsAndChunks(in StreamKey journal, JournalRecord counters, long number)
     {
         StreamKey prefix = journal.With(number);
-        while (_units > 0 && trees.TryFirst(StreamTree.Snapshots, prefix, 0, out long sequence, out ReadOnlySpan<byte> value))
+        while (_units > 0
+            && trees.TryFirst(StreamTree.Snapshots, prefix, 0, out long sequence, out ReadOnlySpan<byte> value))
         {
             _units -= 1 + (value.Length / BytesPerUnit);
             DeleteSnapshot(journal, counters, number, sequence, SnapshotRecord.Read(ref value));

@@ -61,7 +61,8 @@ internal sealed class StreamTrees(WriteTransaction transaction)
     }
 
     /// <summary>Stores numbers as varints, followed by bytes.</summary>
-    public void Put(StreamTree tree, ReadOnlySpan<byte> key, ReadOnlySpan<long> numbers, ReadOnlySpan<byte> rest = default)
+    public void Put(
+        StreamTree tree, ReadOnlySpan<byte> key, ReadOnlySpan<long> numbers, ReadOnlySpan<byte> rest = default)
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent((numbers.Length * Varint.BytesMax) + rest.Length);
         int length = 0;
@@ -100,7 +101,8 @@ internal sealed class StreamTrees(WriteTransaction transaction)
     /// <param name="from">Not negative.</param>
     /// <param name="number">The number.</param>
     /// <param name="value">Its key's value, valid until the next change.</param>
-    public bool TryFirst(StreamTree tree, scoped in StreamKey prefix, long from, out long number, out ReadOnlySpan<byte> value)
+    public bool TryFirst(
+        StreamTree tree, scoped in StreamKey prefix, long from, out long number, out ReadOnlySpan<byte> value)
     {
         number = 0;
         value = default;

@@ -32,7 +32,8 @@ internal sealed class UploadWriter(StreamTrees trees, StreamSweeper sweeper)
             trees.Put(
                 StreamTree.Uploads,
                 journal.With(command.Upload).Span,
-                [upload.Number, upload.Chunks + 1, Math.Max(upload.End, command.Stage + 1), upload.Bytes + command.Data.Length]);
+                [upload.Number, upload.Chunks + 1, Math.Max(upload.End, command.Stage + 1),
+                    upload.Bytes + command.Data.Length]);
         }
 
         return Outcome.Done;
@@ -86,6 +87,8 @@ internal sealed class UploadWriter(StreamTrees trees, StreamSweeper sweeper)
     private UploadRecord? Find(in StreamKey journal, long id)
     {
         StreamKey key = journal.With(id);
-        return trees[StreamTree.Uploads].TryGet(key.Span, out ReadOnlySpan<byte> stored) ? UploadRecord.Read(stored) : null;
+        return trees[StreamTree.Uploads].TryGet(key.Span, out ReadOnlySpan<byte> stored)
+            ? UploadRecord.Read(stored)
+            : null;
     }
 }

@@ -189,7 +189,8 @@ internal sealed class Bootstrap
     /// members may have been replaced since. Such a node is told, and greets the leader itself; a greeting passed on could arrive when another folder is there (R9).
     /// </param>
     public SendEffect Answer(
-        Hello greeting, NodeIdentity self, ClusterConfiguration? configuration, LogIndex configurationIndex, bool leads, string leaderAddress = "")
+        Hello greeting, NodeIdentity self, ClusterConfiguration? configuration, LogIndex configurationIndex, bool leads,
+        string leaderAddress = "")
     {
         NodeIdentity sender = greeting.Sender;
         ClusterConfiguration? welcome = null;
@@ -292,7 +293,8 @@ internal sealed class Bootstrap
             _refusals[peer.Name] = (peer.RaftAddress, text, !peer.IsBlank);
             _leaderAddresses.Remove(peer.Name);
             bool waits = _isPatient && self.IsBlank;
-            return new BootstrapVerdict(false, news && !waits ? text : null, !waits && others.Count(IsRefusedBy) >= quorum ? text : null);
+            return new BootstrapVerdict(
+                false, news && !waits ? text : null, !waits && others.Count(IsRefusedBy) >= quorum ? text : null);
         }
 
         _refusals.Remove(peer.Name);

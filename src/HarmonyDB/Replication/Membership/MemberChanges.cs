@@ -43,7 +43,8 @@ internal sealed class MemberChanges
     /// <param name="commonVersion">The newest cluster version that all members support.</param>
     /// <param name="now">The time.</param>
     public void Propose(
-        ulong changeId, MemberChange change, RaftNode? node, ClusterConfiguration? current, int commonVersion, TimeSpan now)
+        ulong changeId, MemberChange change, RaftNode? node, ClusterConfiguration? current, int commonVersion,
+        TimeSpan now)
     {
         if (node is not { Role: Role.Leader } || current is null)
         {

@@ -52,7 +52,8 @@ internal static class LoadRun
     {
         var begin = Stopwatch.GetTimestamp();
         var connections = Run(
-            cluster.Endpoint, workload with { Token = cluster.Token }, begin, begin + Ticks(NoEnd), i => new NumbersInOrder(workload.Keys, i, workload.Connections), () => { });
+            cluster.Endpoint, workload with { Token = cluster.Token }, begin, begin + Ticks(NoEnd),
+            i => new NumbersInOrder(workload.Keys, i, workload.Connections), () => { });
         return FailuresOf(connections);
     }
 
