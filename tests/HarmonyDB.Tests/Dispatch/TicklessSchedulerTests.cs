@@ -61,8 +61,12 @@ public sealed class TicklessSchedulerTests() : TestKit("""
             ScheduleCancelled();
         }
 
-        GC.Collect();
-        Assert.False(first.IsAlive);
+        // The scheduler's thread holds the task that it slept for until it has woken up.
+        AwaitAssert(() =>
+        {
+            GC.Collect();
+            Assert.False(first.IsAlive);
+        });
     }
 
     [Fact]
