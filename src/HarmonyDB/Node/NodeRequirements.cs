@@ -104,8 +104,9 @@ internal static class NodeRequirements
     public static string? PeerProblemOf(ExtendedActorSystem system, HarmonySettings settings)
     {
         long frameBytes = RemotingFrames.SizeBytes(system.Settings.Config);
-        int largest = Math.Max(SnapshotSending.ChunkBytes, Math.Max(
-            settings.Limits.RequestBytesMaximum, settings.Raft.AppendBytesMaximum));
+        int largest = Math.Max(
+            SnapshotSending.ChunkBytes,
+            Math.Max(settings.Limits.RequestBytesMaximum, settings.Raft.AppendBytesMaximum));
         long needed = largest + LimitSettings.RequestOverheadBytes;
         return system.Provider.DefaultAddress.Host is null
             ? NoRemoting

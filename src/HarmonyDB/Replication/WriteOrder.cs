@@ -5,7 +5,7 @@ namespace HarmonyDB.Replication;
 
 /// <summary>
 /// What of the core's decisions waits for the log: messages leave only when what they assert is durable (R26), in the order of the appends, and while a
-/// snapshot is being installed nothing counts before log and store have both begun anew (R45). Pure.
+/// snapshot is being installed nothing counts before log and store have both been reset (R45). Pure.
 /// </summary>
 internal sealed class WriteOrder
 {
@@ -33,7 +33,7 @@ internal sealed class WriteOrder
         {
             if (ready.Entries.Count > 0)
             {
-                // Both would be reported under one number, and the log may report it as soon as it has begun anew.
+                // Both would be reported under one number, and the log may report it as soon as it has been reset.
                 throw new InvariantViolationException($"Entries from {ready.Entries[0].Index} on would be written under the number of the snapshot up to {snapshot.Index}.");
             }
 
@@ -71,7 +71,7 @@ internal sealed class WriteOrder
     {
         if (_installing is { } installing && append >= installing.Number)
         {
-            // The log has begun anew; what was appended since waits until the store has, too.
+            // The log has been reset; what was appended since waits until the store has, too.
             if (installing.Appended == 0)
             {
                 _emit(new SwapStoreEffect(installing.Index, installing.Term));

@@ -4,7 +4,7 @@ namespace HarmonyDB.Faults.CrashImages;
 
 /// <summary>What a log holds at one moment of its history, those entries included that were removed at its start.</summary>
 /// <param name="HardState">Term, vote and commit index.</param>
-/// <param name="BaseIndex">Index before the first of <paramref name="Entries"/>: 0, or where the log was begun anew.</param>
+/// <param name="BaseIndex">Index before the first of <paramref name="Entries"/>: 0, or where the log was reset.</param>
 /// <param name="BaseTerm">Term of the entry there.</param>
 /// <param name="Entries">The entries, from the one after <paramref name="BaseIndex"/>.</param>
 internal sealed record LogState(LogHardState HardState, ulong BaseIndex, ulong BaseTerm, LogEntry[] Entries)

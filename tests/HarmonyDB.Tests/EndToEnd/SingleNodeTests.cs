@@ -137,7 +137,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
         await Poll.UntilAsync("the node leads", () => node.View.IsLeader);
         ReportAsWrong(system);
         await Poll.UntilAsync(
-            "the node has begun anew", () => node.Incarnation != before && node.Incarnation.IsServing);
+            "the node has restarted", () => node.Incarnation != before && node.Incarnation.IsServing);
 
         // A long read of the old store may come upon it only now.
         Assert.IsType<RequestTimeoutException>(node.StoppedBy(before, new StoreDamagedException("store.hdb", new PageId(7), "It is a test.")));

@@ -152,7 +152,8 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
             AuthState state = await auth.ReadAsync(cancellationToken);
             StoredUser? user = state.Users.GetValueOrDefault(request.Name);
             AuthException.ThrowIf(
-                !state.IsEnabled ? AuthRefusal.NotEnabled : user is { NoPassword: true } ? AuthRefusal.NoPasswordUser
+                !state.IsEnabled ? AuthRefusal.NotEnabled
+                    : user is { NoPassword: true } ? AuthRefusal.NoPasswordUser
                     : null);
             string hash = user?.PasswordHash.ToStringUtf8() ?? "";
             if (request.Password.Length > MaxLoginPasswordLength

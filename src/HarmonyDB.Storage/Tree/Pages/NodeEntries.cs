@@ -170,8 +170,9 @@ internal sealed unsafe class NodeEntries
     /// <remarks>A prefix never reaches into the tail of a stub.</remarks>
     private int CommonPrefixBytes(int from, int to) => to - from < 2
         ? 0
-        : Math.Min(NodeEntry.CommonPrefixBytes(_entries[from], _entries[to - 1]), StoreLimits.MaxInlineKeyBytes(
-            _pageSizeBytes));
+        : Math.Min(
+            NodeEntry.CommonPrefixBytes(_entries[from], _entries[to - 1]),
+            StoreLimits.MaxInlineKeyBytes(_pageSizeBytes));
 
     private static void WriteRest(in NodeEntry entry, int prefixBytes, byte* rest, int restBytes)
     {

@@ -8,7 +8,7 @@ namespace HarmonyDB.Replication;
 /// <summary>
 /// A leader's side of snapshots on their way to peers: reads the pinned state of the store part by part, keeps at most 256 KiB of each stream under way
 /// without an answer, and sends again what was not answered in time. What was lost on the way is resumed, also after a receiver was out of reach for long; one
-/// that forgot what it had is begun anew. Pure: the host reads and sends.
+/// that forgot what it had is restarted. Pure: the host reads and sends.
 /// </summary>
 internal sealed class SnapshotSending
 {
