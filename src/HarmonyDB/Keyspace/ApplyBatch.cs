@@ -470,6 +470,9 @@ internal sealed class ApplyBatch : IDisposable
                 }
 
                 break;
+            default:
+                throw new KeyspaceCorruptException(
+                    $"Log entry {index} has the operation {command.OperationCase}, which this release cannot apply.");
         }
     }
 

@@ -9,29 +9,35 @@ internal static class ClusterVersion
     /// <summary>Release 0.1.0, which announces no version.</summary>
     public const int V1 = 1;
 
-    /// <summary>All that was added to the log after release 0.1.0.</summary>
+    /// <summary>Release 0.2.0: event streams, users and long keys.</summary>
     public const int V2 = 2;
 
+    /// <summary>All that was added to the log and the store after release 0.2.0.</summary>
+    public const int V3 = 3;
+
     /// <summary>The newest version that this build supports.</summary>
-    public const int Newest = V2;
+    public const int Newest = V3;
 
     /// <summary>Longest key, in bytes, that can be put at version 1.</summary>
     public const int MaxV1KeyBytes = 1 << 10;
 
     /// <summary>The oldest version whose members all apply this command alike.</summary>
     public static int RequiredBy(Command command) =>
-        command.OperationCase > Command.OperationOneofCase.Alarm
-        || command.Caller is not null
-        || PutsLongKey(command.Put, command.Txn)
-        || (command.Txn is { } txn && TxnWrites.AnyTwice(txn, V1) && !TxnWrites.AnyTwice(txn, V2))
-            ? V2
-            : V1;
+        Math.Max(OperationTable.RuleOf(command).Version, RequiredByFields(command));
 
     /// <summary>Reads a version field. It is absent, and so 0, in what release 0.1.0 writes.</summary>
     public static int FromWire(uint field) => (int)Math.Clamp(field, V1, int.MaxValue);
 
     /// <summary>The version field. Version 1 leaves it out, so that the bytes are those of release 0.1.0.</summary>
     public static uint ToWire(int version) => version == V1 ? 0 : (uint)version;
+
+    // What later versions added to operations of earlier ones.
+    private static int RequiredByFields(Command command) =>
+        command.Caller is not null
+        || PutsLongKey(command.Put, command.Txn)
+        || (command.Txn is { } txn && TxnWrites.AnyTwice(txn, V1) && !TxnWrites.AnyTwice(txn, V2))
+            ? V2
+            : V1;
 
     private static bool PutsLongKey(PutCommand? put, TxnCommand? txn) => put?.Key.Length > MaxV1KeyBytes
         || (txn is not null && new TxnOperations(txn).Any(static op => PutsLongKey(op.Put, op.Txn)));

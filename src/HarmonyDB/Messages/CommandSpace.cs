@@ -7,11 +7,7 @@ namespace HarmonyDB.Messages;
 internal static class CommandSpace
 {
     /// <summary>Whether a command can add a key, a lease, an event or a snapshot.</summary>
-    public static bool AddsData(Command command) =>
-        command.OperationCase is Command.OperationOneofCase.Put or Command.OperationOneofCase.LeaseGrant
-        || (command.Txn is { } txn && Operations(txn).Any(operation => operation.Put is not null))
-        || command.Stream is { Append: not null } or { SaveSnapshot: not null } or { HasStage: true }
-            or { Import: not null };
+    public static bool AddsData(Command command) => OperationTable.RuleOf(command).Effect == DataEffect.Adds;
 
     /// <summary>Whether an encoded <see cref="CommandBatch"/> has commands, and none of them adds data.</summary>
     public static bool FitsOnFullDisk(ReadOnlySpan<byte> batch)

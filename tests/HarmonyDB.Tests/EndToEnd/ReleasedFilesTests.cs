@@ -34,10 +34,10 @@ public sealed class ReleasedFilesTests : IDisposable
         await RunAsync("data", "", async database =>
         {
             Assert.Equal(ReleasedFiles.Expected(ReleasedFiles.LastRevision), await KeysAsync(database));
-            await Poll.UntilAsync("the version rises", async () => (await database.StatusAsync()).ClusterVersion == 2);
+            await Poll.UntilAsync("the version rises", async () => (await database.StatusAsync()).ClusterVersion == 3);
         });
 
-        Assert.Equal(5u, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
+        Assert.Equal(KeyspaceLayout.NewestFormat, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
     }
 
     [Fact]
@@ -48,16 +48,16 @@ public sealed class ReleasedFilesTests : IDisposable
         {
             await database.PutAsync("later"u8.ToArray(), default);
             NodeStatus status = await database.StatusAsync();
-            Assert.Equal((1, 2), (status.ClusterVersion, status.SupportedClusterVersion));
+            Assert.Equal((1, 3), (status.ClusterVersion, status.SupportedClusterVersion));
         });
         Assert.Equal(4u, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
 
         await RunAsync("data", Held, async database =>
         {
-            Assert.Equal(2, await database.FinalizeUpgradeAsync());
-            Assert.Equal(2, await database.FinalizeUpgradeAsync());
+            Assert.Equal(3, await database.FinalizeUpgradeAsync());
+            Assert.Equal(3, await database.FinalizeUpgradeAsync());
         });
-        Assert.Equal(5u, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
+        Assert.Equal(KeyspaceLayout.NewestFormat, AssertWhole("data/store.hdb", ReleasedFiles.LastRevision));
     }
 
     [Fact]

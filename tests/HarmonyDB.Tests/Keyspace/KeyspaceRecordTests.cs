@@ -22,7 +22,7 @@ public sealed class KeyspaceRecordTests
 
     [Theory]
     [InlineData(0, 3)]
-    [InlineData(0, 6)]
+    [InlineData(0, (int)KeyspaceLayout.NewestFormat + 1)]
     [InlineData(8, 0)]
     [InlineData(24, 43)]
     [InlineData(24, -1)]

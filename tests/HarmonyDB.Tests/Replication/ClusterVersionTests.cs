@@ -13,7 +13,7 @@ public sealed class ClusterVersionTests
     private static readonly TimeSpan AWhile = TimeSpan.FromSeconds(5);
 
     [Theory]
-    [InlineData(2)]
+    [InlineData(ClusterVersion.Newest)]
     [InlineData(1, "n1")]
     [InlineData(1, "n3")]
     public void Bootstrap_StartsAtTheNewestVersionOfAllFounders(int expected, params string[] old)
@@ -36,9 +36,9 @@ public sealed class ClusterVersionTests
         Assert.Equal(["n3 (supports version 1)"], LocalVersionGate.MembersBelow(2, cluster["n1"].Replica.View));
         Upgrade(cluster, "n3");
 
-        AssertVersion(2, cluster);
+        AssertVersion(ClusterVersion.Newest, cluster);
         Assert.Single(cluster["n1"].Told.OfType<NoticeEffect>(), n => n.Text.Contains(
-            "version is now 2", StringComparison.Ordinal));
+            $"version is now {ClusterVersion.Newest}", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class ClusterVersionTests
         AssertVersion(1, cluster);
 
         Upgrade(cluster, "n4");
-        AssertVersion(2, cluster);
+        AssertVersion(ClusterVersion.Newest, cluster);
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class ClusterVersionTests
 
         Assert.Equal(ChangeOutcome.Done, cluster.Change(new FinalizeUpgrade()).Outcome);
 
-        AssertVersion(2, cluster);
+        AssertVersion(ClusterVersion.Newest, cluster);
     }
 
     [Fact]
@@ -105,7 +105,8 @@ public sealed class ClusterVersionTests
         cluster.Run(AWhile);
 
         Assert.False(cluster.Leader.Replica.View.Configuration!.Members[^1].IsBound);
-        Assert.Contains("the cluster is at version 2", cluster["n4"].StopReasons.First(), StringComparison.Ordinal);
+        Assert.Contains(
+            $"is at version {ClusterVersion.Newest}", cluster["n4"].StopReasons.First(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -79,14 +79,8 @@ internal sealed class AlarmSet
     {
         if (_isCorrupt)
         {
-            return command.OperationCase switch
-            {
-                Command.OperationOneofCase.Put or Command.OperationOneofCase.DeleteRange or Command.OperationOneofCase.Txn => CommandRefusal.Corrupt,
-                Command.OperationOneofCase.LeaseGrant or Command.OperationOneofCase.LeaseRevoke => CommandRefusal.Corrupt,
-                Command.OperationOneofCase.Compact when !command.Compact.SweepOnly => CommandRefusal.Corrupt,
-                Command.OperationOneofCase.Stream => CommandRefusal.Corrupt,
-                _ => CommandRefusal.NotRefused,
-            };
+            bool isAdmitted = OperationTable.RuleOf(command).Effect == DataEffect.None;
+            return isAdmitted ? CommandRefusal.NotRefused : CommandRefusal.Corrupt;
         }
 
         return _isNoSpace && CommandSpace.AddsData(command) ? CommandRefusal.NoSpace : CommandRefusal.NotRefused;

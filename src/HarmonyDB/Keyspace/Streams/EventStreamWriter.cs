@@ -59,7 +59,9 @@ internal sealed class EventStreamWriter
             Action.Import => Import(journal, counters, command),
             Action.SaveSnapshot => SaveSnapshot(journal, counters, stream, command),
             Action.Stage => _uploads.Stage(journal, counters, command),
-            _ => Delete(journal, counters, stream, command),
+            Action.DeleteThrough or Action.DeleteSnapshots or Action.Purge or Action.Abandon =>
+                Delete(journal, counters, stream, command),
+            _ => throw new KeyspaceCorruptException($"This release cannot apply the action {command.ActionCase}."),
         };
         return new StreamResult { Outcome = outcome, Highest = stream.Highest, Position = counters.Position };
     }

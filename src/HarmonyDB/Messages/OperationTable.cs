@@ -1,0 +1,78 @@
+using AuthAction = HarmonyDB.Messages.AuthCommand.Types.Action;
+using Operation = HarmonyDB.Messages.Command.OperationOneofCase;
+using StreamAction = HarmonyDB.Messages.StreamCommand.ActionOneofCase;
+
+namespace HarmonyDB.Messages;
+
+/// <summary>
+/// What each operation of the log needs and does. The switches have no default, so an operation without a row does
+/// not compile.
+/// </summary>
+internal static class OperationTable
+{
+    private const int V1 = ClusterVersion.V1;
+    private const int V2 = ClusterVersion.V2;
+
+    // Validation rejects such a command at every cluster version.
+    private static readonly OperationRule Invalid = new(V1, DataEffect.Adds);
+
+    // CS8524 is about numbers that the enum does not name. A named value without a row is CS8509.
+#pragma warning disable CS8524
+
+    /// <summary>The row of a command's operation.</summary>
+    public static OperationRule RuleOf(Command command) => command.OperationCase switch
+    {
+        Operation.None => Invalid,
+        Operation.Put or Operation.LeaseGrant => new(V1, DataEffect.Adds),
+        Operation.DeleteRange or Operation.LeaseRevoke => new(V1, DataEffect.Changes),
+        Operation.Txn => new(V1, Puts(command.Txn) ? DataEffect.Adds : DataEffect.Changes),
+        Operation.Compact => new(V1, command.Compact.SweepOnly ? DataEffect.None : DataEffect.Changes),
+        Operation.LeaseCheckpoint or Operation.SessionRegister or Operation.SessionExpire => new(V1, DataEffect.None),
+        Operation.HashCheck or Operation.HashReport or Operation.Alarm => new(V1, DataEffect.None),
+        Operation.Stream => RuleOf(command.Stream.ActionCase),
+        Operation.Auth => Enum.IsDefined(command.Auth.Action) ? RuleOf(command.Auth.Action) : Invalid,
+    };
+
+    private static OperationRule RuleOf(StreamAction action) => action switch
+    {
+        StreamAction.None => Invalid,
+        StreamAction.Append or StreamAction.Import => new(V2, DataEffect.Adds),
+        StreamAction.SaveSnapshot or StreamAction.Stage => new(V2, DataEffect.Adds),
+        StreamAction.DeleteThrough or StreamAction.DeleteSnapshots or StreamAction.Purge => new(V2, DataEffect.Changes),
+        StreamAction.Abandon or StreamAction.Sweep => new(V2, DataEffect.Changes),
+    };
+
+    // An operator must be able to log in and to repair permissions under any alarm.
+    private static OperationRule RuleOf(AuthAction action) => action switch
+    {
+        AuthAction.None => Invalid,
+        AuthAction.Enable or AuthAction.Disable or AuthAction.Login
+            or AuthAction.UserAdd or AuthAction.UserDelete or AuthAction.UserChangePassword
+            or AuthAction.UserGrantRole or AuthAction.UserRevokeRole
+            or AuthAction.RoleAdd or AuthAction.RoleDelete
+            or AuthAction.RoleGrantPermission or AuthAction.RoleRevokePermission => new(V2, DataEffect.None),
+    };
+
+#pragma warning restore CS8524
+
+    private static bool Puts(TxnCommand txn) =>
+        new TxnOperations(txn).Any(static op => op.Put is not null || (op.Txn is { } inner && Puts(inner)));
+}
+
+/// <summary>A row of <see cref="OperationTable"/>.</summary>
+/// <param name="Version">The first cluster version that has the operation.</param>
+/// <param name="Effect">What it does to users' data, which decides under which alarms it is admitted.</param>
+internal readonly record struct OperationRule(int Version, DataEffect Effect);
+
+/// <summary>What an operation does to users' data.</summary>
+internal enum DataEffect
+{
+    /// <summary>It keeps the cluster running, and is always admitted.</summary>
+    None,
+
+    /// <summary>It can remove data, but adds none. It is rejected under a CORRUPT alarm.</summary>
+    Changes,
+
+    /// <summary>It can add data. It is also rejected on a full disk and under a NOSPACE alarm.</summary>
+    Adds,
+}

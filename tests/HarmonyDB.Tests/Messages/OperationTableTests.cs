@@ -1,0 +1,117 @@
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using HarmonyDB.Client;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using HarmonyDB.Tests.Keyspace;
+using Xunit;
+
+namespace HarmonyDB.Tests.Messages;
+
+/// <summary>Walks every operation that the protobuf files declare, so that a new one cannot be left out.</summary>
+public sealed class OperationTableTests
+{
+    // What the releases can apply. These lists never change: every other operation needs a later version.
+    private static readonly string[] OfVersion1 =
+    [
+        "put", "delete_range", "txn", "compact", "lease_grant", "lease_revoke", "lease_checkpoint", "session_register",
+        "session_expire", "hash_check", "hash_report", "alarm",
+    ];
+
+    private static readonly string[] OfVersion2 =
+    [
+        "stream.append", "stream.delete_through", "stream.purge", "stream.save_snapshot", "stream.delete_snapshots",
+        "stream.stage", "stream.abandon", "stream.sweep", "stream.import",
+        .. Enumerable.Range(1, 12).Select(action => $"auth.{action}"),
+    ];
+
+    private static readonly string[] AdmittedOnAFullDisk =
+    [
+        "delete_range", "txn", "compact", "lease_revoke", "stream.delete_through", "stream.purge",
+        "stream.delete_snapshots", "stream.abandon", "stream.sweep",
+    ];
+
+    private static readonly string[] AlwaysAdmitted =
+    [
+        "lease_checkpoint", "session_register", "session_expire", "hash_check", "hash_report", "alarm",
+        .. OfVersion2.Where(name => name.StartsWith("auth.", StringComparison.Ordinal)),
+    ];
+
+    [Fact]
+    public void EveryOperation_NeedsTheVersionThatIntroducedIt() => Assert.All(Operations(), operation =>
+    {
+        int expected = OfVersion1.Contains(operation.Name) ? ClusterVersion.V1
+            : OfVersion2.Contains(operation.Name) ? ClusterVersion.V2
+            : ClusterVersion.V3;
+        Assert.Equal(expected, ClusterVersion.RequiredBy(operation.Command));
+    });
+
+    [Theory]
+    [InlineData(AlarmKind.NoSpace)]
+    [InlineData(AlarmKind.Corrupt)]
+    public void EveryOperation_IsRejectedUnderAnAlarm_UnlessItIsListed(AlarmKind kind)
+    {
+        using var keyspace = new KeyspaceFixture();
+        keyspace.Apply(new Command { Alarm = new AlarmCommand { MemberId = 1, Kind = (int)kind } });
+        string[] admitted = kind == AlarmKind.NoSpace ? [.. AlwaysAdmitted, .. AdmittedOnAFullDisk] : AlwaysAdmitted;
+
+        Assert.All(Operations(), operation => Assert.Equal(
+            admitted.Contains(operation.Name),
+            keyspace.StateMachine.Alarms.Refusal(operation.Command) == CommandRefusal.NotRefused));
+    }
+
+    [Fact]
+    public void Transaction_WithANestedPut_AddsData()
+    {
+        var inner = new TxnCommand { Failure = { new OperationCommand { Put = new PutCommand() } } };
+        var outer = new TxnCommand { Success = { new OperationCommand { Txn = inner } } };
+
+        Assert.Equal(DataEffect.Adds, OperationTable.RuleOf(new Command { Txn = outer }).Effect);
+    }
+
+    [Fact]
+    public void UnknownAuthAction_IsNeitherAdmittedNorApplied()
+    {
+        var command = new Command { Auth = new AuthCommand { Action = (AuthCommand.Types.Action)99 } };
+        using var keyspace = new KeyspaceFixture();
+        keyspace.RaiseClusterVersion();
+
+        Assert.True(CommandSpace.AddsData(command));
+        Assert.Throws<KeyspaceCorruptException>(() => keyspace.Apply(command));
+    }
+
+    private static IEnumerable<(string Name, Command Command)> Operations()
+    {
+        foreach ((string name, Command command) in Cases<Command>())
+        {
+            IEnumerable<(string, Command)> rows = command.OperationCase switch
+            {
+                Command.OperationOneofCase.Stream => Cases<StreamCommand>()
+                    .Select(action => ($"stream.{action.Name}", new Command { Stream = action.Message })),
+                Command.OperationOneofCase.Auth => Enum.GetValues<AuthCommand.Types.Action>().Skip(1)
+                    .Select(action => ($"auth.{(int)action}", new Command { Auth = new() { Action = action } })),
+                _ => [(name, command)],
+            };
+            foreach ((string, Command) row in rows)
+            {
+                yield return row;
+            }
+        }
+    }
+
+    // One message for each field of its oneof.
+    private static IEnumerable<(string Name, T Message)> Cases<T>()
+        where T : IMessage, new()
+    {
+        foreach (FieldDescriptor field in new T().Descriptor.Oneofs[0].Fields)
+        {
+            var message = new T();
+            field.Accessor.SetValue(
+                message,
+                field.FieldType == FieldType.Message
+                    ? field.MessageType.Parser.ParseFrom(ByteString.Empty)
+                    : field.Accessor.GetValue(message));
+            yield return (field.Name, message);
+        }
+    }
+}
