@@ -49,6 +49,28 @@ public sealed class SnapshotCommandTests : IDisposable
         Assert.False(Directory.Exists(data));
     }
 
+    [Theory]
+    [InlineData("", "needs an address")]
+    [InlineData("--initial-cluster n1", "must be NAME=http://host:port")]
+    [InlineData("--initial-cluster n1=a:1", "must be http://host:port")]
+    [InlineData("--initial-cluster ,", "must list this member")]
+    [InlineData("--initial-cluster n2=http://b:1,n3=http://c:1", "must list this member")]
+    [InlineData("--initial-cluster n1=http://a:1,n2=http://A:1", "two members at")]
+    [InlineData("--initial-cluster n1=http://a:1,n2=http://0.0.0.0:1", "cannot be a member's address")]
+    [InlineData("--initial-cluster n1=http://a:1 --initial-advertise-peer-urls http://b:1", "is given as b:1")]
+    [InlineData("--raft-address a:1 --initial-advertise-peer-urls http://b:1", "differ")]
+    public async Task Restore_WrongMembers_IsAUsageErrorAndMakesNothing(string options, string message)
+    {
+        string[] restore = ["snapshot", "restore", "none", "--name", "n1", "--data-dir", Path.Combine(_folder, "data")];
+
+        var run = await CommandRun.OfAsync(
+            new FakeCluster(), [.. restore, .. options.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
+
+        Assert.Equal(ExitCode.Usage, run.ExitCode);
+        Assert.Contains(message, run.Error, StringComparison.Ordinal);
+        Assert.Empty(Directory.EnumerateFileSystemEntries(_folder));
+    }
+
     [Fact]
     public async Task RecoverAndStoreRestore_NothingToWorkOn_FailAndMakeNothing()
     {

@@ -10,6 +10,9 @@ namespace HarmonyDB.Configuration;
 /// <summary>The settings under <c>harmony</c>, read once and checked as a whole. <c>hocon/reference.conf</c> says what each means.</summary>
 public sealed partial record HarmonySettings
 {
+    /// <summary>The most members that a cluster can start with.</summary>
+    internal const int MaxListedMembers = 7;
+
     private static readonly TimeSpan Millisecond = TimeSpan.FromMilliseconds(1);
 
     private HarmonySettings()
@@ -259,7 +262,7 @@ public sealed partial record HarmonySettings
 
     private static MemberSettings CheckMembers(SettingsReader reader, string name, IReadOnlyList<MemberSettings> members)
     {
-        if (members.Count is 0 or > 7)
+        if (members.Count is 0 or > MaxListedMembers)
         {
             reader.Problems.Add($"harmony.cluster.members lists {members.Count} members; it must list 1 to 7, this node among them.");
         }

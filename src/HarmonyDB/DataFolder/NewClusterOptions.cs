@@ -18,8 +18,8 @@ public sealed record NewClusterOptions
     public string? Name { get; init; }
 
     /// <summary>
-    /// Where peers will reach it, <c>host:port</c>. A restore needs it; in a recovery, null keeps the address that the
-    /// member had.
+    /// Where peers will reach it, <c>host:port</c>. A restore needs it or <see cref="InitialCluster"/>; in a recovery,
+    /// null keeps the address that the member had.
     /// </summary>
     public string? RaftAddress { get; init; }
 
@@ -28,6 +28,23 @@ public sealed record NewClusterOptions
     /// those that the member had in a recovery.
     /// </summary>
     public IReadOnlyList<string>? ClientUrls { get; init; }
+
+    /// <summary>
+    /// In a restore, the raft address (<c>host:port</c>) of each voter of the new cluster by its name: 1 to 7, this
+    /// member among them. Null, the default, makes this member the only voter. A recovery rejects it.
+    /// </summary>
+    /// <remarks>
+    /// Restore each member with the same release, file and options, apart from its name, address and client URLs.
+    /// Members that differ in any of those get different cluster ids, and reject each other. Never restore a single
+    /// member of a cluster that has already run: it would forget its votes and the writes that it acknowledged.
+    /// </remarks>
+    public IReadOnlyDictionary<string, string>? InitialCluster { get; init; }
+
+    /// <summary>
+    /// With several members in <see cref="InitialCluster"/>, text that goes into the cluster id. Use a new one each
+    /// time that a cluster is restored, so that members of an earlier restore of the same file are rejected.
+    /// </summary>
+    public string? InitialClusterToken { get; init; }
 
     /// <summary>
     /// Added to the revision, from 0 (the default) to <see cref="MaxBumpRevision"/>. Choose more than the old cluster

@@ -76,6 +76,41 @@ public sealed class RestoredClusterTests : IAsyncLifetime
         await first.PutAsync("after", "it");
     }
 
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task InitialCluster_EachMemberRestoredFromOneFile_AreOneClusterThatSurvivesAFailover()
+    {
+        string[] names = ["n1", "n2", "n3"];
+        EmbeddedNode old = await StartAsync("n1", "n1");
+        await FillAsync(old, "before", 20);
+        await old.SaveAsync(_folder.File("snapshot"));
+        await StopAsync("n1");
+        Directory.Delete(_folder.File("n1"), recursive: true);
+        foreach (string name in names)
+        {
+            var options = new NewClusterOptions { Name = name, InitialCluster = names.ToDictionary(n => n, Address) };
+            SnapshotFile.Restore(_folder.File("snapshot"), _folder.File(name), options);
+        }
+
+        // A majority serves without the first listed member.
+        EmbeddedNode third = await StartAsync("n3", joins: false, names);
+        EmbeddedNode second = await StartAsync("n2", joins: false, names);
+        await third.PutAsync("after", "1");
+        EmbeddedNode first = await StartAsync("n1", joins: false, names);
+        await EqualContentAsync(second, first);
+        NodeStatus status = await first.Database.StatusAsync();
+        Assert.Equal(names, status.Members.Where(m => !m.IsLearner).Select(m => m.Name));
+
+        await StopAsync(status.Members.Single(m => m.Id == status.Leader).Name == "n2" ? "n2" : "n3");
+        await first.PutAsync("after", "2");
+        Assert.Equal(20, (await first.PrefixAsync("before")).Count);
+    }
+
+    private async Task StopAsync(string name)
+    {
+        _nodes.Remove(name, out EmbeddedNode? node);
+        await node!.StopAsync();
+    }
+
     private static Task FillAsync(EmbeddedNode node, string prefix, int count) =>
         Task.WhenAll(Enumerable.Range(0, count).Select(i => node.PutAsync($"{prefix}/{i:d2}", new string('x', 8000))));
 
@@ -88,14 +123,17 @@ public sealed class RestoredClusterTests : IAsyncLifetime
 
     private string Address(string name) => $"127.0.0.1:{_ports[name[1] - '1']}";
 
+    private Task<EmbeddedNode> StartAsync(string name, params string[] listed) =>
+        StartAsync(name, joins: listed.Length > 1, listed);
+
     // Small enough that some hundred writes of 8 KiB are more than the log keeps.
-    private async Task<EmbeddedNode> StartAsync(string name, params string[] listed) => _nodes[name] = await EmbeddedNode.StartAsync(ConfigurationFactory.ParseString($$"""
+    private async Task<EmbeddedNode> StartAsync(string name, bool joins, string[] listed) => _nodes[name] = await EmbeddedNode.StartAsync(ConfigurationFactory.ParseString($$"""
         harmony {
           name = {{name}}
           data-dir = "{{_folder.File(name)}}"
           cluster {
             birth-probe-interval = 50ms
-            join = {{(listed.Length > 1 ? "on" : "off")}}
+            join = {{(joins ? "on" : "off")}}
             members = [{{string.Join(", ", listed.Select(n => $"{{ name = {n}, raft-address = \"{Address(n)}\" }}"))}}]
           }
           limits { max-request-bytes = 64KiB, request-timeout = 30s }

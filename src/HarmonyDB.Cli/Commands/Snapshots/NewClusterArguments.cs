@@ -5,9 +5,7 @@ using HarmonyDB.DataFolder;
 namespace HarmonyDB.Cli.Commands.Snapshots;
 
 /// <summary>The options that <c>snapshot restore</c> and <c>recover</c> share.</summary>
-/// <param name="needsMember">
-/// Whether name and address must be given, as there is no old member to take them from.
-/// </param>
+/// <param name="needsMember">Whether the name must be given, as there is no old member to take it from.</param>
 internal sealed class NewClusterArguments(bool needsMember)
 {
     private readonly Option<string> _name = new("--name")
@@ -21,7 +19,6 @@ internal sealed class NewClusterArguments(bool needsMember)
     {
         Description = "The member's raft-address (host:port), as in its configuration.",
         HelpName = "ADDRESS",
-        Required = needsMember,
     };
 
     private readonly Option<string[]> _clientUrls = new("--client-urls")

@@ -6,7 +6,7 @@ using HarmonyDB.DataFolder;
 
 namespace HarmonyDB.Cli.Commands.Snapshots;
 
-/// <summary><c>harmony snapshot restore</c>: the first member of a new cluster, which begins with what a snapshot holds.</summary>
+/// <summary><c>harmony snapshot restore</c>: a member of a new cluster that starts from a snapshot.</summary>
 internal sealed class SnapshotRestoreCommand : ICommand
 {
     private readonly CommandHost _host;
@@ -21,6 +21,7 @@ internal sealed class SnapshotRestoreCommand : ICommand
     };
     private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption();
     private readonly NewClusterArguments _cluster = new(needsMember: true);
+    private readonly InitialClusterArguments _members = new();
 
     public SnapshotRestoreCommand(CommandHost host, GlobalOptions globals)
     {
@@ -35,19 +36,26 @@ internal sealed class SnapshotRestoreCommand : ICommand
         + "--client-urls http://10.0.0.1:2379",
         "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --raft-address 10.0.0.1:4053 "
         + "--bump-revision 1000000000 --mark-compacted",
+        "harmony snapshot restore monday.snapshot --data-dir data/n1 --name n1 --initial-cluster-token restore-1 "
+        + "--initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380",
     ];
 
     /// <inheritdoc/>
     public string Notes =>
-        "DIR must be empty or not exist. The new cluster has a new ID and this one member. Start it, then add the "
-        + "others: harmony member add ADDRESS, and start each with an empty directory and harmony.cluster.join = on. "
-        + "A failed restore leaves nothing behind.";
+        "DIR must be empty or not exist. The new cluster has a new ID. With --initial-cluster, restore every member "
+        + "from the same file with the same options, then start them. Without it the cluster has this one member. "
+        + "Start it, then add the others: harmony member add ADDRESS, and start each with an empty directory and "
+        + "harmony.cluster.join = on. A failed restore leaves nothing behind.";
 
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("restore", "Create the first data directory of a new cluster from a snapshot.") { _file, _dataDir, _skipHashCheck };
+        var command = new Command("restore", "Create a data directory of a new cluster from a snapshot.")
+        {
+            _file, _dataDir, _skipHashCheck,
+        };
         _cluster.AddTo(command);
+        _members.AddTo(command);
         _globals.RefuseClusterIn(command);
         return command;
     }
@@ -60,7 +68,7 @@ internal sealed class SnapshotRestoreCommand : ICommand
             () => SnapshotFile.Restore(
                 arguments.GetRequiredValue(_file),
                 folder,
-                options with { SkipHashCheck = arguments.GetValue(_skipHashCheck) },
+                _members.Apply(arguments, options with { SkipHashCheck = arguments.GetValue(_skipHashCheck) }),
                 cancellationToken)));
         if (_globals.Format(arguments) == OutputFormat.Json)
         {

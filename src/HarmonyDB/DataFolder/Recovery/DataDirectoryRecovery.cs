@@ -52,6 +52,11 @@ public static class DataDirectoryRecovery
     internal static RecoveredMember Recover(
         Disk disk, string dataDirectory, NewClusterOptions options, CancellationToken cancellationToken)
     {
+        if (options.InitialCluster is not null)
+        {
+            throw new ArgumentException("A recovery makes a cluster of one member; it takes no initial cluster.");
+        }
+
         using var files = SurvivorFiles.Open(disk, dataDirectory);
         SurvivingMember before = files.Describe();
         options = options with
@@ -61,7 +66,7 @@ public static class DataDirectoryRecovery
                 $"No configuration in '{files.Directory}' has this member's address. Give its raft address."),
             ClientUrls = options.ClientUrls ?? before.ClientUrls,
         };
-        var cluster = new NewCluster(options, files.Identity.BirthId);
+        var cluster = NewCluster.OfOne(NewClusterChecks.Check(options), files.Identity.BirthId);
         files.Check(done => options.Progress?.Invoke(done / 2), cancellationToken);
 
         // From here on the store may hold entries that the old cluster never committed, so the old member must not

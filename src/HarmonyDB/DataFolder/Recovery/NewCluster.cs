@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using System.Text;
-using HarmonyDB.Configuration;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Files;
@@ -10,7 +8,7 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.DataFolder;
 
-/// <summary>Turns a store and a log into those of the only member of a cluster with a new id.</summary>
+/// <summary>Turns a store and a log into those of a first member of a cluster with a new id.</summary>
 internal sealed class NewCluster
 {
     // The log starts with a small segment; the node allocates later ones by its own settings.
@@ -19,48 +17,32 @@ internal sealed class NewCluster
     private readonly NewClusterOptions _options;
     private readonly ClusterConfiguration _configuration;
 
-    /// <summary>Checks the options and draws the cluster id. Writes nothing.</summary>
-    /// <param name="options">The member, with a name and an address.</param>
-    /// <param name="birthId">The id of its data directory.</param>
-    /// <exception cref="ArgumentException">An option cannot be used.</exception>
-    public NewCluster(NewClusterOptions options, Guid birthId)
+    private NewCluster(NewClusterOptions options, ClusterConfiguration configuration)
     {
-        if (string.IsNullOrWhiteSpace(options.Name)
-            || Encoding.UTF8.GetByteCount(options.Name) > IdentityFile.NameBytesMaximum)
-        {
-            throw new ArgumentException(
-                $"\"{options.Name}\" cannot be a member's name; it must have 1 to "
-                + $"{IdentityFile.NameBytesMaximum} bytes.");
-        }
-
-        if (options.RaftAddress is null || !SettingsReader.IsPeerAddress(options.RaftAddress))
-        {
-            throw new ArgumentException(
-                $"\"{options.RaftAddress}\" cannot be a member's address; it must be host:port.");
-        }
-
-        if (options.ClientUrls?.FirstOrDefault(url => !SettingsReader.IsClientUrl(url)) is { } wrong)
-        {
-            throw new ArgumentException(
-                $"\"{wrong}\" cannot be a client URL; it must be one such as http://127.0.0.1:2379.");
-        }
-
-        if (options.BumpRevision is < 0 or > NewClusterOptions.MaxBumpRevision)
-        {
-            throw new ArgumentException(
-                $"The revision cannot be raised by {options.BumpRevision}; 0 to {NewClusterOptions.MaxBumpRevision} is "
-                + "allowed.");
-        }
-
         _options = options;
-        ulong clusterId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
-        var self = new NodeIdentity(options.Name, options.RaftAddress, [.. options.ClientUrls ?? []], birthId, 0, 0);
-        _configuration = ClusterConfiguration.Initial(clusterId, [self]);
-        Identity = new FolderIdentity(options.Name, birthId, clusterId, _configuration.Members[0].Id.Value);
+        _configuration = configuration;
+        ClusterMember self = configuration.Members.Single(member => member.Name == options.Name);
+        Identity = new FolderIdentity(self.Name, self.BirthId, configuration.ClusterId, self.Id.Value);
     }
 
     /// <summary>The identity to write once <see cref="Found"/> has returned.</summary>
     public FolderIdentity Identity { get; }
+
+    /// <summary>A cluster of one member, with a random id. Writes nothing.</summary>
+    /// <param name="options">The member, as <see cref="NewClusterChecks"/> returned it.</param>
+    /// <param name="birthId">The id of its data directory.</param>
+    public static NewCluster OfOne(NewClusterOptions options, Guid birthId)
+    {
+        ulong clusterId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
+        var self = new NodeIdentity(options.Name!, options.RaftAddress!, [.. options.ClientUrls ?? []], birthId, 0, 0);
+        return new NewCluster(options, ClusterConfiguration.Initial(clusterId, [self]));
+    }
+
+    /// <summary>A cluster whose members are each restored from the same snapshot. Writes nothing.</summary>
+    /// <param name="options">The members, as <see cref="NewClusterChecks"/> returned them.</param>
+    /// <param name="snapshotHash">The SHA-256 of the snapshot.</param>
+    public static NewCluster OfSeveral(NewClusterOptions options, byte[] snapshotHash) =>
+        new(options, RestoredConfiguration.Derive(options, snapshotHash));
 
     /// <summary>Opens the log of a data directory that no node runs on, or creates it.</summary>
     public static SegmentedLog OpenLog(Disk disk, string directory, Guid birthId) => SegmentedLog.Open(

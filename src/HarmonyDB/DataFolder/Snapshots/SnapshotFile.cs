@@ -91,6 +91,10 @@ public static class SnapshotFile
         return Restore(path, dataDirectory, options, cancellationToken);
     }
 
+    /// <summary>
+    /// Creates the data directory of a member of a new cluster from a snapshot: of its only voter, or of one of those
+    /// in <see cref="NewClusterOptions.InitialCluster"/>.
+    /// </summary>
     /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"/>
     /// <param name="path">The snapshot.</param>
     /// <param name="dataDirectory">The directory, which must be empty or not exist.</param>
@@ -101,13 +105,16 @@ public static class SnapshotFile
     {
         ArgumentException.ThrowIfNullOrEmpty(dataDirectory);
         ArgumentNullException.ThrowIfNull(options);
-        var cluster = new NewCluster(options, Guid.NewGuid());
-        FolderIdentity identity = cluster.Identity;
+        options = NewClusterChecks.Check(options);
         var disk = new SystemDisk();
         string directory = Path.GetFullPath(dataDirectory);
         using var target = new RestoreTarget(disk, directory);
 
         using FileStream file = Open(path);
+        NewCluster cluster = options.InitialCluster is { Count: > 1 }
+            ? NewCluster.OfSeveral(options, HashOf(file, options.SkipHashCheck))
+            : NewCluster.OfOne(options, Guid.NewGuid());
+        FolderIdentity identity = cluster.Identity;
         string storePath = NodeFiles.StorePath(directory);
         EtcdSnapshotDetails? etcd = RestoreStore(
             file, storePath, disk, identity.BirthId, options.SkipHashCheck, options.Progress, cancellationToken);
@@ -131,6 +138,24 @@ public static class SnapshotFile
 
     // A small buffer: etcd's pages are not read in the order of the file.
     private static FileStream Open(string path) => new(path, FileMode.Open, FileAccess.Read, FileShare.Read);
+
+    // The hash at the end of the file is enough if the restore verifies it. Leaves the file at its beginning.
+    private static byte[] HashOf(FileStream file, bool skipHashCheck)
+    {
+        byte[] hash = new byte[SnapshotTrailer.HashBytes];
+        if (skipHashCheck || file.Length < hash.Length)
+        {
+            SHA256.HashData(file, hash);
+        }
+        else
+        {
+            file.Seek(-hash.Length, SeekOrigin.End);
+            file.ReadExactly(hash);
+        }
+
+        file.Position = 0;
+        return hash;
+    }
 
     // Returns null unless etcd wrote the file.
     private static EtcdSnapshotDetails? RestoreStore(
@@ -247,7 +272,7 @@ public sealed record SnapshotContent(long Revision, ulong AppliedIndex, long Key
     public EtcdSnapshotDetails? Etcd { get; init; }
 }
 
-/// <summary>The first member of a cluster that was made of a snapshot.</summary>
+/// <summary>A first member of a cluster that was made of a snapshot.</summary>
 /// <param name="ClusterId">The new cluster.</param>
 /// <param name="MemberId">The member.</param>
 /// <param name="Content">
