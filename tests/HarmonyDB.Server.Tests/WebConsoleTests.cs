@@ -48,6 +48,19 @@ public sealed class WebConsoleTests
         Assert.DoesNotContain("unsafe", policy, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("text/html,*/*;q=0.8", "/console/", HttpStatusCode.OK)]
+    [InlineData("*/*", "/", HttpStatusCode.NotFound)]
+    public async Task Root_LeadsOnlyABrowserToTheConsole(string accept, string path, HttpStatusCode status)
+    {
+        await using HarmonyServer server = await StartAsync(isOn: true);
+        using var http = new HttpClient { BaseAddress = server.Url };
+        http.DefaultRequestHeaders.Add("Accept", accept);
+        using HttpResponseMessage response = await http.GetAsync("/");
+
+        Assert.Equal((path, status), (response.RequestMessage!.RequestUri!.AbsolutePath, response.StatusCode));
+    }
+
     private static Task<HarmonyServer> StartAsync(bool isOn) => HarmonyServer.StartAsync(
         new FakeDatabase(), new HarmonyServerOptions { Port = 0, ServesConsole = isOn, ConsoleHosts = ["db.example"] });
 }

@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-const HARMONY = fileURLToPath(new URL('../../src/HarmonyDB.Cli/bin/Release/net10.0/harmony.dll', import.meta.url));
+const BUILD = `../../src/HarmonyDB.Cli/bin/${process.env.CONFIGURATION ?? 'Release'}/net10.0`;
+const HARMONY = fileURLToPath(new URL(`${BUILD}/harmony.dll`, import.meta.url));
 
 export const base64 = text => Buffer.from(text).toString('base64');
 

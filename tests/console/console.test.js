@@ -7,6 +7,8 @@ import { chromium } from 'playwright-core';
 import { Cluster, base64, until } from './cluster.js';
 
 const MARKUP = '<img src=x onerror="document.title=1"><b>bold</b>';
+const DESKTOP = { width: 1280, height: 900 };
+const PHONE = { width: 375, height: 700 };
 
 describe('web console', () => {
   const cluster = new Cluster();
@@ -24,13 +26,30 @@ describe('web console', () => {
   const confirm = name => press(name, page.getByRole('dialog'));
   const row = text => page.getByRole('row').filter({ hasText: text });
   const memberRow = member => row(member.url);
-  const picture = name => process.env.SCREENSHOTS && page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png` });
+  const link = name => page.getByRole('link', { name, exact: true });
+  const isOnScreen = locator => locator.evaluate(element => {
+    const { top, left, right } = element.getBoundingClientRect();
+    return top >= 0 && top + 20 < innerHeight && left >= 0 && right <= innerWidth;
+  });
+
+  // Checks the layout at both widths: the page does not scroll sideways, and no cell is squeezed into a column.
+  const picture = async name => {
+    for (const [suffix, viewport] of [['-phone', PHONE], ['', DESKTOP]]) {
+      await page.setViewportSize(viewport);
+      assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), viewport.width, name + suffix);
+      assert.deepEqual(await page.locator('td.mono:visible').evaluateAll(cells => cells
+        .filter(cell => cell.textContent.length > 12 && cell.offsetWidth < 100).map(cell => cell.textContent)), []);
+      if (process.env.SCREENSHOTS) {
+        await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}${suffix}.png`, fullPage: suffix !== '' });
+      }
+    }
+  };
 
   before(async () => {
     await cluster.start();
     [node] = cluster.nodes;
     browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-gpu'] });
-    page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
+    page = await browser.newPage({ viewport: DESKTOP });
     page.setDefaultTimeout(30000);
     page.on('pageerror', error => problems.push(error.stack));
     page.on('console', message => /Content Security Policy|Trusted/.test(message.text()) && problems.push(message.text()));
@@ -64,22 +83,59 @@ describe('web console', () => {
   });
 
   test('keys are listed by prefix, in pages', async () => {
-    await Promise.all(Array.from({ length: 30 }, (_, i) => node.put(`/paged/${100 + i}`, 'v')));
+    await Promise.all(Array.from({ length: 30 }, (_, i) => node.put(`/paged/key-${100 + i}`, 'v')));
     await open('keys');
     await page.getByLabel('Prefix').fill('/paged/');
     await page.keyboard.press('Enter');
     await see('30 in all');
-    assert.equal(await row('/paged/').count(), 25);
+    assert.equal(await row('key-1').count(), 25);
     await press('Next');
-    await see('/paged/129');
-    assert.equal(await row('/paged/').count(), 5);
+    await see('key-129');
+    assert.equal(await row('key-1').count(), 5);
+  });
+
+  test('keys are browsed as folders, and counted in the overview', async () => {
+    const put = key => ({ request_put: { key: base64(key) } });
+    for (let batch = 0; batch < 6; batch++) {
+      await node.call('kv/txn', { success: Array.from({ length: 100 }, (_, i) => put(`/tree/large/${batch}-${i}`)) });
+    }
+    const binary = Buffer.from('/tree/\xff/inside', 'latin1');
+    await node.call('kv/txn', { success: ['/tree/a', '/tree/small/1', '/tree/small/deep/2', binary].map(put) });
+    await open('keys');
+    await link('/tree/').click();
+    await see('604 in all');
+    assert.deepEqual(await page.locator('table').first().locator('td:nth-child(-n+2)').allTextContents(),
+      ['a', '', 'large/', '600', 'small/', '2', '\\xff/', '1']);
+    await picture('folders');
+    await link('\\xff/').click();
+    await link('inside').waitFor();
+    await link('/tree/').click();
+    await link('small/').click();
+    await link('deep/').waitFor();
+    await press('Flat');
+    await link('deep/2').waitFor();
+
+    const all = await node.call('kv/range', { key: base64('\0'), range_end: base64('\0'), count_only: true });
+    await open('');
+    await page.locator('.tile', { hasText: `Keys${Number(all.count).toLocaleString('en-US')}` }).waitFor();
+  });
+
+  test('a click on the last row shows its value on the screen', async () => {
+    for (const viewport of [{ ...DESKTOP, height: 500 }, PHONE]) {
+      await page.setViewportSize(viewport);
+      await open('keys?prefix=/paged/');
+      await see('Live');
+      await link('key-124').click();
+      await until(() => isOnScreen(page.getByLabel('Value')));
+    }
+    await page.setViewportSize(DESKTOP);
   });
 
   test('a value is shown as JSON, text and hex, with its history', async () => {
     await node.put('/config/shop', 'first');
     await node.put('/config/shop', '{"id":12345678901234567890,"regions":["eu","us"],"limits":{}}');
     await open('keys?prefix=/config/');
-    await page.getByRole('link', { name: '/config/shop' }).click();
+    await link('shop').click();
     const value = page.getByLabel('Value');
     assert.match(await value.textContent(), /^{\n {2}"id": 12345678901234567890,\n/);
     await picture('keys');
@@ -138,22 +194,69 @@ describe('web console', () => {
     assert.equal(await node.get('/services/web-1'), undefined);
   });
 
-  test('persistence ids and their events are listed', async () => {
-    const envelope = payload => base64(`\x01\x01\0\0\0\x09\0Deposited\0\0\0\0${payload}`);
-    const events = Array.from({ length: 22 }, (_, i) =>
-      ({ sequence_number: i + 1, timestamp: '639000000000000000', tags: ['account'], data: envelope(`{"n":${i + 1}}`) }));
-    for (const stream of ['account-1', MARKUP]) {
-      await node.call('journal/write', { stream, append: { events } });
-    }
+  const envelope = payload => base64(`\x01\x01\0\0\0\x14\0Shop.Deposited, Shop\0\0\0\0${payload}`);
+  const timestamp = '639000000000000000';
+  const append = (stream, first, length) => node.call('journal/write', { stream, append: {
+    events: Array.from({ length }, (_, i) => first + i).map(n =>
+      ({ sequence_number: n, timestamp, tags: [n % 1000 ? 'account' : 'round'], data: envelope(`{"n":${n}}`) })),
+  } });
+  const event = number => page.getByRole('button', { name: `View event ${number}`, exact: true });
+  const numbers = () => page.locator('.browser .stack table').first().locator('td:first-child').allTextContents();
+
+  test('the events of an id are listed newest first, from any number, and live', async () => {
+    await append('account-1', 1, 2500);
+    await append(MARKUP, 1, 2);
     await open('journal');
     await see(MARKUP);
-    await page.getByRole('link', { name: 'account-1' }).click();
-    await row('Deposited').first().waitFor();
-    await press('Next');
-    await press('View event 22');
-    assert.equal(await page.getByLabel('Value').textContent(), '{\n  "n": 22\n}');
+    await link('account-1').click();
+    await page.getByLabel('Sequence number').waitFor();
+    assert.deepEqual((await numbers()).slice(0, 2), ['2,500', '2,499']);
+    await append('account-1', 2501, 1);
+    await event(2501).waitFor();
+
+    await press('Older');
+    await event(2462).click();
+    await until(() => isOnScreen(page.getByLabel('Value')));
+    await press('Newer');
+    await event(2501).waitFor();
+    await page.getByLabel('Sequence number').fill('2000');
+    await page.keyboard.press('Enter');
+    await page.locator('pre', { hasText: '"n": 2000' }).waitFor();
     assert.equal(await page.locator('main img, main b').count(), 0);
     await picture('journal');
+  });
+
+  test('events are listed by tag and over all ids', async () => {
+    await open('journal');
+    await event(2503).waitFor();
+    await picture('journal-all');
+    await page.getByLabel('Tag').fill('round');
+    await page.keyboard.press('Enter');
+    await see('Tag round');
+    assert.deepEqual(await numbers(), ['2,000', '1,000']);
+    await append('account-2', 1, 1000);
+    await link('account-2 #1,000').click();
+    await page.locator('pre', { hasText: '"n": 1000' }).waitFor();
+    await open('');
+    await page.locator('.tile', { hasText: 'Events3,503' }).waitFor();
+  });
+
+  test('ids are searched, and their snapshots shown', async () => {
+    for (let i = 10; i < 35; i++) {
+      await append(`Order-${i}-0f8fad5b-d9cb-469f-a165-70867728950e`, 1, 1);
+    }
+    const snapshot = { sequence_number: 2400, timestamp, data: envelope('{"balance":7}') };
+    await node.call('journal/write', { stream: 'account-1', save_snapshot: snapshot });
+    await open('journal?id=account-1');
+    await page.getByLabel('Search for an id').fill('order');
+    await page.keyboard.press('Enter');
+    await see('Order-29');
+    await press('Next');
+    await see('Order-34');
+    assert.equal(await row('Order-').count(), 5);
+    await press('View snapshot 2400');
+    assert.equal(await page.getByLabel('Value').textContent(), '{\n  "balance": 7\n}');
+    await picture('journal-snapshot');
   });
 
   test('a snapshot is downloaded whole, and the history is compacted', async () => {
@@ -201,7 +304,7 @@ describe('web console', () => {
 
     await target.kill();
     await memberRow(target).getByText('Down').waitFor();
-    await see('2 of 3');
+    await page.locator('.tile.warn', { hasText: '2 of 3' }).waitFor();
     await memberRow(await cluster.leader()).getByText('Leader', { exact: true }).waitFor();
     await picture('member-down');
     node = viewer;
@@ -217,19 +320,34 @@ describe('web console', () => {
     await node.call('auth/role/grant', { name: 'reader', perm });
     await node.call('auth/enable');
 
-    await open('keys?prefix=/config/');
+    await open('keys');
     await page.getByLabel('User').fill('reader');
     await page.getByLabel('Password').fill('wrong');
     await confirm('Log in');
     await see('invalid user ID or password');
     await page.getByLabel('Password').fill('reader-secret');
     await confirm('Log in');
-    await page.getByRole('link', { name: '/config/shop' }).click();
+    await link('shop').click();
     await press('Delete');
     await confirm('Delete');
-    await see('permission denied');
+    await see('Permission denied');
     await confirm('Cancel');
+    await page.getByLabel('Folders').getByText('Keys').click();
+    await row('/config/').getByText('1', { exact: true }).waitFor();
+    assert.equal(await link('/paged/').count(), 0);
     await press('Log out reader');
     await page.getByLabel('Password').waitFor();
+  });
+
+  test('the console of a dead node claims nothing about the cluster', async () => {
+    await open('');
+    await page.getByLabel('User').fill('root');
+    await page.getByLabel('Password').fill('root-secret');
+    await confirm('Log in');
+    await see('2 of 3');
+    await node.kill();
+    await page.locator('.tile.bad', { hasText: 'Members upUnknown' }).waitFor();
+    assert.equal(await page.getByText(/of 3|Follower|Make leader/).count(), 0);
+    await picture('node-down');
   });
 });

@@ -2,7 +2,8 @@
 # Tests the web console in Chromium against three nodes of the Release build. Exits with 77 if a tool is missing.
 #
 #   CHROMIUM=PATH      the browser, if "chromium" is not on PATH
-#   SCREENSHOTS=DIR    also saves a picture of each page
+#   SCREENSHOTS=DIR    also saves pictures of each page, at the width of a desktop and of a phone
+#   CONFIGURATION=Debug  tests that build
 set -euo pipefail
 cd "$(dirname "$0")"
 CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || true)}

@@ -3,6 +3,7 @@ using Akka.Configuration;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.Settings;
 using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
 using HarmonyDB.Server;
@@ -192,6 +193,11 @@ internal sealed class StartCommand : ICommand
         foreach (Uri url in node.ClientUrls)
         {
             terminal.WriteNotice($"  clients  {url.GetLeftPart(UriPartial.Authority)}");
+        }
+
+        if (node.Settings.Server.ServesConsole)
+        {
+            terminal.WriteNotice($"  console  {ConsoleUrl.Of(node.ClientEndpoint)}");
         }
 
         foreach (Uri url in node.MetricsUrls)

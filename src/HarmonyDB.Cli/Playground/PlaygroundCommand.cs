@@ -88,6 +88,7 @@ internal sealed class PlaygroundCommand : ICommand
                 return await new Demo(_host, layout.Nodes).RunAsync(cancellationToken);
             }
 
+            _host.Terminal.WriteLine($"The console is at {ConsoleUrl.Of(layout.Nodes[0].ClientEndpoint)}");
             _host.Terminal.WriteLine("Ctrl+C stops them.");
             return await WatchAsync(cluster, cancellationToken);
         }

@@ -61,7 +61,7 @@ internal sealed class RequestApplication : IHttpApplication<HttpContext>
 
         if (!isGrpc && !_methods.IsDeclared(context.Request.Path.Value ?? ""))
         {
-            return ConsoleFiles.Serves(context.Request.Path)
+            return ConsoleFiles.Serves(context.Request)
                 ? _console.HandleAsync(context)
                 : _endpoints.HandleAsync(context);
         }

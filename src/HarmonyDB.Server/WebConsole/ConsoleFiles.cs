@@ -11,10 +11,12 @@ internal sealed class ConsoleFiles(BrowserPolicy policy)
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
         + "form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
-    /// <summary>Whether a path belongs to the console.</summary>
-    public static bool Serves(PathString path) => path.StartsWithSegments(Root, StringComparison.Ordinal);
+    /// <summary>Whether a request is for the console: one for its path, or a browser's for <c>/</c>.</summary>
+    public static bool Serves(HttpRequest request) =>
+        request.Path.StartsWithSegments(Root, StringComparison.Ordinal)
+        || (request.Path == "/" && request.Headers.Accept.ToString().Contains("text/html", StringComparison.Ordinal));
 
-    /// <summary>Responds to a request for such a path.</summary>
+    /// <summary>Responds to such a request.</summary>
     public async Task HandleAsync(HttpContext http)
     {
         IHeaderDictionary headers = http.Response.Headers;
@@ -44,7 +46,7 @@ internal sealed class ConsoleFiles(BrowserPolicy policy)
             headers.Allow = HttpMethods.Get;
             await RejectAsync(http, StatusCodes.Status405MethodNotAllowed, "Only GET is allowed.");
         }
-        else if (path == Root)
+        else if (path is Root or "/")
         {
             http.Response.Redirect("console/");
         }

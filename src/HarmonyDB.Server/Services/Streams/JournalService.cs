@@ -198,8 +198,9 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         await foreach (StreamListPage page in database.Streams(request.Journal)
             .ListPagesAsync(query, call.Cancellation))
         {
-            await call.WriteAsync(
-                new ListResponse { Streams = { page.Streams.Select(ToMessage) }, Cursor = page.Cursor });
+            IEnumerable<StreamInfo> found =
+                page.Streams.Where(s => s.Name.Contains(request.Contains, StringComparison.OrdinalIgnoreCase));
+            await call.WriteAsync(new ListResponse { Streams = { found.Select(ToMessage) }, Cursor = page.Cursor });
         }
     }
 

@@ -17,7 +17,7 @@ export function logOut() {
 /** Calls a method, such as "kv/range". */
 export const call = async (route, request = {}, signal) => (await post(route, request, signal)).json();
 
-/** Calls a streaming method, and yields its responses. */
+/** Calls a streaming method with one request or a list of them, and yields its responses. */
 export async function* stream(route, request, signal) {
   const reader = (await post(route, request, signal)).body.pipeThrough(new TextDecoderStream()).getReader();
   try {
@@ -28,7 +28,7 @@ export async function* stream(route, request, signal) {
       rest = lines.pop();
       for (const message of lines.filter(Boolean).map(line => JSON.parse(line))) {
         if (message.error) {
-          throw new Error(message.error.message);
+          throw toError(message.error.message);
         }
         yield message.result;
       }
@@ -38,21 +38,31 @@ export async function* stream(route, request, signal) {
   }
 }
 
+/** All responses of a stream. */
+export const collect = responses => Array.fromAsync(responses);
+
 export const metrics = async signal => (await send('../metrics', { signal })).text();
 
 async function post(route, request, signal) {
+  const body = [request].flat().map(message => JSON.stringify(message)).join('\n');
   for (;;) {
     const token = sessionStorage.getItem('token');
-    const response = await send(`../v3/${route}`, { method: 'POST', body: JSON.stringify(request), signal });
+    const response = await send(`../v3/${route}`, { method: 'POST', body, signal });
     if (response.ok) {
       return response;
     }
     const { message } = await response.json().catch(() => ({ message: `The node returned ${response.status}.` }));
     const hasNewToken = token !== sessionStorage.getItem('token');
     if (!NEEDS_LOGIN.test(message) || route === 'auth/authenticate' || !(hasNewToken || await logIn())) {
-      throw new Error(message);
+      throw toError(message);
     }
   }
+}
+
+function toError(message) {
+  const isDenied = message.includes('permission denied');
+  const text = isDenied ? 'Permission denied: your roles do not allow this. Log in as another user.' : message;
+  return Object.assign(new Error(text), { isDenied });
 }
 
 async function send(url, options) {

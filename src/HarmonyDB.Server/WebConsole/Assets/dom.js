@@ -37,11 +37,41 @@ export const card = (title, ...content) => el('section.card', {}, el('div.row', 
 
 const heading = title => [title].flat().map((part, i) => (i === 0 ? el('h2', {}, part) : part));
 
-export const tile = (label, value, detail) =>
-  el('div.card.tile', {}, el('span.muted', {}, label), el('strong', {}, value), el('span.muted', {}, detail));
+export const tile = (label, value, detail, tone = 'plain') =>
+  el(`div.card.tile.${tone}`, {}, el('span.muted', {}, label), el('strong', {}, value), el('span.muted', {}, detail));
 
-/** A table. Columns map "Heading" or "Heading.class" to a function of the row. */
-export function table(columns, rows, empty) {
+/** The address of a page. Undefined values are left out of its query. */
+export function address(page, values = {}) {
+  const query = String(new URLSearchParams(Object.entries(values).filter(([, value]) => value !== undefined)));
+  return `#/${page}${query && `?${query}`}`;
+}
+
+/** A link whose plain click changes the address and runs an action, so the rest of the page stays as it is. */
+export function link(text, href, action, attributes = {}) {
+  const click = event => {
+    if (!event.ctrlKey && !event.metaKey && !event.shiftKey) {
+      event.preventDefault();
+      history.replaceState(null, '', href);
+      attempt(action);
+    }
+  };
+  return el('a', { href, click, ...attributes }, text);
+}
+
+/** Scrolls as little as is needed to show an element, or its beginning if it is taller than the window. */
+export function reveal(element) {
+  const { top, height } = element?.getBoundingClientRect() ?? {};
+  const isTall = height > innerHeight;
+  if (element && (!isTall || top < 0 || top > innerHeight / 2)) {
+    element.scrollIntoView({ block: isTall ? 'start' : 'nearest' });
+  }
+}
+
+/**
+ * A table. Columns map "Heading" or "Heading.class" to a function of the row. The class "minor" hides a column on a
+ * narrow screen. What `details(row)` returns, if anything, is shown below the row.
+ */
+export function table(columns, rows, empty, details) {
   if (rows.length === 0) {
     return el('p.empty', {}, empty);
   }
@@ -49,11 +79,15 @@ export function table(columns, rows, empty) {
     const [title, ...classes] = name.split('.');
     return { title, classes, content };
   });
+  const below = content =>
+    content && el('tr.details', {}, el('td', { colspan: cells.length }, el('div.stack', {}, content)));
   return el('div.scroll', {}, el('table', {},
     el('thead', {}, el('tr', {}, cells.map(cell =>
-      el(cell.classes.includes('number') ? 'th.number' : 'th', { scope: 'col' }, cell.title)))),
-    el('tbody', {}, rows.map(row =>
-      el('tr', {}, cells.map(cell => el(['td', ...cell.classes].join('.'), {}, cell.content(row))))))));
+      el(['th', ...cell.classes.filter(name => name !== 'mono')].join('.'), { scope: 'col' }, cell.title)))),
+    el('tbody', {}, rows.map(row => [
+      el('tr', {}, cells.map(cell => el(['td', ...cell.classes].join('.'), {}, cell.content(row)))),
+      below(details?.(row)),
+    ]))));
 }
 
 export function toast(text, tone = 'good') {
@@ -124,7 +158,7 @@ export function pager(load) {
       button('Previous', () => go(() => positions.pop()), { disabled: positions.length === 1 }),
       button('Next', () => go(() => positions.push(next)), { disabled: next === undefined }));
   };
-  return { element, reload: () => go(() => {}) };
+  return { element, reload: () => go(() => {}), restart: () => go(() => positions.splice(1)) };
 }
 
 /** Resolves after a delay, or at once when the signal aborts. */

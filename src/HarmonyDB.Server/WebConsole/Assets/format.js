@@ -43,14 +43,6 @@ export function line(base64, maxLength = 160) {
   return visible(text.slice(0, maxLength)) + (text.length > maxLength ? '…' : '');
 }
 
-/** The range of keys with a prefix, as the API takes it. */
-export function prefixRange(prefix) {
-  const end = prefix.slice(0, prefix.findLastIndex(byte => byte < 0xff) + 1);
-  end[end.length - 1]++;
-  const orZero = bytes => toBase64(bytes.length > 0 ? bytes : [0]);
-  return { key: orZero(prefix), range_end: orZero(end) };
-}
-
 // The API sends 64-bit integers as strings, and leaves out zeros.
 export const count = (value = 0) => BigInt(value).toLocaleString('en-US');
 
@@ -69,4 +61,12 @@ export function duration(seconds) {
   const [unit, length] = [['d', 86400], ['h', 3600], ['min', 60], ['s', 1]].find(([, length]) => seconds >= length)
     ?? ['ms', 0.001];
   return `${rounded(seconds / length)} ${unit}`;
+}
+
+const UNIX_EPOCH_TICKS = 621355968000000000n;
+
+/** A time in .NET's ticks, in UTC. */
+export function ticks(value = 0) {
+  const date = new Date(Number((BigInt(value) - UNIX_EPOCH_TICKS) / 10000n));
+  return date.getTime() > 0 ? date.toISOString().slice(0, 19).replace('T', ' ') : '–';
 }

@@ -1,93 +1,94 @@
-// Persistence ids and their events.
+// The stream browser: persistence ids, and the events of an id, of a tag or of the whole journal.
 import { call, stream } from './api.js';
-import { attempt, badge, button, card, el, fill, form, pager, table, tile } from './dom.js';
-import { count, fromBase64, size, toText, visible } from './format.js';
-import { valueView } from './value.js';
+import { address, card, el, fill, form, link, pager, reveal, table, tile } from './dom.js';
+import { count, size, visible } from './format.js';
+import { eventList } from './journal-events.js';
+import { snapshotList } from './journal-snapshots.js';
 
-const PAGE_ROWS = 20;
-const UNIX_EPOCH_TICKS = 621355968000000000n;
+const PAGE_IDS = 20;
 
-export async function journalPage(signal, query) {
-  const journal = query.get('journal') ?? '';
-  const [ids, events] = [el('div'), el('div.stack')];
-  const select = async id => {
-    history.replaceState(null, '', `#/journal?${new URLSearchParams({ journal, id })}`);
-    fill(events, await eventList(journal, id, signal));
-  };
-  const pages = pager(async after => {
-    const responses = await collect(stream('journal/ids', { journal, after, limit: PAGE_ROWS }, signal));
-    const states = responses.flatMap(response => response.streams ?? []);
-    fill(ids, table({
-      'Persistence id.mono': ({ name }) => el('a', {
-        href: `#/journal?${new URLSearchParams({ journal, id: name })}`,
-        click: event => {
-          event.preventDefault();
-          attempt(() => select(name));
-        },
-      }, visible(name)),
-      'Last event.number': state => count(state.highest_sequence_number),
-      'Deleted through.number': state => (state.deleted_through ? count(state.deleted_through) : '–'),
-    }, states, after ? 'There are no more ids.' : 'No actor has persisted an event in this journal.'));
-    return states.length === PAGE_ROWS ? responses.at(-1).cursor : undefined;
-  });
-  const [totals] = await Promise.all([call('journal/stats', { journal }, signal), pages.reload()]);
-  fill(events, query.get('id')
-    ? await eventList(journal, query.get('id'), signal)
-    : card('Events', el('p.empty', {}, 'Select a persistence id.')));
+export default async function journalPage(signal, query) {
+  const journal = query.get('journal') || undefined;
+  const [tiles, events] = [el('div.tiles'), el('div.stack')];
+  let selection = new AbortController();
+  let selectedId;
 
-  const input = (label, value) => el('input.grow.mono', { placeholder: label, 'aria-label': label, value });
-  const [idInput, journalInput] = [input('Persistence id', ''), input('Journal, if not the default', journal)];
-  const open = () => location.hash = `#/journal?${new URLSearchParams({ journal: journalInput.value, id: idInput.value })}`;
-  return [
-    el('div.tiles', {},
+  const showTotals = async () => {
+    const totals = await call('journal/stats', { journal }, signal);
+    fill(tiles,
       tile('Persistence ids', count(totals.streams), journal ? `Journal ${visible(journal)}` : 'Default journal'),
       tile('Events', count(totals.events), size(totals.event_bytes)),
-      tile('Snapshots', count(totals.snapshots), size(totals.snapshot_bytes))),
-    form('row', open, idInput, journalInput, el('button', {}, 'Open')),
-    el('div.pair', {}, card('Persistence ids', ids, pages.element), events),
+      tile('Snapshots', count(totals.snapshots), size(totals.snapshot_bytes)));
+  };
+  const show = async ({ id, tag, at }) => {
+    selection.abort();
+    selection = new AbortController();
+    selectedId = id;
+    const shown = AbortSignal.any([signal, selection.signal]);
+    const content = await Promise.all([
+      eventList({ journal, id, tag }, at, () => Promise.all([showTotals(), ids.refresh()]), shown),
+      id && snapshotList(journal, id, shown),
+    ]);
+    shown.throwIfAborted();
+    fill(events, content);
+  };
+  const idLink = id => link(visible(id), address('journal', { journal, id }), async () => {
+    await show({ id });
+    await ids.reload();
+    reveal(events);
+  }, { 'aria-current': id === selectedId, 'data-focus': id });
+  const ids = idList(journal, idLink, signal);
+
+  const [id, tag, at] = ['id', 'tag', 'at'].map(name => query.get(name) || undefined);
+  await Promise.all([showTotals(), show({ id, tag: id ? undefined : tag, at }), ids.reload()]);
+
+  const input = (label, value) => el('input.grow.mono', { placeholder: label, 'aria-label': label, value });
+  const [tagInput, journalInput] = [input('Tag', tag), input('Journal, if not the default', journal)];
+  const open = () => location.hash =
+    address('journal', { journal: journalInput.value || undefined, tag: tagInput.value || undefined });
+  return [
+    tiles,
+    form('row', open,
+      tagInput, journalInput, el('button', {}, 'Open'),
+      el('a.button', { href: address('journal', { journal }) }, 'All events')),
+    el('div.browser', {}, ids.element, events),
   ];
 }
 
-async function eventList(journal, id, signal) {
-  const [list, payload] = [el('div'), el('div')];
-  const show = event => fill(payload,
-    card(`Event ${count(event.sequence_number)}`, valueView(unwrap(event).payload)));
-  const pages = pager(async after => {
-    const responses = await collect(stream('journal/events', { journal, stream: id, after, limit: PAGE_ROWS }, signal));
-    const events = responses.flatMap(response => response.events ?? []);
+function idList(journal, idLink, signal) {
+  const list = el('div');
+  const label = 'Search for an id';
+  const search = el('input.grow.mono', { type: 'search', placeholder: label, 'aria-label': label });
+  let contains = '';
+  let reading = new AbortController();
+
+  // A position is a cursor, and the number of matches after it that earlier pages have shown.
+  const pages = pager(async ({ after, shown } = { shown: 0 }) => {
+    reading.abort();
+    reading = new AbortController();
+    const found = [];
+    const request = { journal, after, contains };
+    for await (const response of stream('journal/ids', request, AbortSignal.any([signal, reading.signal]))) {
+      const states = response.streams ?? [];
+      found.push(...states.map((state, i) => ({ state, position: { after, shown: i } })).slice(shown));
+      if (found.length > PAGE_IDS) {
+        break;
+      }
+      shown = Math.max(0, shown - states.length);
+      after = response.cursor;
+    }
     fill(list, table({
-      '#.number': event => count(event.sequence_number),
-      'Time (UTC)': event => time(event.timestamp),
-      'Type.mono': event => visible(unwrap(event).manifest.split(',')[0]) || '–',
-      Tags: event => (event.tags ?? []).map(tag => [badge(visible(tag)), ' ']),
-      '.number': event => button('View', () => show(event), { 'aria-label': `View event ${event.sequence_number}` }),
-    }, events, 'There are no events here.'));
-    return events.length === PAGE_ROWS ? events.at(-1).sequence_number : undefined;
+      'Persistence id.mono': ({ state }) => idLink(state.name),
+      'Last event.number': ({ state }) => count(state.highest_sequence_number),
+    }, found.slice(0, PAGE_IDS), contains ? 'No id contains this text.' : 'No actor has persisted an event here.'));
+    return found[PAGE_IDS]?.position;
   });
-  await pages.reload();
-  return [payload, card(el('span.mono', {}, visible(id)), list, pages.element)];
-}
+  const find = () => {
+    contains = search.value;
+    return pages.restart();
+  };
+  const element = card('Persistence ids', form('row', find, search, el('button', {}, 'Search')), list, pages.element);
 
-async function collect(responses) {
-  const all = [];
-  for await (const response of responses) {
-    all.push(response);
-  }
-  return all;
-}
-
-function time(ticks) {
-  const date = new Date(Number((BigInt(ticks ?? 0) - UNIX_EPOCH_TICKS) / 10000n));
-  return date.getTime() > 0 ? date.toISOString().slice(0, 19).replace('T', ' ') : '–';
-}
-
-// Separates the envelope of HarmonyDB.Persistence (docs/format.md) from the serializer's bytes. Other data is left whole.
-function unwrap(event) {
-  const data = fromBase64(event.data);
-  const end = start => start + 2 + (data[start] ?? data.length) + 256 * (data[start + 1] ?? 0);
-  const writer = end(end(5));
-  const start = data[0] === 1 ? end(writer) : data[0] === 2 ? writer + 16 : Infinity;
-  return start <= data.length
-    ? { manifest: toText(data.subarray(7, end(5))) ?? '', payload: data.subarray(start) }
-    : { manifest: '', payload: data };
+  // A search may read every id, so it is not repeated unasked.
+  return { element, reload: pages.reload, refresh: () => !contains && pages.reload() };
 }

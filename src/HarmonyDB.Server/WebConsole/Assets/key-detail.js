@@ -1,6 +1,6 @@
 // One key: its value, its metadata and its earlier versions.
 import { call } from './api.js';
-import { button, card, el, fill, notice, table } from './dom.js';
+import { button, card, el, fill, notice, reveal, table } from './dom.js';
 import { count, fromBase64, hexId, line } from './format.js';
 import { deleteKey, editKey } from './key-editor.js';
 import { valueView } from './value.js';
@@ -34,9 +34,9 @@ export async function keyDetail(key, signal) {
     }
     fill(history, table({
       'Version.number': kv => count(kv.version),
-      'Revision.number': kv => count(kv.mod_revision),
+      'Revision.number.minor': kv => count(kv.mod_revision),
       'Value.mono': kv => line(kv.value, 36),
-      '.number': kv => button('View', () => show(kv), { 'aria-label': `View version ${kv.version}` }),
+      '.number': kv => button('View', () => reveal(show(kv)), { 'aria-label': `View version ${kv.version}` }),
     }, versions));
     fill(more, isCompacted
       ? el('span.muted', {}, 'Older versions are compacted.')

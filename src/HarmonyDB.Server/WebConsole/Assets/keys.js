@@ -1,44 +1,56 @@
-// Keys by prefix, in pages, kept up to date by a watch.
-import { call, stream } from './api.js';
-import { attempt, badge, button, card, delay, el, fill, form, notice, pager, table } from './dom.js';
-import { count, line, prefixRange, utf8 } from './format.js';
+// Keys as folders, in pages, kept up to date by a watch.
+import { stream } from './api.js';
+import { address, badge, button, card, delay, el, fill, form, link, notice, pager, reveal, table } from './dom.js';
+import { count, fromBase64, line, toBase64, toText, utf8 } from './format.js';
 import { keyDetail } from './key-detail.js';
 import { createKey } from './key-editor.js';
+import { countKeys, listFolder } from './key-folders.js';
+import { commonFolder, folders, readableRanges, toRequest, within, withPrefix } from './key-ranges.js';
 
-const PAGE_KEYS = 25;
+const PAGE_ROWS = 25;
 const MAX_EVENTS = 10;
 
-export function keysPage(signal, query) {
-  const prefix = query.get('prefix') ?? '';
-  const range = prefixRange(utf8(prefix));
-  const [total, list, detail, changes, live] = ['span.muted', 'div', 'div', 'div', 'span'].map(name => el(name));
+const textOf = key => toText(fromBase64(btoa(key)));
+const keyOf = text => atob(toBase64(utf8(text)));
+
+// A prefix that is not text is in base64, like the selected key.
+const prefixQuery = prefix => (textOf(prefix) === null ? { prefix64: btoa(prefix) } : { prefix: textOf(prefix) });
+
+export default async function keysPage(signal, query) {
+  const readable = await readableRanges(signal);
   let selected = query.get('key');
+  const prefix = query.has('prefix') ? keyOf(query.get('prefix'))
+    : query.has('prefix64') ? atob(query.get('prefix64'))
+    : selected ? folders(atob(selected)).at(-1) ?? ''
+    : commonFolder(readable);
+  const listing = { prefix, ranges: within(readable, withPrefix(prefix)), isFlat: query.has('flat') };
+  const here = { ...prefixQuery(prefix), flat: listing.isFlat ? 1 : undefined };
+  const [total, list, detail, changes, live] = ['span.muted', 'div', 'div', 'div', 'span'].map(name => el(name));
   let events = [];
   let stale = {};
 
-  const pages = pager(async (key = range.key) => {
-    const page = await call('kv/range', { ...range, key, limit: PAGE_KEYS + 1, keys_only: true }, signal);
-    const kvs = page.kvs ?? [];
-    fill(total, `${count(page.count)} ${key === range.key ? 'in all' : 'from here on'}`);
+  const parent = folders(prefix).at(-1) ?? '';
+  const shortName = name => line(btoa(name.slice(parent.length) || name));
+  const pages = pager(async (start = prefix) => {
+    const [{ rows, next }, keys] =
+      await Promise.all([listFolder(listing, start, PAGE_ROWS, signal), countKeys(listing.ranges, signal)]);
+    fill(total, `${count(keys)} in all`);
     fill(list, table({
-      'Key.mono': kv => keyLink(kv.key),
-      'Version.number': kv => count(kv.version),
-      'Modified.number': kv => count(kv.mod_revision),
-    }, kvs.slice(0, PAGE_KEYS), prefix ? 'No key has this prefix.' : 'There are no keys yet.'));
-    return kvs[PAGE_KEYS]?.key;
+      'Name.mono': ({ name, kv }) => (kv
+        ? keyLink(kv.key, shortName(name))
+        : el('a.folder', { href: address('keys', prefixQuery(name)), 'data-focus': btoa(name) }, shortName(name))),
+      'Keys.number': row => row.keys && count(row.keys),
+      'Version.number.minor': ({ kv }) => kv && count(kv.version),
+      'Modified.number.minor': ({ kv }) => kv && count(kv.mod_revision),
+    }, rows, listing.ranges.length === 0 ? 'Your roles do not allow reading any key here.'
+      : prefix ? 'No key has this prefix.' : 'There are no keys yet.'));
+    return next;
   });
-  const keyLink = key => el('a', {
-    href: `#/keys?${new URLSearchParams({ prefix, key })}`,
-    'aria-current': key === selected,
-    'data-focus': key,
-    click: event => {
-      // Stays on this page of the list.
-      event.preventDefault();
-      history.replaceState(null, '', event.currentTarget.href);
-      selected = key;
-      attempt(() => Promise.all([showDetail(), pages.reload()]));
-    },
-  }, line(key));
+  const keyLink = (key, text) => link(text, address('keys', { ...here, key }), async () => {
+    selected = key;
+    await Promise.all([showDetail(), pages.reload()]);
+    reveal(detail);
+  }, { 'aria-current': key === selected, 'data-focus': key });
   const showDetail = async () => {
     const key = selected;
     const content = key ? await keyDetail(key, signal) : card('Value', el('p.empty', {}, 'Select a key.'));
@@ -48,14 +60,15 @@ export function keysPage(signal, query) {
   };
   const showChanges = () => fill(changes, table({
     Change: event => (event.type === 'DELETE' ? badge('Delete', 'bad') : badge('Put', 'good')),
-    'Key.mono': event => keyLink(event.kv.key),
-    'Revision.number': event => count(event.kv.mod_revision),
+    'Key.mono': event => keyLink(event.kv.key, line(event.kv.key)),
+    'Revision.number.minor': event => count(event.kv.mod_revision),
   }, events, 'Changes under this prefix appear here.'));
 
   async function watch() {
-    for (; !signal.aborted; await delay(2000, signal)) {
+    const requests = listing.ranges.map(range => ({ create_request: toRequest(range) }));
+    for (; !signal.aborted && requests.length > 0; await delay(2000, signal)) {
       try {
-        for await (const response of stream('watch', { create_request: range }, signal)) {
+        for await (const response of stream('watch', requests, signal)) {
           if (response.canceled) {
             throw new Error(response.cancel_reason);
           }
@@ -72,33 +85,46 @@ export function keysPage(signal, query) {
     }
   }
 
-  // However fast keys change, the page reads them at most twice a second.
+  // However fast keys change, the page reads them at most twice a second, and for at most a fifth of the time.
   async function refresh() {
-    for (stale = { list: true, detail: true }; !signal.aborted; await delay(500, signal)) {
+    let pause = 0;
+    for (stale = { list: true, detail: true }; !signal.aborted; await delay(pause, signal)) {
       const due = stale;
+      const started = performance.now();
       stale = {};
       if (due.list) {
         showChanges();
         await pages.reload().catch(error => {
           fill(list, notice(error.message));
-          stale.list = !error.message.includes('permission denied');
+          stale.list = !error.isDenied;
         });
       }
       if (due.detail) {
         await showDetail().catch(error => fill(detail, notice(error.message)));
       }
+      pause = Math.max(500, Math.round(4 * (performance.now() - started)));
     }
   }
 
   watch();
   refresh();
-  const input = el('input.grow.mono', { type: 'search', value: prefix, placeholder: 'Prefix', 'aria-label': 'Prefix' });
-  const search = () => location.hash = `#/keys?${new URLSearchParams({ prefix: input.value })}`;
+  const text = textOf(prefix) ?? '';
+  const input = el('input.grow.mono', { type: 'search', value: text, placeholder: 'Prefix', 'aria-label': 'Prefix' });
+  const go = change => location.hash = address('keys', { ...here, ...change });
+  const flat = button('Flat', () => go({ flat: listing.isFlat ? undefined : 1 }),
+    { 'aria-pressed': String(listing.isFlat), title: 'List every key under this prefix, without folders' });
   return [
-    form('row', search,
-      input, el('button', {}, 'Search'), button('New key', () => createKey(prefix), { style: 'primary' })),
+    form('row', () => go({ prefix: input.value }),
+      input, el('button', {}, 'Search'), button('New key', () => createKey(text), { style: 'primary' })),
     el('div.pair', {},
-      card(['Keys', total], list, pages.element),
-      el('div.stack', {}, detail, card(['Watch', live], changes))),
+      card([breadcrumbs(prefix), total, flat], list, pages.element),
+      el('div.stack.side', {}, detail, card(['Watch', live], changes))),
   ];
+}
+
+function breadcrumbs(prefix) {
+  const trail = ['', ...folders(prefix)];
+  return el('nav.trail', { 'aria-label': 'Folders' }, trail.map((folder, i) =>
+    el(i === 0 ? 'a' : 'a.mono', { href: address('keys', prefixQuery(folder)) },
+      i === 0 ? 'Keys' : line(btoa(folder.slice(trail[i - 1].length)), 40))));
 }

@@ -1,12 +1,12 @@
 // Leases, with their remaining time and their keys.
 import { call } from './api.js';
-import { button, card, dialog, el, fill, pager, table, toast } from './dom.js';
+import { address, button, card, dialog, el, fill, pager, table, toast } from './dom.js';
 import { count, duration, hexId, line } from './format.js';
 
 const PAGE_LEASES = 25;
 const SHOWN_KEYS = 3;
 
-export async function leasesPage(signal) {
+export default async function leasesPage(signal) {
   const [total, list] = [el('span.muted'), el('div')];
   const pages = pager(async (start = 0) => {
     const { leases = [] } = await call('lease/leases', {}, signal);
@@ -14,12 +14,12 @@ export async function leasesPage(signal) {
       .map(({ ID }) => call('lease/timetolive', { ID, keys: true }, signal)));
     fill(total, `${count(leases.length)} in all`);
     fill(list, table({
-      'ID.mono': lease => hexId(lease.ID),
-      'Granted.number': lease => duration(Number(lease.grantedTTL)),
+      'ID.mono.id': lease => hexId(lease.ID),
+      'Granted.number.minor': lease => duration(Number(lease.grantedTTL)),
       'Remaining.number': lease => duration(Number(lease.TTL ?? 0)),
       'Keys.mono': ({ keys = [] }) => [
         keys.slice(0, SHOWN_KEYS).map(key =>
-          el('div', {}, el('a', { href: `#/keys?${new URLSearchParams({ key })}` }, line(key)))),
+          el('div', {}, el('a', { href: address('keys', { key }) }, line(key)))),
         keys.length > SHOWN_KEYS && el('span.muted', {}, `and ${count(keys.length - SHOWN_KEYS)} more`),
       ],
       '.number': lease => button('Revoke', () => revoke(lease), { style: 'danger', 'data-focus': lease.ID }),

@@ -1,45 +1,34 @@
 // The header, and the page that the address names.
 import { logOut } from './api.js';
 import { cluster, memberName, onUpdate, poll } from './cluster.js';
-import { badge, fill, notice } from './dom.js';
+import { address, badge, el, fill, notice } from './dom.js';
 import { visible } from './format.js';
-import { journalPage } from './journal.js';
-import { keysPage } from './keys.js';
-import { leasesPage } from './leases.js';
-import { maintenancePage } from './maintenance.js';
-import { overviewPage } from './overview.js';
+import { PAGES } from './pages.js';
 
-// A page is a function of an abort signal, which ends its work, and the address's query. It returns its elements.
-const PAGES = new Map([
-  ['#/', overviewPage],
-  ['#/keys', keysPage],
-  ['#/leases', leasesPage],
-  ['#/journal', journalPage],
-  ['#/maintenance', maintenancePage],
-]);
+const [menu, page, connection, logout, theme] =
+  ['menu', 'page', 'connection', 'logout', 'theme'].map(id => document.getElementById(id));
 
-const [page, connection, logout, theme] = ['page', 'connection', 'logout', 'theme'].map(id => document.getElementById(id));
+// All are loaded now, so that they open while the node is down.
+const pages = new Map([...PAGES.keys()].map(name => [name, import(`./${name}.js`)]));
 let visit = new AbortController();
 
 async function navigate() {
   visit.abort();
   const { signal } = visit = new AbortController();
-  const [name, query] = location.hash.split('?');
-  const path = PAGES.has(name) ? name : '#/';
-  for (const link of document.querySelectorAll('nav a')) {
-    link.ariaCurrent = link.hash === path ? 'page' : null;
-    if (link.ariaCurrent) {
-      document.title = `${link.textContent} · HarmonyDB`;
-    }
-  }
+  const [path, query] = location.hash.slice('#/'.length).split(/\?(.*)/);
+  const name = PAGES.has(path) ? path : 'overview';
+  document.title = `${PAGES.get(name)} · HarmonyDB`;
+  fill(menu, [...PAGES].map(([other, title]) =>
+    el('a', { href: address(other), 'aria-current': other === name && 'page' }, title)));
   let content;
   try {
-    content = await PAGES.get(path)(signal, new URLSearchParams(query));
+    content = await (await pages.get(name)).default(signal, new URLSearchParams(query));
   } catch (error) {
-    content = notice(error.message);
+    content = notice(error.message, error.isDenied ? 'warn' : 'bad');
   }
   if (!signal.aborted) {
     fill(page, content).focus({ preventScroll: true });
+    scrollTo(0, 0);
   }
 }
 

@@ -3,7 +3,7 @@ import { call, stream } from './api.js';
 import { button, card, dialog, el, field, toast } from './dom.js';
 import { count, fromBase64, size } from './format.js';
 
-export function maintenancePage(signal) {
+export default function maintenancePage(signal) {
   const progress = el('progress', { hidden: true, 'aria-label': 'Snapshot download' });
   const task = (title, text, ...controls) => card(title, el('p.muted', {}, text), el('div.row', {}, controls));
   return el('div.pair', {},

@@ -2,10 +2,14 @@
 import { call } from './api.js';
 import { chart } from './chart.js';
 import { cluster, memberName, onUpdate } from './cluster.js';
-import { badge, button, card, dialog, el, fill, notice, table, tile, toast } from './dom.js';
+import { badge, button, card, delay, dialog, el, fill, notice, table, tile, toast } from './dom.js';
 import { count, duration, rate, size, visible } from './format.js';
+import { countKeys } from './key-folders.js';
+import { readableRanges } from './key-ranges.js';
 
-export function overviewPage(signal) {
+export default function overviewPage(signal) {
+  const contents = {};
+  countContents(contents, signal);
   const [problems, tiles, members, charts] = [el('div.stack'), el('div.tiles'), el('div'), el('div.pair')];
   onUpdate(() => {
     const { status, samples, error } = cluster;
@@ -15,8 +19,10 @@ export function overviewPage(signal) {
     }
     problems.hidden = notices.length === 0;
     if (status) {
-      fill(tiles, summary(status));
-      fill(members, memberTable(status));
+      // What a node said before it stopped responding is no longer known to be true.
+      const current = error ? { header: status.header } : status;
+      fill(tiles, error ? unknownHealth() : health(status), amounts(status, contents));
+      fill(members, memberTable(current));
       fill(charts,
         chart('Throughput', samples, { requests: 'requests', writes: 'writes' }, rate),
         chart('Latency', samples, { p99: 'requestTail', median: 'requestMedian' }, duration),
@@ -36,18 +42,37 @@ function describeError(text) {
     : `${alarm} alarm on ${memberName(id)}: see that member's log.`;
 }
 
-function summary(status) {
+// Counting keys reads them all, so it takes at most a twentieth of the time.
+async function countContents(contents, signal) {
+  for (let pause = 0; !signal.aborted; await delay(pause, signal)) {
+    const started = performance.now();
+    contents.keys = await readableRanges(signal).then(ranges => countKeys(ranges, signal)).catch(() => undefined);
+    pause = Math.min(60000, Math.max(2000, Math.round(20 * (performance.now() - started))));
+    contents.journal = await call('journal/stats', {}, signal).catch(() => undefined);
+  }
+}
+
+const unknownHealth = () =>
+  ['Leader', 'Members up'].map(label => tile(label, 'Unknown', 'This node does not respond', 'bad'));
+
+function health(status) {
   const down = cluster.members.filter(member => progressOf(status, member)?.down).length;
   const total = cluster.members.length;
-  return [
-    tile('Leader', status.leader ? memberName(status.leader) : 'None', `Term ${count(status.raftTerm)}`),
-    status.leader
-      ? tile('Members up', `${total - down} of ${total}`, `Cluster version ${status.cluster_version ?? 1}`)
-      : tile('Members', count(total), 'Waiting for a quorum'),
-    tile('Revision', count(status.header.revision), `Log index ${count(status.raftIndex)}`),
-    tile('Store', size(status.dbSize), `${size(status.dbSizeInUse)} in use`),
+  const version = `Cluster version ${status.cluster_version ?? 1}`;
+  return status.leader ? [
+    tile('Leader', memberName(status.leader), `Term ${count(status.raftTerm)}`),
+    tile('Members up', `${total - down} of ${total}`, version, down > 0 ? 'warn' : 'plain'),
+  ] : [
+    tile('Leader', 'None', `Term ${count(status.raftTerm)}`, 'bad'),
+    tile('Members', count(total), 'Waiting for a quorum', 'bad'),
   ];
 }
+
+const amounts = (status, { keys, journal }) => [
+  tile('Keys', keys === undefined ? '–' : count(keys), `Revision ${count(status.header.revision)}`),
+  tile('Events', journal ? count(journal.events) : '–', journal && `${count(journal.streams)} persistence ids`),
+  tile('Store', size(status.dbSize), `${size(status.dbSizeInUse)} in use`),
+];
 
 function memberTable(status) {
   const known = (member, name, format) => {
@@ -60,9 +85,9 @@ function memberTable(status) {
       member.ID === status.header.member_id && el('span.muted', {}, ' (this node)'),
     ],
     Role: member => role(status, member),
-    'Client URL.mono': member => visible((member.clientURLs ?? []).join(', ')),
-    'Lag.number': member => known(member, 'lag', count),
-    'Last contact.number': member => known(member, 'last_contact_ms', ms => `${duration(ms / 1000)} ago`),
+    'Client URL.mono.minor': member => visible((member.clientURLs ?? []).join(', ')),
+    'Lag.number.minor': member => known(member, 'lag', count),
+    'Last contact.number.minor': member => known(member, 'last_contact_ms', ms => `${duration(ms / 1000)} ago`),
     '.number': member => status.leader && member.ID !== status.leader && !member.isLearner
       && !progressOf(status, member)?.down
       && button('Make leader', () => transferLeadership(member), { 'data-focus': member.ID }),

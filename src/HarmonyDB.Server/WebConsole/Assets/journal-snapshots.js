@@ -1,0 +1,55 @@
+// The snapshots of a persistence id, newest first.
+import { collect, stream } from './api.js';
+import { button, card, el, fill, pager, reveal, table } from './dom.js';
+import { count, fromBase64, size, ticks, visible } from './format.js';
+import { unwrap } from './journal-payload.js';
+import { valueView } from './value.js';
+
+const PAGE_SNAPSHOTS = 10;
+
+export async function snapshotList(journal, id, signal) {
+  const list = el('div');
+  let snapshots = [];
+  let opened;
+
+  async function toggle(snapshot) {
+    opened = opened?.snapshot === snapshot ? undefined : { snapshot, ...unwrap(await load(snapshot)) };
+    draw();
+    reveal(list.querySelector('.details'));
+  }
+
+  async function load({ sequence_number: number = '0' }) {
+    const filter = { min_sequence_number: number, max_sequence_number: number };
+    const parts = await collect(stream('journal/snapshot', { journal, stream: id, filter }, signal));
+    if (!parts.some(part => part.snapshot)) {
+      throw new Error('This snapshot has been deleted.');
+    }
+    return new Uint8Array(await new Blob(parts.map(part => fromBase64(part.data))).arrayBuffer());
+  }
+
+  const draw = () => fill(list, table({
+    '#.number': snapshot => count(snapshot.sequence_number),
+    'Time (UTC).number.minor': snapshot => ticks(snapshot.timestamp),
+    'Size.number': snapshot => size(snapshot.size),
+    '.number': snapshot => button(opened?.snapshot === snapshot ? 'Hide' : 'View', () => toggle(snapshot), {
+      'aria-label': `View snapshot ${snapshot.sequence_number}`,
+      'data-focus': `snapshot ${snapshot.sequence_number}`,
+    }),
+  }, snapshots, 'This id has no snapshots.', snapshot =>
+    opened?.snapshot === snapshot && [el('p.mono', {}, visible(opened.manifest)), valueView(opened.payload)]));
+
+  const pages = pager(async newest => {
+    const filter = { max_sequence_number: newest };
+    const found = [];
+    for await (const response of stream('journal/snapshots', { journal, stream: id, filter }, signal)) {
+      if (found.push(...response.snapshots ?? []) > PAGE_SNAPSHOTS) {
+        break;
+      }
+    }
+    snapshots = found.slice(0, PAGE_SNAPSHOTS);
+    draw();
+    return found[PAGE_SNAPSHOTS] && (found[PAGE_SNAPSHOTS].sequence_number ?? '0');
+  });
+  await pages.reload();
+  return card('Snapshots', list, pages.element);
+}

@@ -1,0 +1,65 @@
+// Ranges of keys, and those that the user may read. A key here is a string with one character for each byte.
+import { call, user } from './api.js';
+
+/** Sorts after every key. */
+const END = '\u0100';
+
+const EVERYTHING = { start: '', end: END };
+
+/** The range of the keys with a prefix. */
+export function withPrefix(prefix) {
+  const stem = prefix.replace(/\xff+$/, '');
+  const end = stem ? stem.slice(0, -1) + String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1) : END;
+  return { start: prefix, end };
+}
+
+/** A range as the API takes it. */
+export const toRequest = ({ start, end }) => ({ key: btoa(start || '\0'), range_end: btoa(end === END ? '\0' : end) });
+
+/** The parts of sorted ranges that lie within another. */
+export const within = (ranges, { start, end }) => ranges
+  .map(range => ({ start: range.start > start ? range.start : start, end: range.end < end ? range.end : end }))
+  .filter(range => range.start < range.end);
+
+/** The ranges that the user may read: sorted, and without overlaps. */
+export async function readableRanges(signal) {
+  // Asks for a login if one is needed.
+  await call('maintenance/status', {}, signal);
+  if (!user() || !(await call('auth/status', {}, signal)).enabled) {
+    return [EVERYTHING];
+  }
+  const { roles = [] } = await call('auth/user/get', { name: user() }, signal);
+  if (roles.includes('root')) {
+    return [EVERYTHING];
+  }
+  const granted = await Promise.all(roles.map(role => call('auth/role/get', { role }, signal)));
+  return merge(granted.flatMap(role => role.perm ?? []).filter(perm => perm.permType !== 'WRITE').map(toRange));
+}
+
+/** The deepest folder that holds all of the sorted ranges. */
+export function commonFolder(ranges) {
+  const holdsAll = folder => withPrefix(folder).end >= ranges.at(-1).end;
+  return folders(ranges[0]?.start ?? '').findLast(holdsAll) ?? '';
+}
+
+/** The folders that a key is in, outermost first. A leading slash belongs to the first folder's name. */
+export const folders = key => [...key.matchAll(/(?!^)\//g)].map(slash => key.slice(0, slash.index + 1));
+
+function toRange(perm) {
+  const start = atob(perm.key ?? '');
+  const end = atob(perm.range_end ?? '');
+  return { start, end: end === '\0' ? END : end || `${start}\0` };
+}
+
+function merge(ranges) {
+  const merged = [];
+  for (const range of ranges.toSorted((a, b) => (a.start < b.start ? -1 : 1))) {
+    const last = merged.at(-1);
+    if (!last || range.start > last.end) {
+      merged.push(range);
+    } else if (range.end > last.end) {
+      last.end = range.end;
+    }
+  }
+  return merged;
+}
