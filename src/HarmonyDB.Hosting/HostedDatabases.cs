@@ -39,6 +39,9 @@ internal sealed class HostedDatabases : Setup, IExtension
     /// <summary>The names of the databases; null is the unnamed one.</summary>
     public IReadOnlyList<string?> Names => [.. _databases.Select(database => database.Name)];
 
+    /// <summary>The databases whose history is compacted unless the application has set a mode.</summary>
+    public DefaultCompaction Compaction { get; } = new();
+
     /// <summary>Those of a builder.</summary>
     public static HostedDatabases Of(AkkaConfigurationBuilder builder) =>
         builder.Setups.OfType<HostedDatabases>().FirstOrDefault() ?? new HostedDatabases(builder);
@@ -130,6 +133,7 @@ internal sealed class HostedDatabases : Setup, IExtension
                 """));
         }
 
+        Compaction.Apply(system, Names);
         List<string> leaseProblems = [];
         if (_hasLease)
         {
@@ -165,6 +169,7 @@ internal sealed class HostedDatabases : Setup, IExtension
         try
         {
             Prepare(system);
+            Compaction.Log(system);
             ShutdownOrder.StopActorsFirst(system);
             foreach (HarmonyDbOptions options in _databases)
             {

@@ -1,0 +1,59 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>The built-in codecs for values.</summary>
+public static class ValueCodec
+{
+    internal const string JsonName = "json";
+    internal const string Utf8Name = "utf8";
+
+    /// <summary>Strings as UTF-8, without quotes.</summary>
+    public static IValueCodec<string> Utf8 { get; } = new Utf8Codec();
+
+    /// <summary>Byte arrays as they are.</summary>
+    public static IValueCodec<byte[]> Bytes { get; } = new BytesCodec();
+
+    // Without IncludeFields, a tuple would be stored as {}.
+    internal static JsonSerializerOptions JsonOptions { get; } = new()
+    {
+        IncludeFields = true,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+    };
+
+    /// <summary>JSON by System.Text.Json. This is the default codec.</summary>
+    /// <param name="options">Null for public properties and fields under their own names.</param>
+    public static IValueCodec<T> Json<T>(JsonSerializerOptions? options = null) =>
+        new JsonCodec<T>(options ?? JsonOptions);
+
+    private sealed class JsonCodec<T>(JsonSerializerOptions options) : IValueCodec<T>
+    {
+        public string Name => JsonName;
+
+        public byte[] Encode(T value) => JsonSerializer.SerializeToUtf8Bytes(value, options);
+
+        public T Decode(ReadOnlySpan<byte> bytes) =>
+            JsonSerializer.Deserialize<T>(bytes, options) ?? throw new JsonException("The value is null.");
+    }
+
+    private sealed class Utf8Codec : IValueCodec<string>
+    {
+        public string Name => Utf8Name;
+
+        public byte[] Encode(string value) => KeyEncoding.StrictUtf8.GetBytes(value);
+
+        public string Decode(ReadOnlySpan<byte> bytes) => KeyEncoding.StrictUtf8.GetString(bytes);
+    }
+
+    private sealed class BytesCodec : IValueCodec<byte[]>
+    {
+        public string Name => "bytes";
+
+        public byte[] Encode(byte[] value) => [.. value];
+
+        public byte[] Decode(ReadOnlySpan<byte> bytes) => bytes.ToArray();
+    }
+}

@@ -1,0 +1,168 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// Builds and drops in steps. The descriptor records each as unfinished first, and every step guards it, so an
+/// interrupted run is safe and can be repeated.
+/// </summary>
+internal sealed class CollectionMaintenance(TransactionRunner runner, StoredCollection stored, CancellationToken token)
+{
+    // An entry takes one guard, and one more in a unique index.
+    private const int BuildStepEntries = (ReadSet.MaxGuards - 1) / 2;
+    private const int StepBytes = 256 * 1024;
+    private const int DropStepKeys = 1000;
+
+    public async Task BuildAsync(IndexDefinition index, IProgress<long>? progress)
+    {
+        IndexDescriptor building = index.Descriptor with { State = IndexState.Building, Build = Guid.NewGuid() };
+        Descriptor? registered = await UpdateAsync(descriptor => descriptor switch
+        {
+            null => stored.Initial,
+            { Dropping: true } => throw stored.Mismatch(null, "it is being dropped. Call DropAsync to finish that."),
+            _ => descriptor.FindIndex(index.Name) is null ? descriptor.With(building) : descriptor,
+        }).ConfigureAwait(false);
+        Guid build = registered!.FindIndex(index.Name)!.Build;
+        if (StateOf(registered, index, build) == IndexState.Ready)
+        {
+            return;
+        }
+
+        try
+        {
+            long total = 0;
+            for (KeyRange rest = KeyRange.Of(stored.Keys.Entries); !rest.IsEmpty;)
+            {
+                KeyRange range = rest;
+                (rest, int count) = await runner.RunAsync(tx => FillAsync(tx, index, build, range), token)
+                    .ConfigureAwait(false);
+                total += count;
+                progress?.Report(total);
+            }
+        }
+        catch (UniqueIndexException)
+        {
+            await DropAsync(index).ConfigureAwait(false);
+            throw;
+        }
+
+        await UpdateAsync(descriptor =>
+            StateOf(descriptor, index, build) == IndexState.Ready ? descriptor : descriptor!.With(index.Descriptor))
+            .ConfigureAwait(false);
+    }
+
+    public async Task DropAsync(IndexDefinition index)
+    {
+        await UpdateAsync(descriptor => descriptor?.FindIndex(index.Name) is { State: not IndexState.Dropping } found
+            ? descriptor.With(found with { State = IndexState.Dropping })
+            : descriptor).ConfigureAwait(false);
+        await DeleteAsync(
+            KeyRange.Of(stored.Keys.Index(index.Name)),
+            descriptor => descriptor.FindIndex(index.Name)?.State == IndexState.Dropping,
+            descriptor => descriptor.Without(index.Name)).ConfigureAwait(false);
+    }
+
+    public async Task DropAsync()
+    {
+        await UpdateAsync(current => current is { Dropping: false } ? current with { Dropping = true } : current)
+            .ConfigureAwait(false);
+        KeyRange contents = KeyRange.Of(stored.Keys.Prefix).Past(stored.Keys.Definition, descending: false);
+        await DeleteAsync(contents, descriptor => descriptor.Dropping, _ => null).ConfigureAwait(false);
+    }
+
+    private IndexState StateOf(Descriptor? descriptor, IndexDefinition index, Guid build)
+    {
+        if (descriptor is { Dropping: false }
+            && descriptor.FindIndex(index.Name) is { State: not IndexState.Dropping } found
+            && (found.State == IndexState.Ready || found.Build == build))
+        {
+            stored.IndexFor(found, null);
+            return found.State;
+        }
+
+        throw stored.Mismatch(
+            null, $"the index \"{index.Name}\" is dropped or being dropped. Call DropAsync, and then build it again.");
+    }
+
+    private async ValueTask<(KeyRange Unfilled, int Count)> FillAsync(
+        Transaction tx, IndexDefinition index, Guid build, KeyRange range)
+    {
+        StateOf(await stored.OpenAsync(tx, null, token).ConfigureAwait(false), index, build);
+        long registered = (await tx.GetAsync(stored.Keys.Definition, token).ConfigureAwait(false))!.ModRevision;
+        var entries = new RangeCursor(tx, range, guards: ScanGuards.None);
+        int count = 0;
+        for (; count < BuildStepEntries && tx.Writes.Bytes < StepBytes; count++)
+        {
+            if (await entries.NextAsync(token).ConfigureAwait(false) is not { } entry)
+            {
+                return (new KeyRange(range.End, range.End), count);
+            }
+
+            range = range.Past(entry.Key.Span, descending: false);
+            byte[] key = entry.Key[stored.Keys.Entries.Length..].ToArray();
+
+            // A later write has indexed its entry itself. So each conflict leaves less to do, however hot the keys.
+            if (entry.ModRevision <= registered && stored.IndexKey(index, key, entry.Value.Span) is { } indexKey)
+            {
+                tx.Reads.Add(entry.Key.ToArray(), entry);
+                await stored.ThrowIfTakenAsync(tx, index, indexKey, key, token).ConfigureAwait(false);
+                tx.Write(indexKey, new BufferedWrite(key, Lease: entry.Lease));
+            }
+        }
+
+        return (range, count);
+    }
+
+    private async Task DeleteAsync(
+        KeyRange range, Func<Descriptor, bool> isDropping, Func<Descriptor, Descriptor?> finish)
+    {
+        bool isDone;
+        do
+        {
+            isDone = await runner.RunAsync(StepAsync, token).ConfigureAwait(false);
+        }
+        while (!isDone);
+
+        async ValueTask<bool> StepAsync(Transaction tx)
+        {
+            if (await stored.ReadAsync(tx, null, token).ConfigureAwait(false) is not { } descriptor
+                || !isDropping(descriptor))
+            {
+                return true;
+            }
+
+            var request = new RangeRequest(range.Start, range.End)
+            {
+                Limit = DropStepKeys,
+                KeysOnly = true,
+                WithoutCount = true,
+            };
+            RangeResult keys = await tx.Reader.RangeAsync(request, token).ConfigureAwait(false);
+            foreach (KeyValue key in keys.KeyValues.TakeWhile(_ => tx.Writes.Bytes < StepBytes))
+            {
+                tx.Delete(key.Key.ToArray());
+            }
+
+            if (keys.KeyValues.Count == 0)
+            {
+                tx.Write(stored.Keys.Definition, new BufferedWrite(finish(descriptor)?.ToBytes()));
+            }
+
+            return keys.KeyValues.Count == 0;
+        }
+    }
+
+    private ValueTask<Descriptor?> UpdateAsync(Func<Descriptor?, Descriptor?> change) => runner.RunAsync(
+        async tx =>
+        {
+            Descriptor? before = await stored.ReadAsync(tx, null, token).ConfigureAwait(false);
+            Descriptor? after = change(before);
+            if (!ReferenceEquals(before, after))
+            {
+                tx.Put(stored.Keys.Definition, after!.ToBytes());
+            }
+
+            return after;
+        },
+        token);
+}

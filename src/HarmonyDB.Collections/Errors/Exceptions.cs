@@ -1,0 +1,81 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>An operation on a collection was rejected. It changed nothing.</summary>
+public abstract class CollectionException : HarmonyException
+{
+    private protected CollectionException(string collection, string? key, string problem, Exception? cause = null)
+        : base($"Collection \"{collection}\"{(key is null ? "" : $", key {key}")}: {problem}", cause)
+    {
+        Collection = collection;
+        Key = key;
+    }
+
+    /// <summary>The name of the collection.</summary>
+    public string Collection { get; }
+
+    /// <summary>The key as JSON; null if the operation was not about one key.</summary>
+    public string? Key { get; }
+}
+
+/// <summary>The program's definition of a collection or an index does not match the stored one.</summary>
+public sealed class CollectionDefinitionException : CollectionException
+{
+    internal CollectionDefinitionException(string collection, string? key, string problem)
+        : base(collection, key, problem)
+    {
+    }
+}
+
+/// <summary>A stored key or value cannot be decoded.</summary>
+public sealed class CollectionDecodeException : CollectionException
+{
+    internal CollectionDecodeException(string collection, string key, Exception cause)
+        : base(collection, key, $"the stored bytes cannot be decoded. {cause.Message}", cause)
+    {
+    }
+}
+
+/// <summary>Two entries would have the same value in a unique index.</summary>
+public sealed class UniqueIndexException : CollectionException
+{
+    internal UniqueIndexException(string collection, string key, string index, string value, string owner)
+        : base(collection, key, $"the unique index \"{index}\" already has {value}, for key {owner}.")
+    {
+        Index = index;
+    }
+
+    /// <summary>The name of the index.</summary>
+    public string Index { get; }
+}
+
+/// <summary>
+/// A delivery no longer holds its item: the item was claimed again, replaced, cancelled or acknowledged.
+/// </summary>
+public sealed class DeliveryLostException : CollectionException
+{
+    internal DeliveryLostException(string queue, string key)
+        : base(queue, key, "the item was claimed again, replaced, cancelled or acknowledged since this delivery.")
+    {
+    }
+}
+
+/// <summary>A transaction exceeds a limit, which the message names. Nothing was written.</summary>
+public sealed class TransactionTooLargeException : HarmonyException
+{
+    internal TransactionTooLargeException(string problem, Exception? cause = null)
+        : base($"{problem} Nothing was written. Split it into smaller transactions.", cause)
+    {
+    }
+}
+
+/// <summary>A transaction conflicted with others until its timeout. Nothing was written.</summary>
+public sealed class TransactionConflictException : HarmonyException
+{
+    internal TransactionConflictException(int attempts, TimeSpan timeout)
+        : base($"The transaction conflicted with others in {attempts} attempts over {timeout.TotalSeconds:0.###} s. "
+            + "Nothing was written. Read fewer contended keys, or raise CollectionOptions.TransactionTimeout.")
+    {
+    }
+}

@@ -1,0 +1,133 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>Typed collections in a database, and transactions over them.</summary>
+/// <remarks>
+/// Safe for use from any thread; create one for each database and share it. It holds nothing to dispose.
+/// <para>
+/// Each call on a handle from <see cref="Open"/> is a transaction of its own. A write has the database's durability
+/// when its call returns. Calls fail as those of <see cref="IHarmonyDb"/> do, or with a
+/// <see cref="CollectionException"/>, <see cref="TransactionTooLargeException"/> or
+/// <see cref="TransactionConflictException"/>. After an exception nothing was written, unless
+/// <see cref="HarmonyException.MayHaveHappened"/> is true or the call was cancelled.
+/// </para>
+/// </remarks>
+public sealed class HarmonyCollections : ICollectionScope
+{
+    private readonly TransactionRunner _runner;
+    private readonly StandaloneScope _scope;
+
+    /// <summary>Creates the collections of a database, with default options.</summary>
+    /// <param name="database">A member, a node without data, or a client.</param>
+    /// <param name="indexes">The indexes that this program maintains.</param>
+    public HarmonyCollections(IHarmonyDb database, params IndexDefinition[] indexes)
+        : this(database, new CollectionOptions(), indexes)
+    {
+    }
+
+    /// <summary>Creates the collections of a database.</summary>
+    /// <param name="database">A member, a node without data, or a client.</param>
+    /// <param name="options">The options.</param>
+    /// <param name="indexes">The indexes that this program maintains.</param>
+    /// <exception cref="ArgumentException">Two indexes of a dictionary have the same name.</exception>
+    public HarmonyCollections(IHarmonyDb database, CollectionOptions options, params IndexDefinition[] indexes)
+    {
+        ArgumentNullException.ThrowIfNull(database);
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentNullException.ThrowIfNull(indexes);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.TransactionTimeout, TimeSpan.Zero);
+        _runner = new TransactionRunner(database, options);
+        _scope = new StandaloneScope(new Catalog(CollectionKeys.Root, indexes), _runner);
+    }
+
+    /// <inheritdoc/>
+    public THandle Open<THandle>(CollectionDefinition<THandle> definition) => _scope.Open(definition);
+
+    /// <summary>Runs a strictly serializable transaction over any collections, and returns its result.</summary>
+    /// <remarks>
+    /// The body reads one revision and its own writes. It runs again after a conflict, so it must have no other
+    /// effects. If it throws, nothing is written. Only handles that are opened from its scope take part.
+    /// </remarks>
+    /// <param name="body">The transaction.</param>
+    /// <param name="cancellationToken">Ends the retries, and the wait for a commit, which may still happen.</param>
+    /// <exception cref="TransactionTooLargeException">
+    /// It writes more than 3,072 keys or one request's bytes, or writes and reads more than 96 keys and ranges.
+    /// </exception>
+    /// <exception cref="TransactionConflictException">It conflicted until its timeout.</exception>
+    /// <exception cref="OutcomeUnknownException">It may or may not have committed; it is not run again.</exception>
+    public Task<T> TransactAsync<T>(Func<ICollectionScope, Task<T>> body, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return _runner.RunAsync(AttemptAsync, cancellationToken).AsTask();
+
+        async ValueTask<T> AttemptAsync(Transaction transaction)
+        {
+            var scope = new TransactionScope(_scope.Catalog, transaction, _runner);
+            try
+            {
+                return await body(scope).ConfigureAwait(false);
+            }
+            finally
+            {
+                await scope.EndAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Runs a strictly serializable transaction over any collections.</summary>
+    /// <inheritdoc cref="TransactAsync{T}" path="/*[not(self::summary)]"/>
+    public Task TransactAsync(Func<ICollectionScope, Task> body, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return TransactAsync(
+            async scope =>
+            {
+                await body(scope).ConfigureAwait(false);
+                return true;
+            },
+            cancellationToken);
+    }
+
+    /// <summary>Takes the next number of a sequence, starting at 1.</summary>
+    public Task<long> NextAsync(string sequence, CancellationToken cancellationToken = default) =>
+        Open(new SequenceDefinition(sequence)).NextAsync(cancellationToken).AsTask();
+
+    /// <summary>Registers an index and fills it while others read and write. Returns at once if it is built.</summary>
+    /// <remarks>
+    /// From the registration on, programs that lack the index cannot write to its dictionary, so deploy it everywhere
+    /// first. After an interruption, call this again. A new dictionary needs no build.
+    /// </remarks>
+    /// <param name="index">One of the indexes that were given to the constructor.</param>
+    /// <param name="progress">Receives the number of entries passed so far.</param>
+    /// <param name="cancellationToken">Interrupts the build.</param>
+    /// <exception cref="UniqueIndexException">Two entries have the same value. The index is dropped again.</exception>
+    public Task BuildIndexAsync(
+        IndexDefinition index, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(index);
+        return _scope.Catalog.Has(index)
+            ? Maintain(index.Collection, cancellationToken).BuildAsync(index, progress)
+            : throw new ArgumentException(
+                $"Pass {index} to HarmonyCollections or WithHarmonyCollections, so that writes maintain it.",
+                nameof(index));
+    }
+
+    /// <summary>Deletes a collection with its indexes, in steps. Does nothing if it does not exist.</summary>
+    /// <remarks>Other calls on it fail until this has finished. After an interruption, call this again.</remarks>
+    public Task DropAsync(CollectionDefinition definition, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(definition);
+        return Maintain(definition, cancellationToken).DropAsync();
+    }
+
+    /// <summary>Deletes an index, in steps, while others write. After an interruption, call this again.</summary>
+    public Task DropAsync(IndexDefinition index, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(index);
+        return Maintain(index.Collection, cancellationToken).DropAsync(index);
+    }
+
+    private CollectionMaintenance Maintain(CollectionDefinition definition, CancellationToken cancellationToken) =>
+        new(_runner, _scope.Catalog.Of(definition), cancellationToken);
+}

@@ -1,0 +1,37 @@
+using System.Runtime.CompilerServices;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>The collections under one key prefix, with the program's indexes. Safe for use from any thread.</summary>
+internal sealed class Catalog
+{
+    private readonly string _root;
+    private readonly IndexDefinition[] _indexes;
+
+    // Weak, so that definitions with computed names do not accumulate.
+    private readonly ConditionalWeakTable<CollectionDefinition, StoredCollection> _collections = [];
+
+    /// <param name="root">The prefix of all keys, with its final '/'.</param>
+    /// <param name="indexes">The indexes that writes maintain.</param>
+    /// <exception cref="ArgumentException">Two indexes of a dictionary have the same name.</exception>
+    public Catalog(string root, IEnumerable<IndexDefinition> indexes)
+    {
+        _root = root;
+        _indexes = [.. indexes.Distinct()];
+        if (_indexes.GroupBy(index => (index.Collection.Name, index.Name)).FirstOrDefault(same => same.Count() > 1)
+            is { } twice)
+        {
+            throw new ArgumentException($"Two indexes are named {twice.First()}.", nameof(indexes));
+        }
+    }
+
+    public bool Has(IndexDefinition index) => _indexes.Contains(index);
+
+    public StoredCollection Of(CollectionDefinition definition) => _collections.GetOrAdd(
+        definition,
+        static (key, catalog) => new StoredCollection(
+            key,
+            new CollectionKeys(catalog._root, key.Name),
+            [.. key.OwnIndexes, .. catalog._indexes.Where(index => index.Collection.Name == key.Name)]),
+        this);
+}

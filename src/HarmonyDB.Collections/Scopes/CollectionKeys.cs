@@ -1,0 +1,40 @@
+using System.Text;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>The keys of one collection, as docs/format.md lists them.</summary>
+internal sealed class CollectionKeys
+{
+    /// <summary>The prefix of all collections outside of read models.</summary>
+    public const string Root = "/harmony/collections/";
+
+    public CollectionKeys(string root, string name)
+    {
+        Prefix = Encoding.UTF8.GetBytes($"{root}{name}/");
+        Definition = [.. Prefix, .. "definition"u8];
+        Entries = [.. Prefix, .. "e/"u8];
+        State = [.. Prefix, .. "state"u8];
+    }
+
+    public byte[] Prefix { get; }
+
+    /// <summary>The key of the descriptor. It sorts before all other keys of the collection.</summary>
+    public byte[] Definition { get; }
+
+    /// <summary>The prefix of the entries.</summary>
+    public byte[] Entries { get; }
+
+    /// <summary>The ends of a list, the base of a counter, or the offset of a sequence.</summary>
+    public byte[] State { get; }
+
+    /// <summary>The prefix of a queue's items, by due time.</summary>
+    public byte[] Due => field ??= [.. Prefix, .. "q/"u8];
+
+    /// <summary>The prefix of a queue's dead letters.</summary>
+    public byte[] DeadLetters => field ??= [.. Prefix, .. "x/"u8];
+
+    public byte[] Entry(ReadOnlySpan<byte> key) => [.. Entries, .. key];
+
+    /// <summary>The prefix of an index's entries.</summary>
+    public byte[] Index(string name) => [.. Prefix, .. "i/"u8, .. Encoding.UTF8.GetBytes(name), (byte)'/'];
+}

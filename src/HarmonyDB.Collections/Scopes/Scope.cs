@@ -1,0 +1,57 @@
+using System.Runtime.CompilerServices;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>Reads the next item of a scan; <c>Found</c> is false at its end.</summary>
+internal delegate ValueTask<(bool Found, T Item)> ScanStep<T>();
+
+/// <summary>Gives the operations of handles a transaction to run in.</summary>
+internal abstract class Scope(Catalog catalog) : ICollectionScope
+{
+    public Catalog Catalog => catalog;
+
+    /// <summary>Not null if each operation commits on its own, and so may be batched or sent without a read.</summary>
+    public virtual TransactionRunner? Standalone => null;
+
+    /// <summary>The runner that commits this scope's writes; null in a read model.</summary>
+    public virtual TransactionRunner? Runner => Standalone;
+
+    public virtual THandle Open<THandle>(CollectionDefinition<THandle> definition)
+    {
+        ArgumentNullException.ThrowIfNull(definition);
+        return definition.Open(this, catalog.Of(definition));
+    }
+
+    /// <summary>Runs one operation. It must finish its checks before its first write to an entry.</summary>
+    public abstract ValueTask<T> RunAsync<T>(
+        Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken);
+
+    /// <summary>Runs an operation that does not write.</summary>
+    public virtual ValueTask<T> ReadAsync<T>(
+        Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken) =>
+        RunAsync(operation, cancellationToken);
+
+    /// <summary>Runs a scan at one revision. Other operations may run between its items.</summary>
+    public async IAsyncEnumerable<T> ScanAsync<T>(
+        Func<Transaction, CancellationToken, ValueTask<ScanStep<T>>> open,
+        int? limit,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        Scope scope = Snapshot();
+        ScanStep<T> next = await scope.RunAsync(tx => open(tx, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+        for (long count = 0; limit is null || count < limit; count++)
+        {
+            (bool found, T item) = await scope.RunAsync(_ => next(), cancellationToken).ConfigureAwait(false);
+            if (!found)
+            {
+                break;
+            }
+
+            yield return item;
+        }
+    }
+
+    /// <summary>A scope whose operations all read the same revision.</summary>
+    protected virtual Scope Snapshot() => this;
+}

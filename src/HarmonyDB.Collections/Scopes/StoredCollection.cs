@@ -1,0 +1,162 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>A definition under a prefix: checks it against the stored descriptor, and decodes its entries.</summary>
+internal sealed class StoredCollection(
+    CollectionDefinition definition, CollectionKeys keys, IReadOnlyList<IndexDefinition> indexes)
+{
+    private volatile Parsed? _parsed;
+
+    public string Name => definition.Name;
+
+    public CollectionKeys Keys => keys;
+
+    /// <summary>The descriptor of a new collection. It is empty, so the program's indexes are complete.</summary>
+    public Descriptor Initial =>
+        definition.Descriptor with { Indexes = [.. indexes.Select(index => index.Descriptor)] };
+
+    /// <summary>The version of the descriptor that was last read and found to match; null if there is none.</summary>
+    public KeyValue? Known =>
+        _parsed is { Descriptor.Dropping: false, Source: { ModRevision: > 0 } source } ? source : null;
+
+    /// <summary>Reads and checks the descriptor; null if the collection does not exist.</summary>
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="key">The encoded key that the operation is about, for messages.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async ValueTask<Descriptor?> OpenAsync(
+        Transaction transaction, byte[]? key, CancellationToken cancellationToken)
+    {
+        Descriptor? stored = await ReadAsync(transaction, key, cancellationToken).ConfigureAwait(false);
+        return stored is { Dropping: true }
+            ? throw Mismatch(key, "it is being dropped. If that was interrupted, call DropAsync again.")
+            : stored;
+    }
+
+    /// <summary>As <see cref="OpenAsync"/>, but creates the collection if it does not exist.</summary>
+    public async ValueTask<Descriptor> OpenOrCreateAsync(
+        Transaction transaction, byte[]? key, CancellationToken cancellationToken)
+    {
+        transaction.ThrowIfReadOnly();
+        if (await OpenAsync(transaction, key, cancellationToken).ConfigureAwait(false) is { } stored)
+        {
+            return stored;
+        }
+
+        Descriptor initial = Initial;
+        transaction.Put(keys.Definition, initial.ToBytes());
+        return initial;
+    }
+
+    /// <summary>
+    /// As <see cref="OpenOrCreateAsync"/>, for an operation that always writes: it saves the read by guarding the
+    /// known version of the descriptor.
+    /// </summary>
+    public ValueTask<Descriptor> OpenBlindAsync(Transaction transaction, CancellationToken cancellationToken)
+    {
+        if (transaction is { Mode: TransactionMode.Guarded, IsRetry: false } && Known is { } known)
+        {
+            transaction.Reads.Add(keys.Definition, known);
+        }
+
+        return OpenOrCreateAsync(transaction, null, cancellationToken);
+    }
+
+    /// <summary>As <see cref="OpenAsync"/>, but also returns a collection that is being dropped.</summary>
+    public async ValueTask<Descriptor?> ReadAsync(
+        Transaction transaction, byte[]? key, CancellationToken cancellationToken)
+    {
+        Parsed? last = _parsed;
+        if (await transaction.GetAsync(keys.Definition, cancellationToken).ConfigureAwait(false) is not { } source)
+        {
+            _parsed = null;
+            return null;
+        }
+
+        if (last is not null && last.Source.ModRevision == source.ModRevision
+            && last.Source.Value.Span.SequenceEqual(source.Value.Span))
+        {
+            return last.Descriptor;
+        }
+
+        var stored = Descriptor.Parse(Name, source.Value.Span);
+        Descriptor own = definition.Descriptor;
+        if (stored.Kind != own.Kind || stored.Key != own.Key || stored.Value != own.Value)
+        {
+            throw Mismatch(
+                key,
+                $"it is stored as ({stored}), but this program defines it as ({own}). Correct the definition, or "
+                + "use another name.");
+        }
+
+        _parsed = new Parsed(source, stored);
+        return stored;
+    }
+
+    /// <summary>The program's definition of a stored index, which a write must maintain.</summary>
+    public IndexDefinition IndexFor(IndexDescriptor stored, byte[]? key)
+    {
+        IndexDefinition own = indexes.FirstOrDefault(index => index.Name == stored.Name) ?? throw Mismatch(
+            key,
+            $"it has the index \"{stored.Name}\", which this program lacks, so it cannot write. Pass the index to "
+            + "HarmonyCollections, or drop it.");
+        ThrowIfDifferent(own, stored, key);
+        return own;
+    }
+
+    /// <summary>Checks that an index is complete, and returns the prefix of its entries.</summary>
+    public byte[] ReadyIndex(Descriptor? descriptor, IndexDefinition index)
+    {
+        if (descriptor is not null)
+        {
+            IndexDescriptor stored = descriptor.FindIndex(index.Name) is { State: IndexState.Ready } ready
+                ? ready
+                : throw Mismatch(null, $"the index \"{index.Name}\" is not built. Call BuildIndexAsync.");
+            ThrowIfDifferent(index, stored, null);
+        }
+
+        return keys.Index(index.Name);
+    }
+
+    public T Decode<T>(IValueCodec<T> codec, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        try
+        {
+            return codec.Decode(value);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new CollectionDecodeException(Name, KeyEncoding.Describe(key), e);
+        }
+    }
+
+    public T DecodeKey<T>(ReadOnlySpan<byte> key)
+    {
+        try
+        {
+            return KeyType.Decode<T>(key);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new CollectionDecodeException(Name, KeyEncoding.Describe(key), e);
+        }
+    }
+
+    public CollectionDefinitionException Mismatch(byte[]? key, string problem) =>
+        new(Name, key is null ? null : KeyEncoding.Describe(key), problem);
+
+    private static string Describe(IndexDescriptor index) => (index.Unique ? "unique, " : "") + index.Key;
+
+    private void ThrowIfDifferent(IndexDefinition own, IndexDescriptor stored, byte[]? key)
+    {
+        if (own.Descriptor.Key != stored.Key || own.IsUnique != stored.Unique)
+        {
+            throw Mismatch(
+                key,
+                $"the index \"{stored.Name}\" is stored as ({Describe(stored)}), but this program defines it as "
+                + $"({Describe(own.Descriptor)}). Give the new index another name.");
+        }
+    }
+
+    private sealed record Parsed(KeyValue Source, Descriptor Descriptor);
+}

@@ -1,0 +1,44 @@
+namespace HarmonyDB.Collections;
+
+/// <summary>Runs all operations in one transaction, one at a time.</summary>
+internal class TransactionScope(Catalog catalog, Transaction transaction, TransactionRunner? runner = null)
+    : Scope(catalog)
+{
+    private readonly SemaphoreSlim _turn = new(1);
+    private bool _hasEnded;
+
+    public override TransactionRunner? Runner => runner;
+
+    protected Transaction Transaction => transaction;
+
+    public override async ValueTask<T> RunAsync<T>(
+        Func<Transaction, ValueTask<T>> operation, CancellationToken cancellationToken)
+    {
+        await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            if (_hasEnded)
+            {
+                throw new InvalidOperationException(
+                    "The transaction of this handle has ended. Await every call inside the transaction, and do not "
+                    + "keep its handles.");
+            }
+
+            T result = await operation(transaction).ConfigureAwait(false);
+            transaction.ThrowIfTooLarge();
+            return result;
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    /// <summary>Waits for the operations that have started, and rejects later ones.</summary>
+    public async ValueTask EndAsync()
+    {
+        await _turn.WaitAsync().ConfigureAwait(false);
+        _hasEnded = true;
+        _turn.Release();
+    }
+}

@@ -1,0 +1,30 @@
+using System.Diagnostics.Metrics;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>The instruments of the collections, in the meter <c>HarmonyDB</c>.</summary>
+internal static class CollectionMetrics
+{
+    private static readonly Meter Meter = new("HarmonyDB");
+
+    private static readonly Counter<long> Commits = Meter.CreateCounter<long>(
+        "harmonydb.collections.commits", "{commit}", "Attempts to commit a transaction on collections, by outcome.");
+
+    private static readonly Histogram<double> Duration = Meter.CreateHistogram<double>(
+        "harmonydb.collections.transaction.duration", "s", "Time of a transaction that wrote, with its retries.");
+
+    private static readonly Counter<long> Items = Meter.CreateCounter<long>(
+        "harmonydb.queue.items", "{item}", "What happened to the items of a queue in this process, by event.");
+
+    private static readonly Histogram<double> Wait = Meter.CreateHistogram<double>(
+        "harmonydb.queue.wait", "s", "Time from an item's due time to its claim.");
+
+    public static void Commit(string outcome) => Commits.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
+
+    public static void Transaction(TimeSpan duration) => Duration.Record(duration.TotalSeconds);
+
+    public static void Item(string queue, string what) => Items.Add(1, new("queue", queue), new("event", what));
+
+    public static void Waited(string queue, TimeSpan wait) =>
+        Wait.Record(wait.TotalSeconds, new KeyValuePair<string, object?>("queue", queue));
+}

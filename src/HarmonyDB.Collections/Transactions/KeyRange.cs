@@ -1,0 +1,17 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>The keys from <paramref name="Start"/> to before <paramref name="End"/>.</summary>
+internal readonly record struct KeyRange(byte[] Start, byte[] End)
+{
+    public bool IsEmpty => Start.AsSpan().SequenceCompareTo(End) >= 0;
+
+    /// <summary>The keys that start with a prefix.</summary>
+    public static KeyRange Of(byte[] prefix) => new(prefix, RangeEnd.OfPrefix(prefix).ToArray());
+
+    /// <summary>What is left of the range after a scan has passed a key.</summary>
+    public KeyRange Past(ReadOnlySpan<byte> key, bool descending) => descending
+        ? this with { End = key.SequenceCompareTo(End) < 0 ? key.ToArray() : End }
+        : this with { Start = key.SequenceCompareTo(Start) >= 0 ? [.. key, 0] : Start };
+}

@@ -1,0 +1,64 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>What a transaction has read, which its commit compares. It stops growing at the limit of guards.</summary>
+internal sealed class ReadSet
+{
+    /// <summary>With 32 writes in each nested transaction, this fills the default of 128 operations.</summary>
+    public const int MaxGuards = 96;
+
+    private readonly Dictionary<byte[], KeyValue?> _keys = new(ByteOrder.Instance);
+    private readonly List<Func<KeyRange>> _ranges = [];
+
+    /// <summary>Whether more was read than a commit can guard.</summary>
+    public bool IsOverLimit { get; set; }
+
+    public bool TryGet(byte[] key, out KeyValue? found) => _keys.TryGetValue(key, out found);
+
+    /// <summary>Records the version of a key, or that it is missing.</summary>
+    public void Add(byte[] key, KeyValue? found)
+    {
+        if (!_keys.ContainsKey(key) && HasRoom())
+        {
+            _keys.Add(key, found);
+        }
+    }
+
+    /// <summary>Records a scan, by a function that returns the range it has covered so far.</summary>
+    public void Add(Func<KeyRange> covered)
+    {
+        if (HasRoom())
+        {
+            _ranges.Add(covered);
+        }
+    }
+
+    /// <summary>The comparisons that hold if nothing that was read has changed since a revision.</summary>
+    public List<TxnCompare> ToGuards(long revision)
+    {
+        var guards = new List<TxnCompare>(_keys.Count + _ranges.Count);
+        foreach ((byte[] key, KeyValue? found) in _keys)
+        {
+            guards.Add(TxnCompare.ModRevision(key, TxnCompareResult.Equal, found?.ModRevision ?? 0));
+        }
+
+        // A range comparison sees inserts and updates. Only the guards of single keys see deletes.
+        foreach (Func<KeyRange> covered in _ranges)
+        {
+            if (covered() is { IsEmpty: false } range)
+            {
+                TxnCompare older = TxnCompare.ModRevision(range.Start, TxnCompareResult.Less, revision + 1);
+                guards.Add(older with { RangeEnd = range.End });
+            }
+        }
+
+        return guards;
+    }
+
+    private bool HasRoom()
+    {
+        IsOverLimit |= _keys.Count + _ranges.Count == MaxGuards;
+        return !IsOverLimit;
+    }
+}

@@ -1,0 +1,53 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>Reads one revision of the database: the first read is linearizable and fixes it.</summary>
+internal sealed class SnapshotReader(IHarmonyDb database) : ICollectionReader
+{
+    /// <summary>The revision; 0 before the first read.</summary>
+    public long Revision { get; private set; }
+
+    public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
+        await ReadAsync(local => database.RangeAsync(Pinned(request, local), cancellationToken)).ConfigureAwait(false);
+
+    public async ValueTask<KeyValue?[]> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
+    {
+        if (keys is [var single])
+        {
+            return [Found(await RangeAsync(new RangeRequest(single), cancellationToken).ConfigureAwait(false))];
+        }
+
+        TxnResult result = await ReadAsync(local => database.TxnAsync(
+            new TxnRequest { Success = [.. keys.Select(key => Pinned(new RangeRequest(key), local))] },
+            cancellationToken)).ConfigureAwait(false);
+        return [.. result.Results.Select(Found)];
+    }
+
+    private static KeyValue? Found(TxnOperationResult result) =>
+        ((RangeResult)result).KeyValues is [var keyValue] ? keyValue : null;
+
+    private RangeRequest Pinned(RangeRequest request, bool local) =>
+        Revision == 0 ? request : request with { Revision = Revision, Serializable = local };
+
+    private async ValueTask<T> ReadAsync<T>(Func<bool, Task<T>> read)
+        where T : TxnOperationResult
+    {
+        if (Revision == 0)
+        {
+            T first = await read(false).ConfigureAwait(false);
+            Revision = first.Header.Revision;
+            return first;
+        }
+
+        try
+        {
+            return await read(true).ConfigureAwait(false);
+        }
+        catch (FutureRevisionException)
+        {
+            // Another member answered, and has not applied the revision yet. A linearizable read waits for it.
+            return await read(false).ConfigureAwait(false);
+        }
+    }
+}

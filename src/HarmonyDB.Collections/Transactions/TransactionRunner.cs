@@ -1,0 +1,100 @@
+using System.Diagnostics;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>Runs transactions: commits each with its guards, and runs it again after a conflict.</summary>
+internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions options)
+{
+    private const int MaxOperations = 128;
+    private const int MaxBackoffMilliseconds = 256;
+
+    private readonly ExpiryLeases _leases = new(database);
+
+    public IHarmonyDb Database => database;
+
+    public TimeProvider Time => options.TimeProvider;
+
+    /// <summary>Groups operations into nested transactions, since the limit of operations counts one path.</summary>
+    public static TxnOperation[] Nest(TxnOperation[] operations, int groupSize) => operations.Length <= groupSize
+        ? operations
+        : [.. operations.Chunk(groupSize).Select(group => new TxnRequest { Success = group })];
+
+    public Transaction BeginRead() => new(new SnapshotReader(database), TransactionMode.ReadOnly);
+
+    public async ValueTask<T> RunAsync<T>(Func<Transaction, ValueTask<T>> body, CancellationToken cancellationToken)
+    {
+        long started = Stopwatch.GetTimestamp();
+        for (int attempt = 1; ; attempt++)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var snapshot = new SnapshotReader(database);
+            var transaction = new Transaction(snapshot, TransactionMode.Guarded) { IsRetry = attempt > 1 };
+            try
+            {
+                T result = await body(transaction).ConfigureAwait(false);
+                if (transaction.Writes.Count == 0)
+                {
+                    return result;
+                }
+
+                if (await TryCommitAsync(transaction, snapshot.Revision, cancellationToken).ConfigureAwait(false))
+                {
+                    CollectionMetrics.Transaction(Stopwatch.GetElapsedTime(started));
+                    transaction.Committed?.Invoke();
+                    return result;
+                }
+            }
+            catch (CompactedRevisionException) when (Stopwatch.GetElapsedTime(started) < options.TransactionTimeout)
+            {
+                // The snapshot was compacted while the body ran. The next attempt takes a new one.
+            }
+
+            if (Stopwatch.GetElapsedTime(started) >= options.TransactionTimeout)
+            {
+                throw new TransactionConflictException(attempt, options.TransactionTimeout);
+            }
+
+            int ceiling = Math.Min(MaxBackoffMilliseconds, 1 << Math.Min(attempt - 1, 30));
+            await Task.Delay(Random.Shared.Next(ceiling), cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<bool> TryCommitAsync(
+        Transaction transaction, long revision, CancellationToken cancellationToken)
+    {
+        string outcome = "failed";
+        try
+        {
+            transaction.ThrowIfTooLarge();
+            TxnOperation[] writes = transaction.Writes.ToOperations(
+                await _leases.ForAsync(transaction.Writes, cancellationToken).ConfigureAwait(false));
+            var request = new TxnRequest
+            {
+                Compares = transaction.Reads.ToGuards(revision),
+                Success = Nest(writes, MaxOperations - ReadSet.MaxGuards),
+            };
+            TxnResult result = await database.TxnAsync(request, cancellationToken).ConfigureAwait(false);
+            outcome = result.Succeeded ? "committed" : "conflict";
+            return result.Succeeded;
+        }
+        catch (LeaseException e) when (e.Reason == LeaseRefusal.NotFound)
+        {
+            _leases.Clear();
+            outcome = "conflict";
+            return false;
+        }
+        catch (InvalidRequestException e)
+            when (e.Reason is InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations)
+        {
+            throw new TransactionTooLargeException(
+                $"The transaction writes {transaction.Writes.Bytes} bytes in {transaction.Writes.Count} keys, which "
+                + $"is over harmony.limits.max-request-bytes or max-txn-operations: {e.Message.TrimEnd('.')}.",
+                e);
+        }
+        finally
+        {
+            CollectionMetrics.Commit(outcome);
+        }
+    }
+}

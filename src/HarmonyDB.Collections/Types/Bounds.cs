@@ -1,0 +1,108 @@
+using System.Buffers.Text;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>
+/// Which keys a scan returns, in which direction, and how many. The default is all keys, ascending. Start with a method
+/// of <see cref="Bounds"/>, and add options with <c>with</c>.
+/// </summary>
+/// <typeparam name="T">The type of the keys, or of the indexed values.</typeparam>
+public readonly record struct Bounds<T>
+{
+    /// <summary>Whether the scan starts at the largest key.</summary>
+    public bool Descending { get; init; }
+
+    /// <summary>The most items to return, 0 or more; null for all, or for 100 in a page.</summary>
+    public int? Limit
+    {
+        get;
+        init => field = value < 0
+            ? throw new ArgumentOutOfRangeException(nameof(Limit), value, "The limit must be 0 or more.")
+            : value;
+    }
+
+    /// <summary>The <see cref="Page{T}.Continuation"/> of the previous page; null for the first.</summary>
+    public string? Continuation { get; init; }
+
+    private byte[]? Start { get; init; }
+
+    private byte[]? End { get; init; }
+
+    /// <summary>Sets the lower bound to a key, inclusive.</summary>
+    public Bounds<T> From(T key) => this with { Start = KeyEncoding.Encode(key) };
+
+    /// <summary>Sets the lower bound to a key, exclusive.</summary>
+    public Bounds<T> After(T key) => this with { Start = RangeEnd.OfPrefix(KeyEncoding.Encode(key)).ToArray() };
+
+    /// <summary>Sets the upper bound to a key, exclusive.</summary>
+    public Bounds<T> Before(T key) => this with { End = KeyEncoding.Encode(key) };
+
+    /// <summary>Sets the upper bound to a key, inclusive.</summary>
+    public Bounds<T> Through(T key) => this with { End = RangeEnd.OfPrefix(KeyEncoding.Encode(key)).ToArray() };
+
+    internal static Bounds<T> Of(byte[] prefix) => new() { Start = prefix, End = KeyRange.Of(prefix).End };
+
+    /// <summary>The keys of the database that these bounds select under a prefix.</summary>
+    internal KeyRange Under(byte[] prefix)
+    {
+        byte[] end = End is null ? KeyRange.Of(prefix).End : [.. prefix, .. End];
+        var range = new KeyRange([.. prefix, .. Start ?? []], end);
+        if (Continuation is null)
+        {
+            return range;
+        }
+
+        return Base64Url.IsValid(Continuation)
+            ? range.Past([.. prefix, .. Base64Url.DecodeFromChars(Continuation)], Descending)
+            : throw new ArgumentException("The continuation is not one that a page returned.", nameof(Continuation));
+    }
+}
+
+/// <summary>Creates the bounds of scans.</summary>
+public static class Bounds
+{
+    /// <summary>The keys from one on.</summary>
+    public static Bounds<T> From<T>(T key) => default(Bounds<T>).From(key);
+
+    /// <summary>The keys greater than one.</summary>
+    public static Bounds<T> After<T>(T key) => default(Bounds<T>).After(key);
+
+    /// <summary>The keys less than one.</summary>
+    public static Bounds<T> Before<T>(T key) => default(Bounds<T>).Before(key);
+
+    /// <summary>The keys up to and including one.</summary>
+    public static Bounds<T> Through<T>(T key) => default(Bounds<T>).Through(key);
+
+    /// <summary>The keys equal to one. In an index, several entries may have it.</summary>
+    public static Bounds<T> Only<T>(T key) => From(key).Through(key);
+
+    /// <summary>The strings that start with a text, compared ordinally.</summary>
+    public static Bounds<string> StartingWith(string prefix)
+    {
+        ArgumentNullException.ThrowIfNull(prefix);
+        return Bounds<string>.Of(KeyEncoding.Encode(prefix)[..^KeyEncoding.TerminatorBytes]);
+    }
+
+    /// <summary>The tuples whose first items equal the given ones.</summary>
+    /// <typeparam name="T">The type of the tuples.</typeparam>
+    /// <param name="items">One or more leading items.</param>
+    /// <exception cref="ArgumentException">The items do not have the tuple's types.</exception>
+    public static Bounds<T> Prefix<T>(params object?[] items)
+    {
+        ArgumentNullException.ThrowIfNull(items);
+        Type[] types = [.. KeyType.PartsOf(typeof(T))];
+        bool matches = items.Length > 0 && items.Length <= types.Length && items.Zip(types).All(pair =>
+            pair.First is null || KeyType.NameOf(pair.First.GetType()) == KeyType.NameOf(pair.Second));
+        return matches
+            ? Bounds<T>.Of([.. items.SelectMany(KeyEncoding.Encode)])
+            : throw new ArgumentException(
+                $"The items must be the first of ({KeyType.NameOf(typeof(T))}).", nameof(items));
+    }
+}
+
+/// <summary>One page of a scan. Each page is read at its own revision, unless all are in one transaction.</summary>
+/// <typeparam name="T">The type of the items.</typeparam>
+/// <param name="Items">The items.</param>
+/// <param name="Continuation">For <see cref="Bounds{T}.Continuation"/>, safe in a URL; null on the last page.</param>
+public sealed record Page<T>(IReadOnlyList<T> Items, string? Continuation);

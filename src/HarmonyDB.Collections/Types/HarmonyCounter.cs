@@ -1,0 +1,121 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>Defines a counter.</summary>
+/// <param name="name">1 to 128 ASCII letters, digits, '.', '-' and '_'.</param>
+public sealed class CounterDefinition(string name)
+    : CollectionDefinition<HarmonyCounter>(name, new(CollectionKind.Counter))
+{
+    internal override HarmonyCounter Open(Scope scope, StoredCollection stored) => new(scope, stored);
+}
+
+/// <summary>An exact 64-bit counter whose adds never conflict. It starts at 0, and wraps on overflow.</summary>
+/// <remarks>Safe for use from any thread. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
+public sealed class HarmonyCounter
+{
+    // Each add is a key of its own. About every so many, they are folded into the state key.
+    private const int FoldDeltas = 256;
+    private const int MaxFoldDeltas = 2048;
+    private const int MaxBatchAdds = 4096;
+
+    private readonly Scope _scope;
+    private readonly StoredCollection _stored;
+    private readonly Batcher<long>? _batcher;
+
+    internal HarmonyCounter(Scope scope, StoredCollection stored)
+    {
+        _scope = scope;
+        _stored = stored;
+        _batcher = scope.Standalone is null ? null : new Batcher<long>(MaxBatchAdds, SendAsync);
+    }
+
+    /// <summary>Adds an amount, which may be negative. Concurrent adds outside transactions share a commit.</summary>
+    public ValueTask AddAsync(long amount = 1, CancellationToken cancellationToken = default) => new(
+        _batcher?.SubmitAsync(amount, cancellationToken)
+        ?? _scope.RunAsync(tx => WriteAsync(tx, amount, cancellationToken), cancellationToken).AsTask());
+
+    /// <summary>Reads the value. A transaction that reads it and writes conflicts with concurrent adds.</summary>
+    public ValueTask<long> GetAsync(CancellationToken cancellationToken = default) => _scope.ReadAsync(
+        async tx =>
+        {
+            long sum = _stored.NumberOf(await _stored.GetStateAsync(tx, cancellationToken).ConfigureAwait(false));
+
+            // Only a fold deletes deltas, and it changes the state key.
+            var deltas = new RangeCursor(tx, KeyRange.Of(_stored.Keys.Entries), guards: ScanGuards.Range);
+            while (await deltas.NextAsync(cancellationToken).ConfigureAwait(false) is { } delta)
+            {
+                sum += _stored.DeltaOf(delta);
+            }
+
+            return sum;
+        },
+        cancellationToken);
+
+    /// <summary>Moves deltas into the state key. It conflicts only with another fold.</summary>
+    internal async ValueTask<int> FoldAsync(Transaction tx)
+    {
+        long sum = _stored.NumberOf(await _stored.GetStateAsync(tx, default).ConfigureAwait(false));
+        var deltas = new RangeCursor(tx, KeyRange.Of(_stored.Keys.Entries), guards: ScanGuards.None);
+        int count = 0;
+        for (; count < MaxFoldDeltas && await deltas.NextAsync(default).ConfigureAwait(false) is { } delta; count++)
+        {
+            sum += _stored.DeltaOf(delta);
+            tx.Delete(delta.Key.ToArray());
+        }
+
+        if (count > 0)
+        {
+            tx.Put(_stored.Keys.State, StateCodec.Encode(sum));
+        }
+
+        return count;
+    }
+
+    private async Task<Func<int, bool>> SendAsync(IReadOnlyList<long> amounts)
+    {
+        long sum = amounts.Aggregate((total, amount) => total + amount);
+        await _scope.RunAsync(tx => WriteAsync(tx, sum, default), default).ConfigureAwait(false);
+        return _ => true;
+    }
+
+    private async ValueTask<bool> WriteAsync(Transaction tx, long amount, CancellationToken token)
+    {
+        await _stored.OpenBlindAsync(tx, token).ConfigureAwait(false);
+        if (_scope.Runner is not { } runner)
+        {
+            long sum = _stored.NumberOf(await tx.GetAsync(_stored.Keys.State, token).ConfigureAwait(false));
+            tx.Put(_stored.Keys.State, StateCodec.Encode(sum + amount));
+            return true;
+        }
+
+        tx.Put(_stored.Keys.Entry(KeyEncoding.Encode(Guid.CreateVersion7())), StateCodec.Encode(amount));
+
+        // By chance and not by count, so that processes that add only a few times also fold.
+        if (Random.Shared.Next(FoldDeltas) == 0)
+        {
+            tx.Committed += () => _ = Task.Run(() => FoldInBackgroundAsync(runner), CancellationToken.None);
+        }
+
+        return true;
+    }
+
+    private async Task FoldInBackgroundAsync(TransactionRunner runner)
+    {
+        try
+        {
+            int folded;
+            do
+            {
+                // After a conflict, another fold has done the work.
+                folded = await runner.RunAsync(tx => tx.IsRetry ? new(0) : FoldAsync(tx), default)
+                    .ConfigureAwait(false);
+            }
+            while (folded == MaxFoldDeltas);
+        }
+        catch (Exception e) when (e is HarmonyException or ObjectDisposedException)
+        {
+            // The value is exact without this fold, and a later add starts another.
+        }
+    }
+}
