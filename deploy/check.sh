@@ -58,6 +58,40 @@ check_helm() {
   for kind in StatefulSet PodDisruptionBudget Service ConfigMap Secret; do
     grep -qx "kind: $kind" "$work/chart" || fail "the chart has no $kind"
   done
+
+  [ "$(pod_template)" = "$(pod_template --set replicas=4,join=true)" ] || fail "scaling would restart the pods"
+  [ "$(pod_template)" != "$(pod_template --set extraConfig=a=b)" ] || fail "new settings would not restart the pods"
+  ! helm template db helm/harmonydb --set replicas=8 >/dev/null 2>&1 || fail "the chart allows 8 replicas"
+
+  # A node must accept the largest cluster that the chart allows.
+  local harmony=../src/HarmonyDB.Cli/bin/${CONFIGURATION:-Release}/net10.0/harmony
+  need "$harmony"
+  chart_settings "$harmony" replicas=7,tls.enabled=false
+  chart_settings "$harmony" replicas=7
+  grep -qx 'harmony.server.insecure = off' "$work/settings" || fail "the chart sets insecure beside TLS"
+  grep -q '^harmony.server.console.hosts = .*"db-harmonydb.default.svc"' "$work/settings" ||
+    fail "the console does not know the Service's name"
+}
+
+pod_template() {
+  helm template db helm/harmonydb --show-only templates/statefulset.yaml "$@" | sed -n '/^  template:/,$p'
+}
+
+# chart_settings HARMONY VALUES: checks the files that a pod would mount, and writes its settings to $work/settings.
+chart_settings() {
+  local role file
+  helm template db helm/harmonydb --namespace default --set "$2" >"$work/chart" || fail "helm template with $2"
+  for role in server peer; do
+    mkdir -p "$work/tls/$role"
+    for file in ca.crt tls.crt tls.key; do
+      sed -n "/^  name: db-harmonydb-$role-tls/,/^---/s/^  $file: //p" "$work/chart" | base64 -d >"$work/tls/$role/$file"
+    done
+  done
+  sed -n '/^  node.conf:/,/^---/s/^    //p' "$work/chart" |
+    sed "s|/etc/harmony-tls|$work/tls|; s|/var/lib/harmony|$work|" >"$work/node.conf"
+  export POD_NAME=db-harmonydb-0
+  "$1" config check --config "$work/node.conf" || fail "a node rejects the chart's settings with $2"
+  "$1" config show --config "$work/node.conf" >"$work/settings"
 }
 
 check_alerts() {

@@ -91,7 +91,9 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         options.ThrowIfOutOfRange();
         var listeners = await ResolveListenersAsync(options, cancellationToken);
-        var open = Array.FindAll(listeners, l => !options.Insecure && !IPAddress.IsLoopback(l.Endpoint.Address));
+        var open = Array.FindAll(listeners, l =>
+            !options.Insecure && !(l.IsForMetrics && options.InsecureMetrics)
+            && !IPAddress.IsLoopback(l.Endpoint.Address));
         if (Array.Find(open, listener => !listener.UsesTls) is { Endpoint: var endpoint })
         {
             // S19: nothing insecure starts silently.

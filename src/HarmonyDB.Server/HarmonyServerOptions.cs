@@ -34,6 +34,12 @@ public sealed record HarmonyServerOptions
     /// <summary>Allows an address other than loopback without TLS. Danger: anyone who reaches the port reads and writes everything.</summary>
     public bool Insecure { get; init; }
 
+    /// <summary>
+    /// Allows clear text beyond loopback for <see cref="MetricsUrls"/> alone. Anyone who reaches them reads metrics and
+    /// health, but no keys. Default: false.
+    /// </summary>
+    public bool InsecureMetrics { get; init; }
+
     /// <summary>TLS, with what the server shows and asks for; null for clear text. Its files are read again when they change. Default: null.</summary>
     public ServerTlsSettings? Tls { get; init; }
 
@@ -150,6 +156,7 @@ public sealed record HarmonyServerOptions
             ListenUrls = settings.Server.ListenUrls,
             MetricsUrls = settings.Server.MetricsUrls,
             Insecure = settings.Server.Insecure,
+            InsecureMetrics = settings.Server.InsecureMetrics,
             Tls = settings.Server.Tls,
             ServesConsole = settings.Server.ServesConsole,
             ConsoleHosts = settings.Server.ConsoleHosts,

@@ -46,6 +46,19 @@ public sealed class ListenerTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task InsecureMetrics_AllowsClearTextBeyondLoopbackForMetricsAlone()
+    {
+        var options = new HarmonyServerOptions { Port = 0, MetricsUrls = [new Uri("http://0.0.0.0:0")] };
+        await Assert.ThrowsAsync<ListenException>(() => HarmonyServer.StartAsync(new FakeDatabase(), options));
+
+        options = options with { InsecureMetrics = true };
+
+        await using var server = await HarmonyServer.StartAsync(new FakeDatabase(), options);
+        await Assert.ThrowsAsync<ListenException>(
+            () => HarmonyServer.StartAsync(new FakeDatabase(), options with { Host = "0.0.0.0" }));
+    }
+
     [Theory]
     [InlineData("1.1")]
     [InlineData("2.0")]

@@ -6,7 +6,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# The number of members. Changing it later does not change the membership; see docs/deployment.md.
+# The number of members, 1 to 7. Changing it later does not change the membership; see docs/deployment.md.
 replicas: 3
 
 # Whether a pod with an empty volume joins the running cluster. Leave it off for the first installation.

@@ -6,7 +6,7 @@ internal static class ListenUrlReader
     private const int MaxCount = 16;
 
     /// <summary>Returns the well-formed URLs. All others, and those that are not safe, are noted as problems.</summary>
-    public static Uri[] Read(SettingsReader reader, string path, bool hasTls, bool isInsecure)
+    public static Uri[] Read(SettingsReader reader, string path, bool hasTls, bool isInsecure, string otherRemedy = "")
     {
         var urls = new List<Uri>();
         foreach (string text in reader.Texts(path))
@@ -27,7 +27,7 @@ internal static class ListenUrlReader
             {
                 reader.Problems.Add(
                     $"{path} has {text}, which is clear text beyond loopback. Use https, or set "
-                    + "harmony.server.insecure = on if the network is private.");
+                    + $"harmony.server.insecure = on if the network is private.{otherRemedy}");
             }
         }
 

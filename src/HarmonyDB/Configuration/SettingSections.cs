@@ -235,6 +235,9 @@ public sealed record ServerSettings
     /// <summary>Whether clear text beyond loopback is allowed.</summary>
     public required bool Insecure { get; init; }
 
+    /// <summary>Whether clear text beyond loopback is allowed for <see cref="MetricsUrls"/> alone.</summary>
+    public bool InsecureMetrics { get; init; }
+
     /// <summary>TLS for clients; null: they are served in clear text.</summary>
     public ServerTlsSettings? Tls { get; init; }
 
@@ -271,7 +274,10 @@ public sealed record ServerSettings
         bool isInsecure = reader.Switch("harmony.server.insecure");
         var tls = ServerTlsSettings.From(reader);
         Uri[] urls = ListenUrlReader.Read(reader, "harmony.server.listen-urls", tls is not null, isInsecure);
-        Uri[] metricsUrls = ListenUrlReader.Read(reader, "harmony.server.metrics-urls", tls is not null, isInsecure);
+        bool areMetricsInsecure = reader.Switch("harmony.server.insecure-metrics");
+        Uri[] metricsUrls = ListenUrlReader.Read(
+            reader, "harmony.server.metrics-urls", tls is not null, isInsecure || areMetricsInsecure,
+            " harmony.server.insecure-metrics = on allows it for these URLs alone.");
         DnsEndPoint? endpoint = null;
         if (urls.Length > 0)
         {
@@ -301,6 +307,7 @@ public sealed record ServerSettings
             ListenUrls = urls,
             MetricsUrls = metricsUrls,
             Insecure = isInsecure,
+            InsecureMetrics = areMetricsInsecure,
             Tls = tls,
             ConnectionsMaximum = reader.Number("harmony.server.max-connections", 1, 100_000),
             StreamsMaximum = reader.Number("harmony.server.max-streams", 1, 1_000_000),

@@ -9,6 +9,13 @@
 {{ include "harmonydb.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{/* The names under which clients reach the Service, separated by spaces. */}}
+{{- define "harmonydb.serviceHosts" -}}
+{{- $name := include "harmonydb.name" . -}}
+{{- $service := printf "%s.%s" $name .Release.Namespace -}}
+{{ $name }} {{ $service }} {{ $service }}.svc {{ $service }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
 {{- define "harmonydb.scheme" -}}
 {{ ternary "https" "http" .Values.tls.enabled }}
 {{- end -}}

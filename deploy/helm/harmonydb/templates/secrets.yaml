@@ -1,5 +1,4 @@
 {{- if .Values.tls.enabled }}
-{{- $name := include "harmonydb.name" . }}
 {{- $members := printf "*.%s" (include "harmonydb.domain" .) }}
 {{- $days := int .Values.tls.validDays }}
 {{- /* Peers have a CA of their own: a client's certificate must not make it a peer. */}}
@@ -9,9 +8,7 @@
 {{- end }}
 {{- if not .Values.tls.serverSecret }}
 {{- $ca := genCA "HarmonyDB clients" $days }}
-{{- $service := printf "%s.%s" $name .Release.Namespace }}
-{{- $full := printf "%s.svc.%s" $service .Values.clusterDomain }}
-{{- $hosts := list $members $name $service (printf "%s.svc" $service) $full "localhost" }}
+{{- $hosts := concat (list $members "localhost") (include "harmonydb.serviceHosts" . | splitList " ") }}
 {{ include "harmonydb.secret" (dict "root" . "role" "server" "ca" $ca "ips" (list "127.0.0.1") "hosts" $hosts) }}
 {{ include "harmonydb.secret" (dict "root" . "role" "client" "ca" $ca "ips" list "hosts" list) }}
 {{- end }}

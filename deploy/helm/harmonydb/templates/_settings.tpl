@@ -1,0 +1,38 @@
+{{/*
+The settings whose change restarts the pods. The member list and "join" are not among them: a running member takes the
+membership from the cluster, so scaling and repairs leave it alone.
+*/}}
+{{- define "harmonydb.settings" -}}
+harmony {
+  name = ${POD_NAME}
+  data-dir = "/var/lib/harmony/data"
+  peer.listen = "0.0.0.0:4053"
+  server.listen = "0.0.0.0:2379"
+  server.console.hosts = {{ include "harmonydb.serviceHosts" . | splitList " " | toJson }}
+  # Probes cannot show a certificate, so health and metrics have a clear-text port.
+  server.metrics-urls = ["http://0.0.0.0:2381"]
+  {{- if .Values.tls.enabled }}
+  server.insecure-metrics = on
+  {{- range list "server" "peer" }}
+  {{ . }}.tls {
+    cert-file = "/etc/harmony-tls/{{ . }}/tls.crt"
+    key-file = "/etc/harmony-tls/{{ . }}/tls.key"
+    trusted-ca-file = "/etc/harmony-tls/{{ . }}/ca.crt"
+  }
+  {{- end }}
+  peer.tls.allowed-names = ["*.{{ include "harmonydb.domain" . }}"]
+  {{- else }}
+  server.insecure = on
+  {{- end }}
+  {{- if .Values.backup.enabled }}
+  backup {
+    dir = "/var/backups/harmony"
+    interval = {{ .Values.backup.interval }}
+    keep = {{ int .Values.backup.keep }}
+  }
+  {{- end }}
+}
+{{- with .Values.extraConfig }}
+{{ . }}
+{{- end }}
+{{- end -}}
