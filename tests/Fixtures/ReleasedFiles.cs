@@ -1,5 +1,3 @@
-using System.Formats.Tar;
-using System.IO.Compression;
 using System.Text;
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
@@ -26,22 +24,6 @@ internal static class ReleasedFiles
           log.segment-bytes = 128KiB
         }
         """;
-
-    /// <summary>All files, by their paths in the archive.</summary>
-    public static IEnumerable<(string Path, byte[] Bytes)> Read()
-    {
-        using Stream archive = typeof(ReleasedFiles).Assembly.GetManifestResourceStream("files.tar.gz")!;
-        using var reader = new TarReader(new GZipStream(archive, CompressionMode.Decompress));
-        while (reader.GetNextEntry() is { } entry)
-        {
-            if (entry.EntryType != TarEntryType.Directory)
-            {
-                using var bytes = new MemoryStream();
-                entry.DataStream?.CopyTo(bytes);
-                yield return (entry.Name, bytes.ToArray());
-            }
-        }
-    }
 
     /// <summary>Checks keys, history, the lease and the state hash of a store at one of the two revisions.</summary>
     public static void AssertWhole(Store store, long revision)

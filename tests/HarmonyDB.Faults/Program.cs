@@ -65,8 +65,9 @@ const string Usage = """
                     --count N (5000000) keys
       clock-steps   wall clocks step back and forward during an outage; a leader must emerge within 5 s (needs root and cc)
                     --rounds N (4)
-      upgrade       replaces three nodes of release 0.1.0 one by one under clients, with leader kills and a rollback
-                    --seed N (random)
+      upgrade       replaces servers of earlier releases one by one under clients, with leader kills and a rollback;
+                    then the nodes of a sharded application, one of them without data
+                    --release 0.1.0|0.2.0|all (all)  --seed N (random)
       system-calls  compares the system calls of log and store with the simulated disk's record (needs strace)
       flush-order   proves from a trace of system calls that every acknowledged write was flushed first
                     --writers N (64)  --writes N (2000)
@@ -103,7 +104,7 @@ try
     var arguments = new Arguments(
         args,
         "--rounds", "--nodes", "--members", "--writers", "--writes", "--seed", "--minutes", "--kills", "--pauses", "--longest", "--cuts", "--file-system", "--folder",
-        "--case", "--indexes", "--count", "--jobs", "--history", "--prefix", "--image");
+        "--case", "--indexes", "--count", "--jobs", "--history", "--prefix", "--image", "--release");
     var seed = arguments.Number("--seed", Random.Shared.Next(), 0, int.MaxValue);
     switch (arguments.Verb)
     {
@@ -152,7 +153,7 @@ try
         case "clock-steps":
             return await ClockStepsProgram.RunAsync(arguments.Number("--rounds", 4, 1, 1_000), stopping.Token);
         case "upgrade":
-            return await UpgradeRun.RunAsync(seed, stopping.Token);
+            return await UpgradeProgram.RunAsync(arguments.Text("--release", "all"), seed, stopping.Token);
         case "unreadable-sectors":
             return UnreadableSectorsProgram.Run(stopping.Token);
         case "system-calls":

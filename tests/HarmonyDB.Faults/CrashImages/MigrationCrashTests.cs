@@ -25,7 +25,7 @@ public sealed class MigrationCrashTests
     {
         var start = new CrashImage(
         [
-            .. ReleasedFiles.Read()
+            .. ReleasedArchive.Read("0.1.0")
                 .Where(file => file.Path.StartsWith("data/", StringComparison.Ordinal))
                 .Select(file => (Path: $"/{file.Path}", file.Bytes))
                 .OrderBy(file => file.Path, StringComparer.Ordinal),

@@ -107,7 +107,7 @@ internal static class JournalNode
         {
             IEnumerable<Task> started = command == Dump
                 ? [DumpAsync(system, region, queries)]
-                : [ReadAsync(system, queries, new Random(seed)),
+                : [ReadAsync(system, queries, new Random(seed)), ReportVersionAsync(HarmonyDb.Connect(system)),
                     .. Enumerable.Range(0, Writers).Select(i => WriteAsync(region, index, seed, i))];
             foreach (Task task in started)
             {
@@ -158,6 +158,21 @@ internal static class JournalNode
                     last = offset;
                 },
                 system);
+        }
+    }
+
+    private static async Task ReportVersionAsync(IHarmonyDb database)
+    {
+        for (; ; await Task.Delay(500))
+        {
+            try
+            {
+                Report($"version {(await database.StatusAsync()).ClusterVersion}");
+            }
+            catch (HarmonyException)
+            {
+                // No member answers at the moment.
+            }
         }
     }
 

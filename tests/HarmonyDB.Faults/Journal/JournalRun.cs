@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using HarmonyDB.Faults.Upgrade;
+using HarmonyDB.Messages;
 using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.Journal;
@@ -11,10 +13,12 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
 {
     private const int Nodes = JournalNode.Nodes;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
+    private static readonly string CurrentProgram = typeof(JournalRun).Assembly.Location;
 
     private readonly string _root = Directory.CreateTempSubdirectory("harmony-journal-").FullName;
     private readonly JournalHistory _history = new();
     private readonly JournalProcess?[] _nodes = new JournalProcess?[Nodes];
+    private readonly string[] _programs = [.. Enumerable.Repeat(CurrentProgram, Nodes)];
     private readonly Random _random = new(seed);
     private readonly Stopwatch _time = Stopwatch.StartNew();
 
@@ -42,17 +46,60 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         return await run.CheckAsync();
     }
 
+    /// <summary>The same application and check, with an upgrade from an earlier release in place of the faults.</summary>
+    public static async Task<int> UpgradeAsync(
+        ReleasedBuild release, string directory, int seed, CancellationToken cancellationToken)
+    {
+        Console.WriteLine($"upgrade: {JournalNode.Entities} sharded actors from {release.Name} to this build");
+        using var run = new JournalRun(null, seed, cancellationToken);
+        await run.UpgradeAsync(Path.Combine(directory, Path.GetFileName(CurrentProgram)));
+        return await run.CheckAsync();
+    }
+
     public void Dispose()
     {
         Array.ForEach(_nodes, node => node?.Dispose());
         Directory.Delete(_root, recursive: true);
     }
 
+    // The node without data is first newer than all members, and at last older than the cluster's version.
+    private async Task UpgradeAsync(string oldProgram)
+    {
+        Array.Fill(_programs, oldProgram, 0, JournalNode.Members);
+        await EveryEntityWritesAsync();
+        for (int member = 0; member < JournalNode.Members; member++)
+        {
+            Replace(member, CurrentProgram);
+            if (member == 1)
+            {
+                Replace(Nodes - 1, oldProgram);
+            }
+
+            await ProgressAsync();
+            Console.WriteLine(
+                $"  {_time.Elapsed.TotalSeconds:F0} s: node {member} is new; {_history.Of("ack").Length} events");
+        }
+
+        await UntilAsync(
+            "the cluster version has risen",
+            () => _history.Of("version").Any(report => report[0] == $"{ClusterVersion.Newest}"));
+        await ProgressAsync();
+        _programs[^1] = CurrentProgram;
+
+        void Replace(int node, string program)
+        {
+            _programs[node] = program;
+            _nodes[node]!.Kill();
+        }
+    }
+
+    private Task EveryEntityWritesAsync() => UntilAsync(
+        "every entity has an event",
+        () => _history.Of("ack").DistinctBy(ack => ack[0]).Count() == JournalNode.Entities);
+
     private async Task InjectAsync(int rounds)
     {
-        await UntilAsync(
-            "every entity has an event",
-            () => _history.Of("ack").DistinctBy(ack => ack[0]).Count() == JournalNode.Entities);
+        await EveryEntityWritesAsync();
         for (int round = 0; round < rounds; round++)
         {
             // The founder has the shard coordinator at first.
@@ -169,7 +216,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         string[] command =
         [
             .. network?.Wrapper(index) ?? [],
-            "dotnet", typeof(JournalRun).Assembly.Location, JournalNode.Verb,
+            "dotnet", _programs[index], JournalNode.Verb,
             "--members", string.Join(',', _addresses),
             "--nodes", $"{index}",
             "--case", isFounder ? "founder" : "joiner",

@@ -8,13 +8,15 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Upgrade;
 
 /// <summary>
-/// <c>upgrade</c>: replaces three nodes of release 0.1.0 one by one under clients, with leader kills, snapshot
-/// transfers in both directions and a rollback. No acknowledged write may be lost, and histories must be linearizable.
+/// Replaces three servers of an earlier release one by one under clients, with leader kills, snapshot transfers in
+/// both directions and a rollback. No acknowledged write may be lost, and histories must be linearizable.
 /// </summary>
 internal sealed class UpgradeRun(
-    ClusterProcesses cluster, WriteHistory history, string released, CancellationToken cancellationToken)
+    ClusterProcesses cluster, WriteHistory history, string released, int oldVersion,
+    CancellationToken cancellationToken)
 {
     private const int WriterCount = 4;
+    private const int NewVersion = Messages.ClusterVersion.Newest;
     private const string Hold = "harmony.cluster.auto-upgrade = off\n";
 
     // A short log, so that a member that is away for a few seconds needs a snapshot.
@@ -31,14 +33,10 @@ internal sealed class UpgradeRun(
 
     private readonly string _current = AppContext.BaseDirectory;
 
-    public static async Task<int> RunAsync(int seed, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(
+        ReleasedBuild release, string released, int seed, CancellationToken cancellationToken)
     {
-        if (ReleasedBuild.Find() is not { } released)
-        {
-            return Skip.Because($"commit {ReleasedBuild.Commit} is not in this clone; run: git fetch --unshallow");
-        }
-
-        Console.WriteLine($"upgrade: three nodes from {ReleasedBuild.Commit} to this build, seed {seed}");
+        Console.WriteLine($"upgrade: three servers from {release.Name} to this build, seed {seed}");
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(TimeSpan.FromMinutes(8));
         var history = new WriteHistory();
@@ -46,7 +44,7 @@ internal sealed class UpgradeRun(
         await using var cluster = new ClusterProcesses(
             new ClusterProcessesOptions { ProgramFolder = released, ExtraConfiguration = ShortLog, JoiningNodes = 1 });
         await cluster.StartAsync(deadline.Token);
-        var run = new UpgradeRun(cluster, history, released, deadline.Token);
+        var run = new UpgradeRun(cluster, history, released, release.ClusterVersion, deadline.Token);
         await using (var writers = new Writers(history, cluster.Nodes, WriterCount, Pause))
         await using (var clients = new RegisterClients(registers, cluster.Nodes, 1, Timeout, Pause, seed))
         {
@@ -72,15 +70,16 @@ internal sealed class UpgradeRun(
         await ReplaceAsync(first, released, bySnapshot: true);
         await LeadAsync(first);
         await ReplaceAsync(first, _current);
-        await ExpectCommandAsync(first, succeeds: false, $"{last.Name} (supports version 1)", "upgrade", "finalize");
+        await ExpectCommandAsync(
+            first, succeeds: false, $"{last.Name} (supports version {oldVersion})", "upgrade", "finalize");
 
         await File.AppendAllTextAsync(last.ConfigurationFile, $"\n{Hold}", cancellationToken);
         await ReplaceAsync(last, _current);
         await KillLeaderAsync();
-        await ExpectVersionAsync(1);
-        await ExpectCommandAsync(first, succeeds: true, "version 2", "upgrade", "finalize");
+        await ExpectVersionAsync(oldVersion);
+        await ExpectCommandAsync(first, succeeds: true, $"version {NewVersion}", "upgrade", "finalize");
         await KillLeaderAsync();
-        await ExpectVersionAsync(2);
+        await ExpectVersionAsync(NewVersion);
     }
 
     private async Task TryOldNodesAsync(NodeProcess member)
@@ -89,13 +88,13 @@ internal sealed class UpgradeRun(
         await ExpectCommandAsync(
             member, succeeds: true, "", "member", "add", cluster.RaftAddress(joining), "--learner");
         joining.Start();
-        await ExpectStopAsync(joining, "the cluster is at version 2");
+        await ExpectStopAsync(joining, $"the cluster is at version {NewVersion}");
 
         SystemCommand.TryRun("kill", ["-TERM", $"{member.ProcessId}"], out _);
         await member.EndedAsync(cancellationToken);
         member.ProgramFolder = released;
         member.Start();
-        await ExpectStopAsync(member, "The keyspace has format 5");
+        await ExpectStopAsync(member, $"The keyspace has format {Keyspace.KeyspaceLayout.NewestFormat}");
         await ReplaceAsync(member, _current);
     }
 
@@ -171,7 +170,7 @@ internal sealed class UpgradeRun(
         await Progress.WaitAsync(cluster.Nodes, history, 10 * WriterCount, cancellationToken);
     }
 
-    private async Task ExpectVersionAsync(uint version)
+    private async Task ExpectVersionAsync(int version)
     {
         foreach (NodeProcess node in cluster.Nodes)
         {

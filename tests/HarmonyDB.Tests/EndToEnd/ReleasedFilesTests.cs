@@ -16,15 +16,7 @@ public sealed class ReleasedFilesTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
 
-    public ReleasedFilesTests()
-    {
-        new SystemDisk().CreateDirectory(_folder.File("data"));
-        Directory.CreateDirectory(_folder.File("data/log"));
-        foreach ((string path, byte[] bytes) in ReleasedFiles.Read())
-        {
-            File.WriteAllBytes(_folder.File(path), bytes);
-        }
-    }
+    public ReleasedFilesTests() => ReleasedArchive.Extract("0.1.0", _folder.FullPath);
 
     public void Dispose() => _folder.Dispose();
 

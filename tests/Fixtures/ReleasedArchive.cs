@@ -1,0 +1,36 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using HarmonyDB.Storage.Files;
+
+namespace HarmonyDB.Fixtures;
+
+/// <summary>The files that a release wrote by its <c>make.sh</c>. The test project embeds the archive.</summary>
+internal static class ReleasedArchive
+{
+    /// <summary>All files, by their paths in the archive.</summary>
+    public static IEnumerable<(string Path, byte[] Bytes)> Read(string release)
+    {
+        using Stream archive = typeof(ReleasedArchive).Assembly.GetManifestResourceStream($"{release}/files.tar.gz")!;
+        using var reader = new TarReader(new GZipStream(archive, CompressionMode.Decompress));
+        while (reader.GetNextEntry() is { } entry)
+        {
+            if (entry.EntryType != TarEntryType.Directory)
+            {
+                using var bytes = new MemoryStream();
+                entry.DataStream?.CopyTo(bytes);
+                yield return (entry.Name, bytes.ToArray());
+            }
+        }
+    }
+
+    /// <summary>Writes all files into a directory. The data directory among them is <c>data</c>.</summary>
+    public static void Extract(string release, string directory)
+    {
+        new SystemDisk().CreateDirectory(Path.Combine(directory, "data"));
+        Directory.CreateDirectory(Path.Combine(directory, "data", "log"));
+        foreach ((string path, byte[] bytes) in Read(release))
+        {
+            File.WriteAllBytes(Path.Combine(directory, path), bytes);
+        }
+    }
+}

@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Builds a release from this repository's history, unless that is done already, and prints the directory of the build.
+# The API check and the upgrade run share it. Exit code 77 means that the release is not in this clone's history.
+#
+#   tests/build-release.sh 0.2.0
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# The projects that bring in every assembly of the release. HarmonyDB.Faults has its sharded application.
+case ${1:-} in
+  0.1.0) commit=e4d80a2 projects=(src/HarmonyDB.Cli src/HarmonyDB.Hosting) ;;
+  0.2.0) commit=1d08a17b projects=(tests/HarmonyDB.Faults src/HarmonyDB.Server.Hosting src/HarmonyDB.TestKit) ;;
+  *)
+    echo "usage: $0 0.1.0|0.2.0" >&2
+    exit 2
+    ;;
+esac
+
+build=$PWD/artifacts/releases/$1
+if [ ! -d "$build" ]; then
+  if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+    echo "skipped: commit $commit is not in this clone; 'git fetch --unshallow' brings it" >&2
+    exit 77
+  fi
+
+  # Outside the repository, whose MSBuild files would otherwise apply to the sources.
+  sources=$(mktemp -d)
+  trap 'rm -rf "$sources"' EXIT
+  git archive "$commit" | tar -x -C "$sources"
+  rm -rf "$build.partial"
+  for project in "${projects[@]}"; do
+    # Into a file: a build server would keep the caller's pipe open.
+    dotnet build "$sources/$project" -o "$build.partial" --nologo -v q -clp:ErrorsOnly -m:1 \
+      -p:RunAnalyzers=false -p:EnforceCodeStyleInBuild=false -p:TreatWarningsAsErrors=false \
+      -p:CopyLocalLockFileAssemblies=true >"$sources/log" 2>&1 || { cat "$sources/log" >&2 && exit 1; }
+  done
+  mv "$build.partial" "$build"
+fi
+echo "$build"
