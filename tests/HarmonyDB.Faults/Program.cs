@@ -12,6 +12,7 @@ using HarmonyDB.Faults.Journal;
 using HarmonyDB.Faults.KillLeader;
 using HarmonyDB.Faults.Kills;
 using HarmonyDB.Faults.LargeEntries;
+using HarmonyDB.Faults.Lifecycle;
 using HarmonyDB.Faults.Membership;
 using HarmonyDB.Faults.Partitions;
 using HarmonyDB.Faults.Pauses;
@@ -61,6 +62,9 @@ const string Usage = """
                     --rounds N (50)
       journal       sharded persistent actors under kills, pauses and partitions; no event may be lost, repeated or skipped
                     --rounds N (30)  --seed N (random)
+      lifecycle     restarts, moves, wipes, scales and restores the nodes of a sharded application, waiting only for
+                    readiness; one database may serve, and no event may be lost
+                    --rounds N (35)  --seed N (random)
       large-entries deletes, revokes and compacts all keys at once under 512 MiB, with a kill in each (needs prlimit)
                     --count N (5000000) keys
       clock-steps   wall clocks step back and forward during an outage; a leader must emerge within 5 s (needs root and cc)
@@ -147,6 +151,10 @@ try
                 arguments.Text("--case", "") == "founder",
                 arguments.Text("--folder", ""),
                 seed);
+        case "lifecycle":
+            return await LifecycleRun.RunAsync(arguments.Number("--rounds", 35, 1, 1_000), seed, stopping.Token);
+        case LifecycleNode.Verb:
+            return await LifecycleNode.RunAsync(arguments.Text("--members", ""), arguments.Text("--folder", ""), seed);
         case "large-entries":
             return await LargeEntriesRun.RunAsync(
                 arguments.Number("--count", 5_000_000, 1_000, 100_000_000), stopping.Token);

@@ -36,7 +36,7 @@ internal static class JournalNode
     private const int Writers = 16;
 
     // Failure detection and downing are fast, so that a short pause can leave two actors with one persistence id.
-    private const string Settings = """
+    public const string Settings = """
         akka.loglevel = WARNING
         akka.log-dead-letters = off
         akka.cluster {
@@ -99,7 +99,8 @@ internal static class JournalNode
         return 0;
     }
 
-    private static void Report(string line) => Console.WriteLine($"@{line} .");
+    /// <summary>Prints a report for <see cref="JournalProcess"/>.</summary>
+    public static void Report(string line) => Console.WriteLine($"@{line} .");
 
     private static void Obey(ActorSystem system, IActorRef region, HarmonyReadJournal queries, int index, int seed)
     {
@@ -194,7 +195,8 @@ internal static class JournalNode
         Report("dumped");
     }
 
-    private static async Task<object?> TryAskAsync(IActorRef region, string entity, string message)
+    /// <summary>The response of an entity; null if none comes in time.</summary>
+    public static async Task<object?> TryAskAsync(IActorRef region, string entity, string message)
     {
         try
         {
@@ -207,7 +209,7 @@ internal static class JournalNode
     }
 
     /// <summary>Its state is the names of its events, each after a space.</summary>
-    private sealed class Entity(string id) : UntypedPersistentActor
+    public sealed class Entity(string id) : UntypedPersistentActor
     {
         private string _state = "";
 

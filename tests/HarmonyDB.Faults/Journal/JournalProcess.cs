@@ -4,14 +4,17 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.Journal;
 
-/// <summary>One start of a <see cref="JournalNode"/>, with counts of what it has reported.</summary>
+/// <summary>One start of a <see cref="JournalNode"/> or a similar node, with counts of what it has reported.</summary>
 internal sealed class JournalProcess : IDisposable
 {
     private readonly Process _process;
     private readonly ConcurrentDictionary<string, int> _counts = new();
     private readonly ConcurrentQueue<string> _log = [];
 
-    public JournalProcess(IReadOnlyList<string> command, Action<string[]> record)
+    /// <param name="command">The program and its arguments.</param>
+    /// <param name="record">Takes the words of each report, on another thread.</param>
+    /// <param name="logFile">A file to append its output to, without the frequent reports.</param>
+    public JournalProcess(IReadOnlyList<string> command, Action<string[]> record, string? logFile = null)
     {
         var start = new ProcessStartInfo(command[0], command.Skip(1))
         {
@@ -30,6 +33,15 @@ internal sealed class JournalProcess : IDisposable
 
         void Receive(string? line)
         {
+            if (logFile is not null && line?.Split(' ')[0] is not (null or "@ack" or "@state" or "@recovered"))
+            {
+                lock (_log)
+                {
+                    string time = line is ['@', ..] ? $"[{DateTime.Now:HH:mm:ss.fff}] " : "";
+                    File.AppendAllText(logFile, $"{time}{line}\n");
+                }
+            }
+
             // A kill can cut a report short; it then lacks its end.
             if (line is ['@', .. string report, ' ', '.'])
             {

@@ -46,7 +46,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         return await run.CheckAsync();
     }
 
-    /// <summary>The same application and check, with an upgrade from an earlier release in place of the faults.</summary>
+    /// <summary>The same application and check, with an upgrade in place of the faults.</summary>
     public static async Task<int> UpgradeAsync(
         ReleasedBuild release, string directory, int seed, CancellationToken cancellationToken)
     {

@@ -64,7 +64,8 @@ internal static class RemoteContract
             }
 
             RemoteFailure sent = RemoteFailures.ToWire(received);
-            yield return $"failure {type.Name} is {received.GetType().FullName} sent-as={sent.Kind} detail={sent.Detail}";
+            yield return $"failure {type.Name} is {received.GetType().FullName} "
+                + $"sent-as={sent.Kind} detail={sent.Detail}";
             foreach (string fact in type.GetProperty("Reason") is { PropertyType: { IsEnum: true } reason }
                 ? Facts(reason, [])
                 : [])
@@ -134,8 +135,8 @@ internal static class RemoteContract
             _ when type == typeof(ReadOnlyMemory<byte>) || type == typeof(byte[]) =>
                 Convert.ToBase64String([0xff, .. Encoding.UTF8.GetBytes(name)]),
             _ when info.Kind == JsonTypeInfoKind.Enumerable => new JsonArray(Sample(info.ElementType!, name)),
-            _ when info.Kind == JsonTypeInfoKind.Object => new JsonObject(Members(info).Select(
-                member => KeyValuePair.Create<string, JsonNode?>(member.Name, Sample(member.PropertyType, member.Name)))),
+            _ when info.Kind == JsonTypeInfoKind.Object => new JsonObject(Members(info).Select(member =>
+                KeyValuePair.Create<string, JsonNode?>(member.Name, Sample(member.PropertyType, member.Name)))),
             _ => throw new NotSupportedException($"There is no sample of {type}; add one."),
         };
     }

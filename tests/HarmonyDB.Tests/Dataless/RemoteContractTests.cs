@@ -36,7 +36,8 @@ public sealed class RemoteContractTests
             Assert.True(method is not null, $"The call {name} is gone.");
             string resent = RemoteContract.Resend(RemoteContract.TypeOf(method, part), json);
             Assert.True(
-                Contains(JsonNode.Parse(resent), JsonNode.Parse(json)), $"The {part} of {name}\n{json}\nis now\n{resent}");
+                Contains(JsonNode.Parse(resent), JsonNode.Parse(json)),
+                $"The {part} of {name}\n{json}\nis now\n{resent}");
         }
     }
 

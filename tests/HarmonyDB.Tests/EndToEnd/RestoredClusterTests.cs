@@ -127,7 +127,8 @@ public sealed class RestoredClusterTests : IAsyncLifetime
         StartAsync(name, joins: listed.Length > 1, listed);
 
     // Small enough that some hundred writes of 8 KiB are more than the log keeps.
-    private async Task<EmbeddedNode> StartAsync(string name, bool joins, string[] listed) => _nodes[name] = await EmbeddedNode.StartAsync(ConfigurationFactory.ParseString($$"""
+    private async Task<EmbeddedNode> StartAsync(string name, bool joins, string[] listed) =>
+        _nodes[name] = await EmbeddedNode.StartAsync(ConfigurationFactory.ParseString($$"""
         harmony {
           name = {{name}}
           data-dir = "{{_folder.File(name)}}"

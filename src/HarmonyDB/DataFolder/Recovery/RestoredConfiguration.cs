@@ -45,7 +45,7 @@ internal static class RestoredConfiguration
         byte[] seed = SHA256.HashData(inputs.ToArray());
         return ClusterConfiguration.Initial(
             BinaryPrimitives.ReadUInt64LittleEndian(seed) | 1,
-            [.. members.Select(member => new NodeIdentity(member.Name, member.Address, [], BirthId(member.Name), 0, 0))]);
+            [.. members.Select(m => new NodeIdentity(m.Name, m.Address, [], BirthId(m.Name), 0, 0))]);
 
         Guid BirthId(string name) => new(SHA256.HashData([.. seed, .. Encoding.UTF8.GetBytes(name)]).AsSpan(0, 16));
     }
