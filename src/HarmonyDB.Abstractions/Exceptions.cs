@@ -11,6 +11,16 @@ public abstract class HarmonyException : Exception
 
     /// <summary>False when it is certain that nothing was written: the request can be sent again without harm.</summary>
     public virtual bool MayHaveHappened => false;
+
+    /// <summary>
+    /// Whether the cause can pass by itself: no quorum, overload, a full disk, or a failed node that another can
+    /// replace. Repeat the request after <see cref="Backoff.After"/>. If <see cref="MayHaveHappened"/> is true too,
+    /// repeat only what is safe to apply twice.
+    /// </summary>
+    public bool IsTransient => this is RequestTimeoutException or NodeTimeoutException or OutcomeUnknownException
+        or DiskSpaceException or TooManyRequestsException { IsTooLarge: false }
+        or NodeStoppedException { IsRemote: true }
+        or MembershipException { Reason: MembershipRefusal.Busy or MembershipRefusal.TransferTimedOut };
 }
 
 /// <summary>The request itself is at fault: an empty key, something over a limit, or flags that contradict each other. Nothing happened.</summary>
@@ -103,6 +113,9 @@ public sealed class TooManyRequestsException : HarmonyException
         : base(message, cause)
     {
     }
+
+    /// <summary>Whether one message exceeded gRPC's limit, which has the same status as overload.</summary>
+    internal bool IsTooLarge { get; init; }
 }
 
 /// <summary>
@@ -215,6 +228,9 @@ public sealed class NodeStoppedException : HarmonyException
         : base(message, innerException)
     {
     }
+
+    /// <summary>Whether it is a node that a network client asked, and not the caller's own.</summary>
+    internal bool IsRemote { get; init; }
 }
 
 /// <summary>

@@ -27,9 +27,10 @@ public sealed class EtcdException : Exception
     /// <summary>False when it is certain that nothing was written. Always false for reads.</summary>
     public bool MayHaveHappened { get; }
 
+    /// <inheritdoc cref="HarmonyDB.Client.HarmonyException.IsTransient"/>
+    public bool IsTransient => StatusCode != GrpcStatusCode.Cancelled && RemoteFailures.Of(this).IsTransient;
+
     /// <summary>Whether the node said that it knows no leader, or makes its store anew. Another does better, or it does itself in a moment.</summary>
     internal bool IsWithoutLeader => StatusCode == GrpcStatusCode.Unavailable && (Detail == EtcdErrors.NoLeader.Message || Detail == EtcdErrors.WatchInterrupted.Message);
 
-    /// <summary>Whether the node said that it has as many calls as it takes.</summary>
-    internal bool IsOverloaded => StatusCode == GrpcStatusCode.ResourceExhausted && Detail == EtcdErrors.TooManyRequests.Message;
 }

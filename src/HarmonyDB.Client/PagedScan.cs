@@ -21,9 +21,11 @@ internal static class PagedScan
             Serializable = request.Consistency == ReadConsistency.Serializable,
         };
         long revision = 0, largest = 1;
+        ulong clusterId = 0;
         while (true)
         {
             var result = await database.RangeAsync(read, cancellationToken).ConfigureAwait(false);
+            clusterId = ClusterChangedException.Check(clusterId, result.Header.ClusterId);
             revision = revision != 0 ? revision : request.Revision != 0 ? request.Revision : result.Header.Revision;
             yield return new ScanPage(result.Header with { Revision = revision }, result.KeyValues, result.More);
             if (!result.More)

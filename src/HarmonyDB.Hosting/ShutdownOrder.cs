@@ -27,12 +27,32 @@ internal static class ShutdownOrder
     public static void StopActorsFirst(ExtendedActorSystem system) =>
         CoordinatedShutdown.Get(system).AddTask(StopActors, StopActors, async () =>
         {
-            IEnumerable<string> databases = DatabaseRegistry.ActorNamesOf(system);
-            IActorRef[] actors =
-                [.. ((ActorRefWithCell)system.Guardian).Children.Where(actor => !databases.Contains(actor.Path.Name))];
-            Task stopped = Task.WhenAll(actors.Select(actor => actor.WatchAsync()));
-            Array.ForEach(actors, system.Stop);
-            await stopped.ConfigureAwait(false);
+            await StopActorsAsync(system).ConfigureAwait(false);
             return Done.Instance;
         });
+
+    /// <summary>
+    /// Makes the databases wait for work that the application's actors leave behind when they stop. A system without
+    /// the phases stops its actors for that too.
+    /// </summary>
+    public static void AfterActorsStop(ExtendedActorSystem system, Func<Task> work) =>
+        DatabaseRegistry.BeforeStop(system, async () =>
+        {
+            if (HostedDatabases.Of(system) is null)
+            {
+                await StopActorsAsync(system).ConfigureAwait(false);
+            }
+
+            await work().ConfigureAwait(false);
+        });
+
+    private static Task StopActorsAsync(ExtendedActorSystem system)
+    {
+        IEnumerable<string> databases = DatabaseRegistry.ActorNamesOf(system);
+        IActorRef[] actors =
+            [.. ((ActorRefWithCell)system.Guardian).Children.Where(actor => !databases.Contains(actor.Path.Name))];
+        Task stopped = Task.WhenAll(actors.Select(actor => actor.WatchAsync()));
+        Array.ForEach(actors, system.Stop);
+        return stopped;
+    }
 }

@@ -19,6 +19,15 @@ internal sealed class CallOrder
         }
     }
 
+    /// <summary>Completes when the calls that are queued now have ended. It never fails.</summary>
+    public Task IdleAsync()
+    {
+        lock (_last)
+        {
+            return Task.WhenAll(_last.Values);
+        }
+    }
+
     private void Leave(string id, TaskCompletionSource ended)
     {
         lock (_last)

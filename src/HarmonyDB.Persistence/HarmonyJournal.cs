@@ -12,21 +12,32 @@ public sealed class HarmonyJournal : AsyncWriteJournal
 {
     private readonly PluginStore _store;
 
+    // The actor whose message is being handled. The base class calls this class before it returns from that message.
+    private RecoveredWriter? _writer;
+
     /// <summary>Creates the journal.</summary>
     /// <param name="config">Its section.</param>
     public HarmonyJournal(Config config)
     {
-        _store = new PluginStore(Context.System, PluginSettings.From(Self.Path.Name, config));
+        _store = new PluginStore(Context.System, PluginSettings.From(Context.System, Self.Path.Name, config));
+        PluginShutdown.Register(Context, _store);
     }
 
     /// <inheritdoc/>
     public override Task<long> ReadHighestSequenceNrAsync(
-        string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) => _store.CallAsync(
-        "read_highest",
-        persistenceId,
-        async streams =>
-            (await streams.GetAsync(persistenceId, cancellationToken).ConfigureAwait(false)).HighestSequenceNumber,
-        cancellationToken);
+        string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
+    {
+        RecoveredWriter? writer = _writer;
+        return _store.CallAsync("read_highest", persistenceId, ReadAsync, cancellationToken);
+
+        async Task<long> ReadAsync(IEventStreams streams)
+        {
+            StreamVersion version =
+                await streams.GetVersionAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+            writer?.Version = version;
+            return version.HighestSequenceNumber;
+        }
+    }
 
     /// <inheritdoc/>
     public override Task ReplayMessagesAsync(
@@ -54,11 +65,25 @@ public sealed class HarmonyJournal : AsyncWriteJournal
             {
                 foreach (StoredEvent stored in page)
                 {
-                    recoveryCallback(_store.Serializer.FromEvent(stored));
+                    Replay(stored);
                 }
 
                 rest = rest with { After = page[^1].SequenceNumber, Limit = rest.Limit - page.Count };
                 _store.Telemetry.CountEvents("replayed", page.Count);
+            }
+        }
+
+        // The callback runs the event adapters.
+        void Replay(StoredEvent stored)
+        {
+            Persistent message = _store.Serializer.FromEvent(stored);
+            try
+            {
+                recoveryCallback(message);
+            }
+            catch (Exception e)
+            {
+                throw UnreadableEventException.Of(stored, e);
             }
         }
     }
@@ -76,7 +101,7 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     {
         try
         {
-            var call = new WriteCall(messages, _store);
+            var call = new WriteCall(messages, _store, _writer);
             return call.PersistenceId is not { } id ? null : await _store
                 .CallAsync("write", id, streams => call.StoreAsync(streams, cancellationToken), cancellationToken)
                 .ConfigureAwait(false);
@@ -91,9 +116,26 @@ public sealed class HarmonyJournal : AsyncWriteJournal
     /// <inheritdoc/>
     protected override Task DeleteMessagesToAsync(
         string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
-        _store.CallAsync(
+        _store.ChangeAsync(
             "delete",
             persistenceId,
+            _writer,
             streams => streams.DeleteAsync(persistenceId, toSequenceNr, cancellationToken),
             cancellationToken);
+
+    /// <inheritdoc/>
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        _writer = message switch
+        {
+            ReplayMessages replay => RecoveredWriter.Recover(replay.PersistentActor, _store, replay.PersistenceId),
+            WriteMessages write => RecoveredWriter.Of(write.PersistentActor),
+            DeleteMessagesTo delete => RecoveredWriter.Of(delete.PersistentActor),
+            _ => null,
+        };
+        return base.AroundReceive(receive, message);
+    }
+
+    /// <inheritdoc/>
+    protected override bool ReceivePluginInternal(object message) => PluginShutdown.Receive(Context, _store, message);
 }

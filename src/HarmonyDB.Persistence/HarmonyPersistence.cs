@@ -23,6 +23,7 @@ public sealed class HarmonyPersistence : IExtension
         // A member must run even if no actor on it persists anything: the others need it for their quorum.
         foreach (string kind in (string[])["journal", "snapshot-store"])
         {
+            AddDefaultsToOtherSections(system, $"akka.persistence.{kind}");
             string plugin = system.Settings.Config.GetString($"akka.persistence.{kind}.plugin");
             if (PluginSettings.IsOurs(system.Settings.Config, plugin))
             {
@@ -65,6 +66,22 @@ public sealed class HarmonyPersistence : IExtension
         ArgumentException.ThrowIfNullOrEmpty(persistenceId);
         return StoreOf(pluginId).CallAsync(
             "purge", persistenceId, streams => streams.PurgeAsync(persistenceId, cancellationToken), cancellationToken);
+    }
+
+    // A section that names only our class would otherwise get the timeouts and the breaker of Akka's fallback.
+    private static void AddDefaultsToOtherSections(ExtendedActorSystem system, string parent)
+    {
+        Config all = system.Settings.Config;
+        string[] names = [.. all.GetConfig(parent).AsEnumerable().Select(pair => pair.Key)];
+        foreach (string name in names.Where(name => PluginSettings.IsOurs(all, $"{parent}.{name}")))
+        {
+            Config defaults = PluginSettings.Defaults.GetConfig($"{parent}.{PluginSettings.DefaultIdentifier}");
+            if (!PluginSettings.Overridden.Where(defaults.HasPath).All(all.GetConfig($"{parent}.{name}").HasPath))
+            {
+                IEnumerable<string> keys = parent.Split('.').Append(name).Reverse();
+                system.Settings.InjectTopLevelFallback(keys.Aggregate(defaults, (inner, key) => inner.Root.AtKey(key)));
+            }
+        }
     }
 
     private PluginStore StoreOf(string? pluginId) => new(

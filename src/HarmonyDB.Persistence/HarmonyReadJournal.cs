@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Akka;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
@@ -20,7 +21,8 @@ namespace HarmonyDB.Persistence;
 /// starts after it misses and repeats nothing. A query sees every write that was acknowledged before it started, and no
 /// deleted event. Live queries are pushed, and wait out any outage. A current query ends with what existed when it
 /// started, and fails with a <see cref="HarmonyException"/> if there is no quorum for the journal's
-/// <c>call-timeout</c>.
+/// <c>call-timeout</c>. A running query fails with <see cref="ClusterChangedException"/> if the database is restored or
+/// recovered, and with <see cref="UnreadableEventException"/> at an event that cannot be read.
 /// </remarks>
 public sealed class HarmonyReadJournal :
     IEventsByPersistenceIdQuery,
@@ -37,11 +39,13 @@ public sealed class HarmonyReadJournal :
 
     private readonly PluginStore _store;
     private readonly EventAdapters _adapters;
+    private readonly ILoggingAdapter _log;
 
     internal HarmonyReadJournal(ActorSystem system, string writePlugin)
     {
         _store = new PluginStore(system, PluginSettings.From(system, writePlugin));
         _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(writePlugin);
+        _log = Logging.GetLogger(system, typeof(HarmonyReadJournal));
     }
 
     /// <inheritdoc cref="HarmonyPersistence.DefaultConfiguration"/>
@@ -84,6 +88,17 @@ public sealed class HarmonyReadJournal :
     /// <summary>The existing persistence ids, each once, in the order of their first writes.</summary>
     public Source<string, NotUsed> CurrentPersistenceIds() => Ids(follow: false);
 
+    /// <summary>
+    /// Finds out whether a restore or a recovery of the database has lost a saved offset. What a projection has built
+    /// up to that offset may then be ahead of the journal. A query from it gets all events since the restore.
+    /// </summary>
+    /// <returns>Null if the offset is not lost, or is not a <see cref="Sequence"/>.</returns>
+    /// <exception cref="HarmonyException">There was no quorum for the journal's <c>call-timeout</c>.</exception>
+    public Task<PositionLoss?> FindLossAsync(Offset? offset, CancellationToken cancellationToken = default) =>
+        offset is Sequence { Value: > 0 and var position }
+            ? _store.CallAsync("find_loss", "", s => s.FindLossAsync(position, cancellationToken), cancellationToken)
+            : Task.FromResult<PositionLoss?>(null);
+
     private static EventQuery Between(string persistenceId, long from, long to)
     {
         ArgumentException.ThrowIfNullOrEmpty(persistenceId);
@@ -108,15 +123,37 @@ public sealed class HarmonyReadJournal :
 
     // The buffer reads one element ahead, so that a query completes with its last one, without further demand.
     private Source<EventEnvelope, NotUsed> Events(EventQuery query) => Source
-        .From(() => RunAsync((streams, token) => streams.ReadAsync(query, token), query.Follow))
+        .From(() => RunAsync((streams, token) => ReadAsync(streams, query, token), query.Follow))
         .SelectMany(page => page)
-        .SelectMany(Envelopes)
+        .SelectMany(stored => Envelopes(stored))
         .Buffer(1, OverflowStrategy.Backpressure);
 
     private Source<string, NotUsed> Ids(bool follow) => Source
         .From(() => RunAsync((streams, token) => streams.ListAsync(follow, token), follow))
         .Select(stream => stream.Name)
         .Buffer(1, OverflowStrategy.Backpressure);
+
+    private async IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(
+        IEventStreams streams, EventQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        if (query is { Stream: null, After: > 0 and < long.MaxValue }
+            && await streams.FindLossAsync(query.After, cancellationToken).ConfigureAwait(false) is { } loss)
+        {
+            _log.Warning(
+                "A query starts at offset {0}, which a restore of the database has lost: the journal kept its events "
+                + "through offset {1}. The query gets all events since the restore. What was built from the lost "
+                + "events is ahead of the journal; rebuild it.",
+                query.After,
+                loss.KeptThrough);
+            query = query with { After = loss.KeptThrough };
+        }
+
+        await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken)
+            .ConfigureAwait(false))
+        {
+            yield return page;
+        }
+    }
 
     private async IAsyncEnumerable<T> RunAsync<T>(
         Func<IEventStreams, CancellationToken, IAsyncEnumerable<T>> query,
@@ -137,15 +174,26 @@ public sealed class HarmonyReadJournal :
         }
     }
 
-    private IEnumerable<EventEnvelope> Envelopes(StoredEvent stored)
+    private List<EventEnvelope> Envelopes(StoredEvent stored)
     {
         _store.Telemetry.CountEvents("queried", 1);
         Persistent message = _store.Serializer.FromEvent(stored);
         var offset = new Sequence(stored.Position);
         string[] tags = [.. stored.Tags];
-        return _adapters.Get(message.Payload.GetType()).FromJournal(message.Payload, message.Manifest).Events
-            .Select(adapted =>
-                new EventEnvelope(offset, stored.Stream, stored.SequenceNumber, adapted, stored.Timestamp, tags));
+        try
+        {
+            IEventSequence adapted = _adapters.Get(message.Payload.GetType())
+                .FromJournal(message.Payload, message.Manifest);
+            return
+            [
+                .. adapted.Events.Select(e =>
+                    new EventEnvelope(offset, stored.Stream, stored.SequenceNumber, e, stored.Timestamp, tags)),
+            ];
+        }
+        catch (Exception e)
+        {
+            throw UnreadableEventException.Of(stored, e);
+        }
     }
 }
 

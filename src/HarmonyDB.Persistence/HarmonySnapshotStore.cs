@@ -11,11 +11,15 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     private readonly PluginStore _store;
     private SnapshotMetadata? _failedSave;
 
+    // The actor whose message is being handled. The base class calls this class before it returns from that message.
+    private RecoveredWriter? _writer;
+
     /// <summary>Creates the snapshot store.</summary>
     /// <param name="config">Its section.</param>
     public HarmonySnapshotStore(Config config)
     {
-        _store = new PluginStore(Context.System, PluginSettings.From(Self.Path.Name, config));
+        _store = new PluginStore(Context.System, PluginSettings.From(Context.System, Self.Path.Name, config));
+        PluginShutdown.Register(Context, _store);
     }
 
     /// <inheritdoc cref="HarmonyJournal.CheckHealthAsync"/>
@@ -46,9 +50,10 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     {
         // Before the first await: the state may be mutable.
         StreamSnapshot stored = _store.Serializer.ToSnapshot(metadata, snapshot);
-        await _store.CallAsync(
+        await _store.ChangeAsync(
             "save_snapshot",
             metadata.PersistenceId,
+            _writer,
             streams => streams.SaveSnapshotAsync(metadata.PersistenceId, stored, cancellationToken),
             cancellationToken).ConfigureAwait(false);
     }
@@ -71,9 +76,10 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     /// <inheritdoc/>
     protected override Task DeleteAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _store.CallAsync(
+        _store.ChangeAsync(
             "delete_snapshots",
             persistenceId,
+            _writer,
             streams => streams.DeleteSnapshotsAsync(persistenceId, Convert(criteria), cancellationToken),
             cancellationToken);
 
@@ -81,7 +87,14 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     protected override bool ReceivePluginInternal(object message)
     {
         _failedSave = (message as SaveSnapshotFailure)?.Metadata;
-        return false;
+        return PluginShutdown.Receive(Context, _store, message);
+    }
+
+    /// <inheritdoc/>
+    protected override bool AroundReceive(Akka.Actor.Receive receive, object message)
+    {
+        _writer = RecoveredWriter.Of(Sender);
+        return base.AroundReceive(receive, message);
     }
 
     private static SnapshotCriteria Convert(SnapshotSelectionCriteria criteria) => new()

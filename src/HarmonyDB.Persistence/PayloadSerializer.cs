@@ -29,18 +29,26 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
     }
 
     /// <summary>Deserializes an event, without event adapters.</summary>
+    /// <exception cref="UnreadableEventException">That failed.</exception>
     public Persistent FromEvent(StoredEvent stored)
     {
-        var payload = StoredPayload.Decode(stored.Data);
-        return new Persistent(
-            Deserialize(payload),
-            stored.SequenceNumber,
-            stored.Stream,
-            payload.Manifest,
-            isDeleted: false,
-            ActorRefs.NoSender,
-            payload.WriterGuid,
-            stored.Timestamp);
+        try
+        {
+            var payload = StoredPayload.Decode(stored.Data);
+            return new Persistent(
+                Deserialize(payload),
+                stored.SequenceNumber,
+                stored.Stream,
+                payload.Manifest,
+                isDeleted: false,
+                ActorRefs.NoSender,
+                payload.WriterGuid,
+                stored.Timestamp);
+        }
+        catch (Exception e)
+        {
+            throw UnreadableEventException.Of(stored, e);
+        }
     }
 
     /// <summary>Serializes a snapshot.</summary>
@@ -48,9 +56,21 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
         new(metadata.SequenceNr, metadata.Timestamp.Ticks, Serialize(state).Encode());
 
     /// <summary>Deserializes a snapshot.</summary>
-    public SelectedSnapshot FromSnapshot(string persistenceId, StreamSnapshot stored) => new(
-        new SnapshotMetadata(persistenceId, stored.SequenceNumber, new DateTime(stored.Timestamp, DateTimeKind.Utc)),
-        Deserialize(StoredPayload.Decode(stored.Data)));
+    /// <exception cref="UnreadableEventException">That failed.</exception>
+    public SelectedSnapshot FromSnapshot(string persistenceId, StreamSnapshot stored)
+    {
+        try
+        {
+            var time = new DateTime(stored.Timestamp, DateTimeKind.Utc);
+            return new SelectedSnapshot(
+                new SnapshotMetadata(persistenceId, stored.SequenceNumber, time),
+                Deserialize(StoredPayload.Decode(stored.Data)));
+        }
+        catch (Exception e)
+        {
+            throw new UnreadableEventException("Snapshot", persistenceId, stored.SequenceNumber, null, e);
+        }
+    }
 
     // The transport information gives actor references their address.
     private StoredPayload Serialize(object value) => Serialization.WithTransport(

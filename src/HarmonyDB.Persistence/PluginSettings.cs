@@ -19,6 +19,13 @@ internal sealed record PluginSettings(
     public static Config Defaults =>
         ConfigurationFactory.FromResource("HarmonyDB.persistence.conf", typeof(PluginSettings).Assembly);
 
+    /// <summary>The settings whose default in persistence.conf differs from that of Akka's fallback sections.</summary>
+    public static IReadOnlyList<string> Overridden { get; } =
+    [
+        "circuit-breaker.call-timeout", "circuit-breaker.max-failures", "circuit-breaker.reset-timeout",
+        "recovery-event-timeout", "replay-filter.mode",
+    ];
+
     /// <summary>Reads a section.</summary>
     public static PluginSettings From(string pluginId, Config section)
     {
@@ -31,6 +38,14 @@ internal sealed record PluginSettings(
             section.GetString("serializer") is [_, ..] serializer ? serializer : null,
             timeout > TimeSpan.Zero && timeout < TimeSpan.FromDays(1) ? timeout : TimeSpan.FromDays(1));
     }
+
+    /// <summary>Reads the section that Akka.Persistence gives a plugin, with its own fallback behind it.</summary>
+    public static PluginSettings From(ActorSystem system, string pluginId, Config section) =>
+        From(pluginId, section) with
+        {
+            // The fallback names the serializer "json", which would override a binding of System.Object.
+            Serializer = system.Settings.Config.GetString($"{pluginId}.serializer") is [_, ..] own ? own : null,
+        };
 
     /// <summary>Reads the section of one of HarmonyDB's plugins.</summary>
     /// <exception cref="ConfigurationException">There is none at that path.</exception>

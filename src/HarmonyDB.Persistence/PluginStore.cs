@@ -8,18 +8,24 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Persistence;
 
 /// <summary>A plugin's way to its streams: orders, queues, repeats and measures the calls. Thread-safe.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "The semaphore never creates its wait handle.")]
+[SuppressMessage("Design", "CA1001", Justification = "Neither field creates a wait handle or a timer.")]
 internal sealed class PluginStore
 {
     // Well below harmony.limits.max-pending-requests, which the application's own requests share.
     private const int MaxCallsInFlight = 4096;
-    private const int MaxPauseMilliseconds = 500;
+
+    // About 3 s, which is longer than an election. A stop takes as much longer on a node that has no quorum.
+    private const int MaxFailedProbesAtShutdown = 2;
+    private static readonly TimeSpan ShutdownProbeInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan HealthTimeout = TimeSpan.FromSeconds(1.5);
 
     private readonly PluginSettings _settings;
     private readonly Lazy<(IEventStreams Calls, IEventStreams Probe)> _streams;
     private readonly CallOrder _order = new();
     private readonly SemaphoreSlim _inFlight = new(MaxCallsInFlight);
+
+    // Cancelled while the node shuts down without a quorum.
+    private volatile CancellationTokenSource _abandoned = new();
 
     /// <summary>
     /// Creates it. The database is opened by the first call, which also reports a failure to open it: an exception in
@@ -40,6 +46,9 @@ internal sealed class PluginStore
 
     /// <summary>The streams, whose requests wait as long as a call may.</summary>
     public IEventStreams Streams => _streams.Value.Calls;
+
+    /// <summary>Whether appends can name the version that they expect.</summary>
+    public VersionFence Fence { get; } = new();
 
     /// <summary>Converts events and snapshots.</summary>
     public PayloadSerializer Serializer { get; }
@@ -64,13 +73,21 @@ internal sealed class PluginStore
             try
             {
                 long started = Stopwatch.GetTimestamp();
-                for (int attempt = 0; ; attempt++)
+                for (int attempt = 1; ; attempt++)
                 {
+                    CancellationToken abandoned = _abandoned.Token;
                     try
                     {
-                        return await call(Streams).ConfigureAwait(false);
+                        abandoned.ThrowIfCancellationRequested();
+                        return await call(Streams).WaitAsync(abandoned).ConfigureAwait(false);
                     }
-                    catch (HarmonyException e) when (IsTransient(e) && HasTime(started))
+                    catch (OperationCanceledException) when (abandoned.IsCancellationRequested)
+                    {
+                        throw new OutcomeUnknownException(
+                            "The node is shutting down, and the database has no quorum. A write that was in progress "
+                            + "may or may not have happened.");
+                    }
+                    catch (HarmonyException e) when (e.IsTransient && HasTime(started))
                     {
                         await PauseAsync(attempt, cancellationToken).ConfigureAwait(false);
                     }
@@ -105,6 +122,27 @@ internal sealed class PluginStore
             },
             cancellationToken);
 
+    /// <summary>Makes a call that saves a snapshot or deletes, unless a restore has lost its writer's events.</summary>
+    public Task ChangeAsync(
+        string operation,
+        string persistenceId,
+        RecoveredWriter? writer,
+        Func<IEventStreams, Task> call,
+        CancellationToken cancellationToken)
+    {
+        return CallAsync(operation, persistenceId, CheckAndCallAsync, cancellationToken);
+
+        async Task CheckAndCallAsync(IEventStreams streams)
+        {
+            if (writer is not null)
+            {
+                await writer.ThrowIfLostAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+            }
+
+            await call(streams).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>
     /// Runs a query, and repeats its start while the database is unavailable or overloaded: a live one for ever. Once
     /// it has begun, the streams continue it across failovers.
@@ -115,7 +153,7 @@ internal sealed class PluginStore
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         long started = Stopwatch.GetTimestamp();
-        for (int attempt = 0; ; attempt++)
+        for (int attempt = 1; ; attempt++)
         {
             IAsyncEnumerator<T> items = query(Streams, cancellationToken).GetAsyncEnumerator(cancellationToken);
             await using ConfiguredAsyncDisposable disposal = items.ConfigureAwait(false);
@@ -124,7 +162,7 @@ internal sealed class PluginStore
             {
                 hasItem = await items.MoveNextAsync().ConfigureAwait(false);
             }
-            catch (HarmonyException e) when (IsTransient(e) && (isLive || HasTime(started)))
+            catch (HarmonyException e) when (e.IsTransient && (isLive || HasTime(started)))
             {
                 await PauseAsync(attempt, cancellationToken).ConfigureAwait(false);
                 continue;
@@ -151,22 +189,45 @@ internal sealed class PluginStore
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            PersistenceHealthStatus status = e is HarmonyException failure && IsTransient(failure)
+            PersistenceHealthStatus status = e is HarmonyException { IsTransient: true }
                 ? PersistenceHealthStatus.Degraded
                 : PersistenceHealthStatus.Unhealthy;
             return new PersistenceHealthCheckResult(status, e.Message, e, result.Data);
         }
     }
 
-    private static bool IsTransient(HarmonyException failure) => failure is RequestTimeoutException
-        or NodeTimeoutException or TooManyRequestsException or DiskSpaceException or OutcomeUnknownException;
+    /// <summary>Completes when the calls that were made so far have ended.</summary>
+    public Task IdleAsync() => _order.IdleAsync();
+
+    /// <summary>Until <paramref name="end"/>, makes all calls fail for as long as the database has no quorum.</summary>
+    public async Task StopWaitingWithoutQuorumAsync(Task end)
+    {
+        for (int failures = 0; !end.IsCompleted && _streams.IsValueCreated;)
+        {
+            try
+            {
+                await _streams.Value.Probe.GetAsync("health").ConfigureAwait(false);
+                failures = 0;
+                _abandoned = _abandoned.IsCancellationRequested ? new() : _abandoned;
+            }
+            catch (RequestTimeoutException) when (++failures >= MaxFailedProbesAtShutdown)
+            {
+                await _abandoned.CancelAsync().ConfigureAwait(false);
+            }
+            catch (HarmonyException)
+            {
+                // The next probe decides.
+            }
+
+            await Task.Delay(ShutdownProbeInterval).ConfigureAwait(false);
+        }
+    }
 
     private bool HasTime(long started) => Stopwatch.GetElapsedTime(started) < _settings.CallTimeout;
 
     private Task PauseAsync(int attempt, CancellationToken cancellationToken)
     {
         Telemetry.CountRetry();
-        int longest = Math.Min(MaxPauseMilliseconds, 8 << Math.Min(attempt, 8));
-        return Task.Delay(Random.Shared.Next(longest / 2, longest), cancellationToken);
+        return Task.Delay(Backoff.After(attempt), cancellationToken);
     }
 }

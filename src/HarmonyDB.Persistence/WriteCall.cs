@@ -7,7 +7,9 @@ namespace HarmonyDB.Persistence;
 /// <summary>The atomic writes of one call to the journal, on their way into the streams.</summary>
 internal sealed class WriteCall
 {
+    private readonly PluginStore _store;
     private readonly PluginTelemetry _telemetry;
+    private readonly RecoveredWriter? _writer;
     private readonly List<AppendRequest> _writes = new(1);
     private Dictionary<int, Exception>? _rejections;
     private int _stored;
@@ -17,8 +19,10 @@ internal sealed class WriteCall
     /// <summary>
     /// Serializes the writes, and rejects those that cannot be. An event adapter's exception comes out.
     /// </summary>
-    public WriteCall(IEnumerable<AtomicWrite> writes, PluginStore store)
+    public WriteCall(IEnumerable<AtomicWrite> writes, PluginStore store, RecoveredWriter? writer = null)
     {
+        _store = store;
+        _writer = writer;
         _telemetry = store.Telemetry;
         long now = DateTime.UtcNow.Ticks;
         foreach (AtomicWrite write in writes)
@@ -50,7 +54,7 @@ internal sealed class WriteCall
     /// call continues where this one stopped.
     /// </summary>
     /// <returns>Null, or for each write null or why it was rejected.</returns>
-    /// <exception cref="WriterConflictException">Another writer has used a sequence number.</exception>
+    /// <exception cref="WriterConflictException">The stream has another history than the writer.</exception>
     public async Task<IImmutableList<Exception?>?> StoreAsync(
         IEventStreams streams, CancellationToken cancellationToken)
     {
@@ -60,16 +64,7 @@ internal sealed class WriteCall
             AppendRequest request = count == 1 ? _writes[_stored] : Joined();
             try
             {
-                AppendResult result = await streams.AppendAsync(request, cancellationToken).ConfigureAwait(false);
-                if (!result.Succeeded
-                    && !(_mayHaveHappened
-                        && await IsStoredAsync(streams, request, cancellationToken).ConfigureAwait(false)))
-                {
-                    _telemetry.CountConflict();
-                    throw new WriterConflictException(
-                        request.Stream, request.FirstSequenceNumber!.Value, result.HighestSequenceNumber);
-                }
-
+                await AppendAsync(streams, request, cancellationToken).ConfigureAwait(false);
                 _telemetry.CountEvents("written", request.Events.Count);
                 (_stored, _mayHaveHappened) = (_stored + count, false);
             }
@@ -97,20 +92,49 @@ internal sealed class WriteCall
         new(stream, events) { FirstSequenceNumber = first, LastSequenceNumber = last };
 
     // An append is atomic and an event holds its writer's id, so one event shows whose append was applied.
-    private static async Task<bool> IsStoredAsync(
+    private static async Task<StoredEvent?> FindLastEventAsync(
         IEventStreams streams, AppendRequest request, CancellationToken cancellationToken)
     {
-        if (request.Events is [.., var last])
+        if (request.Events is not [.., var last])
         {
-            var query = new EventQuery { Stream = request.Stream, After = last.SequenceNumber - 1, Limit = 1 };
-            await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken)
-                .ConfigureAwait(false))
-            {
-                return page[0].SequenceNumber == last.SequenceNumber && page[0].Data.Span.SequenceEqual(last.Data.Span);
-            }
+            return null;
         }
 
-        return false;
+        var query = new EventQuery
+        {
+            Stream = request.Stream,
+            After = last.SequenceNumber - 1,
+            Through = last.SequenceNumber,
+        };
+        return await streams.ReadAsync(query, cancellationToken).SelectMany(page => page)
+            .FirstOrDefaultAsync(stored => stored.Data.Span.SequenceEqual(last.Data.Span), cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    private async Task AppendAsync(IEventStreams streams, AppendRequest request, CancellationToken cancellationToken)
+    {
+        RecoveredWriter? writer = _writer?.Writes(_store, request.Stream) == true ? _writer : null;
+        StreamVersion? expected = writer?.Version;
+        AppendResult result =
+            await _store.Fence.AppendAsync(streams, request, expected, cancellationToken).ConfigureAwait(false);
+        long position = result.Position;
+        if (!result.Succeeded)
+        {
+            StoredEvent? own = _mayHaveHappened
+                ? await FindLastEventAsync(streams, request, cancellationToken).ConfigureAwait(false)
+                : null;
+            if (own is null)
+            {
+                _telemetry.CountConflict();
+                throw new WriterConflictException(
+                    request.Stream, request.FirstSequenceNumber!.Value, result.HighestSequenceNumber);
+            }
+
+            position = own.Position;
+        }
+
+        writer?.Version =
+            new StreamVersion(request.LastSequenceNumber!.Value, request.Events is [] ? expected?.Position : position);
     }
 
     private AppendRequest Joined() => Request(

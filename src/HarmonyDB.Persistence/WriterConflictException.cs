@@ -1,14 +1,16 @@
 namespace HarmonyDB.Persistence;
 
 /// <summary>
-/// Another actor has written to the persistence id since this one recovered. Its events were not stored, and it stops.
+/// The persistence id does not have the history that the actor recovered: another actor has written to it, or a restore
+/// or a purge has removed events. Nothing was written. If events were to be stored, the actor stops.
 /// </summary>
 /// <param name="persistenceId">The persistence id.</param>
 /// <param name="sequenceNr">The first sequence number of the write.</param>
 /// <param name="highestSequenceNr">The highest sequence number in the journal.</param>
 public sealed class WriterConflictException(string persistenceId, long sequenceNr, long highestSequenceNr) : Exception(
-    $"Event {sequenceNr} of \"{persistenceId}\" was not stored: the journal is at {highestSequenceNr} already. Another "
-    + "actor writes to this persistence id, or this one did not recover to the end. Restart it to recover.")
+    $"The write at sequence number {sequenceNr} of \"{persistenceId}\" was not stored: the journal is at "
+    + $"{highestSequenceNr}, with another history than this actor recovered. Another actor has written to the id, or "
+    + "a restore or a purge has removed events. Restart the actor to recover.")
 {
     /// <summary>The persistence id.</summary>
     public string PersistenceId => persistenceId;

@@ -17,7 +17,10 @@ namespace HarmonyDB;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
 {
+    private static readonly TimeSpan BeforeStopTimeout = TimeSpan.FromSeconds(10);
+
     private readonly ConcurrentDictionary<string, Lazy<OpenDatabase>> _databases = new(StringComparer.Ordinal);
+    private readonly ConcurrentQueue<Func<Task>> _beforeStop = new();
 
     /// <summary>A database of a system, started if need be. A failure to start is remembered.</summary>
     public static OpenDatabase Open(ActorSystem system, string? database, ILoggerFactory? loggers)
@@ -38,6 +41,10 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
 
     /// <summary>The names of the databases' root actors, under <c>/user</c>.</summary>
     public static IEnumerable<string> ActorNamesOf(ActorSystem system) => new Provider().Apply(system)._databases.Keys;
+
+    /// <summary>Adds work that each database waits for, at most 10 s, before it stops. It may run repeatedly.</summary>
+    public static void BeforeStop(ActorSystem system, Func<Task> work) =>
+        new Provider().Apply(system)._beforeStop.Enqueue(work);
 
     private OpenDatabase Start(string? database, ILoggerFactory? loggers)
     {
@@ -93,6 +100,8 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         string phase = HostSetup.Of(system)?.StopPhase ?? CoordinatedShutdown.PhaseBeforeActorSystemTerminate;
         shutdown.AddTask(phase, "harmony-stop", async () =>
         {
+            await Task.WhenAll(_beforeStop.Select(work => work())).WaitAsync(BeforeStopTimeout)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await stop(shutdown.ShutdownReason).ConfigureAwait(false);
             return Done.Instance;
         });

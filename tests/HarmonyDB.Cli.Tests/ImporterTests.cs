@@ -11,7 +11,7 @@ namespace HarmonyDB.Cli.Tests;
 
 public sealed class ImporterTests
 {
-    private static readonly RetryPolicy Retry = new(5, TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(40));
+    private static readonly RetryPolicy Retry = new(5);
 
     private readonly FakeCluster _client = new();
     private readonly ConcurrentQueue<TimeSpan> _pauses = new();
@@ -51,7 +51,8 @@ public sealed class ImporterTests
 
         Assert.Equal(1, summary.Written);
         Assert.Equal(4, summary.Retries);
-        Assert.Equal([10, 20, 40, 40], _pauses.Select(pause => (int)pause.TotalMilliseconds));
+        Assert.Equal(4, _pauses.Count);
+        Assert.All(_pauses, (pause, i) => Assert.InRange(pause.TotalMilliseconds, 5 << i, 10 << i));
         Assert.Equal("a;1", _client.ValueOf("a"));
     }
 
@@ -116,7 +117,8 @@ public sealed class ImporterTests
     [Fact]
     public void DefaultRetry_GivesAnElectionHalfAMinute()
     {
-        var total = Enumerable.Range(1, RetryPolicy.Default.MaxAttempts - 1).Sum(failures => RetryPolicy.Default.PauseAfter(failures).TotalSeconds);
+        var total = Enumerable.Range(1, RetryPolicy.Default.MaxAttempts - 1)
+            .Sum(failures => HarmonyDB.Client.Backoff.After(failures).TotalSeconds);
 
         Assert.InRange(total, 20, 40);
     }

@@ -123,8 +123,13 @@ public sealed partial class JournalTests
               log.segment-bytes = 16MiB
             }
             """));
-        Assert.Equal(await DescribeAsync(streams),
-            await DescribeAsync(node.Database.WithTimeout(RealCluster.Timeout).Streams("backup")));
+        IEventStreams restored = node.Database.WithTimeout(RealCluster.Timeout).Streams("backup");
+        long before = (await streams.StatisticsAsync()).Position;
+        long after = (await restored.StatisticsAsync()).Position;
+        Assert.Equal(new PositionLoss(before, after), await restored.FindLossAsync(before + 1));
+        Assert.Equal(
+            (await DescribeAsync(streams)).Select(line => line == $"position {before}" ? $"position {after}" : line),
+            await DescribeAsync(restored));
     }
 
     [Fact]

@@ -88,7 +88,7 @@ public sealed partial class JournalTests(RealCluster cluster) : IClassFixture<Re
     }
 
     [Theory]
-    [InlineData("ids", "", HttpStatusCode.OK, "{'streams':[{'name':'a','highest_sequence_number':'1'}],'cursor':'1'}")]
+    [InlineData("ids", "", HttpStatusCode.OK, "{'streams':[{'name':'a','highest_sequence_number':'1'}],'cursor':'1',")]
     [InlineData("events", ",'tag':'t'", HttpStatusCode.OK,
         "'position':'1','sequence_number':'1','tags':['t'],'data':'aGk='")]
     [InlineData("stats", "", HttpStatusCode.OK, "{'position':'1','streams':'1','events':'1',")]

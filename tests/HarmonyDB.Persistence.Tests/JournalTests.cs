@@ -139,6 +139,45 @@ public abstract class JournalTests(ActorSystem system)
     }
 
     [Fact]
+    public async Task Writer_WhoseIdWasPurged_IsFenced_AlsoAtTheSameNumber()
+    {
+        (IActorRef first, IActorRef second) = (_plugins.Start("a"), _plugins.Start("b"));
+        await Task.WhenAll(first.PersistAsync("old"), second.PersistAsync("old"));
+        await Task.WhenAll(_plugins.Streams.PurgeAsync("a"), _plugins.Streams.PurgeAsync("b"));
+        await _plugins.Start("b").PersistAsync("new");
+
+        await Assert.ThrowsAsync<WriterConflictException>(() => first.PersistAsync("2"));
+        await Assert.ThrowsAsync<WriterConflictException>(() => second.PersistAsync("2"));
+    }
+
+    [Fact]
+    public async Task Writer_ContinuesFromASnapshotAheadOfAnEmptyJournal_AndAfterDeletingAll()
+    {
+        await _plugins.SaveAsync("a", 42, new object[] { "kept" });
+        IActorRef actor = _plugins.Start("a");
+
+        Assert.Equal(43, await actor.PersistAsync("43"));
+        await actor.Ask<DeleteMessagesSuccess>(new Recorder.DeleteAll(), Plugins.Timeout);
+        Assert.Equal(44, await actor.PersistAsync("44"));
+    }
+
+    [Fact]
+    public async Task UnreadableEvent_IsNamedByARecoveryAndAQuery()
+    {
+        await _plugins.WriteAsync("other", 1, "1");
+        await _plugins.Streams.AppendAsync(new("a", [new StreamEvent(7, new StoredPayload(404, "", default).Encode())]));
+
+        UnreadableEventException[] failures =
+        [
+            await Assert.ThrowsAsync<UnreadableEventException>(() => _plugins.ReplayAsync("a")),
+            await Assert.ThrowsAsync<UnreadableEventException>(
+                () => _plugins.AllAsync(_plugins.Queries.CurrentAllEvents())),
+        ];
+
+        Assert.All(failures, e => Assert.StartsWith("Event 7 of \"a\" at offset 2", e.Message, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task RejectedNumber_CannotBeUsedByAnotherWriter()
     {
         (IActorRef first, IActorRef second) = (_plugins.Start("a"), _plugins.Start("a"));

@@ -172,8 +172,8 @@ public abstract class QueryTests(ActorSystem system)
         Assert.Throws<ArgumentException>(() => Queries.AllEvents(Offset.TimeBasedUuid(Guid.NewGuid())));
         Assert.Throws<ArgumentNullException>(() => Queries.EventsByTag(null!));
         Assert.Throws<ArgumentNullException>(() => Queries.EventsByPersistenceId(null!, 0, 1));
-        await Assert.ThrowsAsync<InvalidDataException>(() => TextAsync(Queries.AllEvents()));
-        await Assert.ThrowsAsync<InvalidDataException>(() => _plugins.ReplayAsync("raw"));
+        await Assert.ThrowsAsync<UnreadableEventException>(() => TextAsync(Queries.AllEvents()));
+        await Assert.ThrowsAsync<UnreadableEventException>(() => _plugins.ReplayAsync("raw"));
     }
 
     private static string Text(IEnumerable<EventEnvelope> events) => string.Join(' ', events.Select(e => e.Event));

@@ -4,11 +4,13 @@ using Akka.Persistence;
 namespace HarmonyDB.Persistence.Tests;
 
 /// <summary>
-/// A persistent actor whose state is the list of its events. It persists any message but its two commands.
+/// A persistent actor whose state is the list of its events. It persists any message but its commands.
 /// </summary>
 public sealed class Recorder : UntypedPersistentActor
 {
     private readonly List<object> _state = [];
+    private IActorRef _caller = ActorRefs.Nobody;
+    private bool _savesAtStop;
 
     public Recorder(string id, string journal, string snapshots)
     {
@@ -37,7 +39,19 @@ public sealed class Recorder : UntypedPersistentActor
                 Sender.Tell(_state.ToArray());
                 break;
             case TakeSnapshot:
-                SnapshotStore.Forward(new SaveSnapshot(new(PersistenceId, LastSequenceNr, DateTime.UtcNow), _state));
+                _caller = Sender;
+                SaveSnapshot(_state);
+                break;
+            case DeleteAll:
+                _caller = Sender;
+                DeleteMessages(LastSequenceNr);
+                break;
+            case SaveAtStop:
+                _savesAtStop = true;
+                Sender.Tell(message);
+                break;
+            case ISnapshotResponse or DeleteMessagesSuccess or DeleteMessagesFailure:
+                _caller.Tell(message);
                 break;
             default:
                 Persist(message, stored =>
@@ -55,7 +69,21 @@ public sealed class Recorder : UntypedPersistentActor
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
         Sender.Tell(new Status.Failure(cause));
 
+    protected override void PostStop()
+    {
+        if (_savesAtStop)
+        {
+            SaveSnapshot(new object[] { "at stop" });
+        }
+
+        base.PostStop();
+    }
+
     public sealed record GetState;
+
+    public sealed record DeleteAll;
+
+    public sealed record SaveAtStop;
 
     public sealed record TakeSnapshot;
 }

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>What users of <see cref="IHarmonyDb"/> rely on, held by the node in this process and by the client over the network alike.</summary>
+/// <summary>What users of <see cref="IHarmonyDb"/> rely on: on a member, a node without data and the client.</summary>
 public abstract partial class ClientContractTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 60_000;
@@ -22,6 +22,8 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     private protected HarmonyNode Node => _node!;
 
     private protected abstract IHarmonyDb Connect(HarmonyNode node);
+
+    private protected virtual Task DisconnectAsync() => Task.CompletedTask;
 
     public async Task InitializeAsync()
     {
@@ -41,6 +43,7 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     public async Task DisposeAsync()
     {
         (_database as IDisposable)?.Dispose();
+        await DisconnectAsync();
         await _node!.DisposeAsync();
         Directory.Delete(_folder, recursive: true);
     }
@@ -448,6 +451,7 @@ public sealed class RemoteClientTests : ClientContractTests
         using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], ConnectTimeout = TimeSpan.FromSeconds(30) });
         var came = await Assert.ThrowsAnyAsync<HarmonyException>(() => client.PutAsync(Bytes("a"), Bytes("1")));
         Assert.Equal(failure.MayHaveHappened, came.MayHaveHappened);
+        Assert.Equal(failure.IsTransient, came.IsTransient);
         Assert.IsType(failure.GetType(), came);
     }
 

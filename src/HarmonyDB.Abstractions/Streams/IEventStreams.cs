@@ -19,7 +19,10 @@ public interface IEventStreams
     /// </summary>
     /// <param name="request">The events. They are copied before the call returns.</param>
     /// <param name="cancellationToken">Cancels the wait; the append may still happen.</param>
-    /// <returns>Whether it succeeded. It does not if another writer has appended meanwhile.</returns>
+    /// <returns>
+    /// Whether it succeeded. It does not if another writer has appended meanwhile, or if the stream is not at
+    /// <see cref="AppendRequest.ExpectedVersion"/>.
+    /// </returns>
     /// <exception cref="InvalidRequestException">
     /// The numbers do not ascend, a name is invalid, an event has more than 256 tags, or the events exceed 128 MiB.
     /// </exception>
@@ -57,10 +60,27 @@ public interface IEventStreams
     /// <summary>Describes a stream. Both numbers are 0 for one that does not exist.</summary>
     Task<StreamInfo> GetAsync(string stream, CancellationToken cancellationToken = default);
 
+    /// <summary>The stream's version, for <see cref="AppendRequest.ExpectedVersion"/>.</summary>
+    async Task<StreamVersion> GetVersionAsync(string stream, CancellationToken cancellationToken = default) =>
+        new((await GetAsync(stream, cancellationToken).ConfigureAwait(false)).HighestSequenceNumber, null);
+
+    /// <summary>
+    /// Finds out whether a restore or a recovery of the database has lost a position. A reader that saved it has seen
+    /// events that the journal no longer has, so what it built from them may be ahead of the journal.
+    /// </summary>
+    /// <param name="position">The position of an event that was read.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>
+    /// Null if the position is not lost. Otherwise, continue reading after <see cref="PositionLoss.KeptThrough"/>.
+    /// </returns>
+    Task<PositionLoss?> FindLossAsync(long position, CancellationToken cancellationToken = default) =>
+        Task.FromResult<PositionLoss?>(null);
+
     /// <summary>
     /// Reads events in order, in pages that are not empty, no faster than they are enumerated. It continues across
     /// failovers, and misses and repeats nothing. A live query that has begun waits out any outage.
     /// </summary>
+    /// <exception cref="ClusterChangedException">The database was restored or recovered during the query.</exception>
     IAsyncEnumerable<IReadOnlyList<StoredEvent>> ReadAsync(
         EventQuery query, CancellationToken cancellationToken = default);
 

@@ -36,7 +36,30 @@ public sealed record AppendRequest(string Stream, IReadOnlyList<StreamEvent> Eve
 
     /// <summary>The stream's highest number afterwards; null for the last event's.</summary>
     public long? LastSequenceNumber { get; init; }
+
+    /// <summary>
+    /// If set, the append succeeds only on a stream at exactly this version. That also fences a writer whose events
+    /// were lost by a restore or a purge. It needs cluster version 3.
+    /// </summary>
+    public StreamVersion? ExpectedVersion { get; init; }
 }
+
+/// <summary>
+/// Identifies the history of a stream. After an append with events it is that append's
+/// <see cref="AppendResult.HighestSequenceNumber"/> and <see cref="AppendResult.Position"/>. An append without events
+/// changes only the number. Deletes and snapshots change neither.
+/// </summary>
+/// <param name="HighestSequenceNumber">The stream's highest number; 0 if it does not exist.</param>
+/// <param name="Position">
+/// The position of its newest event, deleted or not; 0 if it has had none since cluster version 3. Null compares only
+/// the number.
+/// </param>
+public readonly record struct StreamVersion(long HighestSequenceNumber, long? Position);
+
+/// <summary>The positions of a journal that one restore or recovery skipped.</summary>
+/// <param name="KeptThrough">The last position that the restored journal had. Later events are lost.</param>
+/// <param name="ResumedAfter">Events that were appended after the restore have positions above this one.</param>
+public sealed record PositionLoss(long KeptThrough, long ResumedAfter);
 
 /// <summary>The result of an append.</summary>
 /// <param name="Succeeded">False if the stream had used the first number already. Nothing was written then.</param>
@@ -51,6 +74,12 @@ public sealed record EventImport(long ExpectedPosition, IReadOnlyList<StoredEven
 {
     /// <summary>The journal's position afterwards; null for the last event's.</summary>
     public long? LastPosition { get; init; }
+
+    /// <summary>
+    /// Later appends get positions above this one, while later imports may still use those up to it. Set it if readers
+    /// may have saved positions beyond the imported events. At most 2^62; 0 for none. It needs cluster version 3.
+    /// </summary>
+    public long ReservedThrough { get; init; }
 }
 
 /// <summary>The result of an import.</summary>
@@ -110,7 +139,7 @@ public sealed record StreamListQuery
 public sealed record StreamListPage(IReadOnlyList<StreamInfo> Streams, long Cursor);
 
 /// <summary>The counters of a journal. What is deleted counts until its space is free.</summary>
-/// <param name="Position">The position of the last event that was appended.</param>
+/// <param name="Position">The position of the last event that was appended, or where a restore has moved it.</param>
 /// <param name="Streams">The number of streams.</param>
 /// <param name="Events">The number of events.</param>
 /// <param name="EventBytes">Their size with tags, without indexes.</param>

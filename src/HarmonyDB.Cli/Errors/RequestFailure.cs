@@ -11,8 +11,8 @@ namespace HarmonyDB.Cli.Errors;
 /// <param name="Message">The endpoint and its error text.</param>
 internal sealed record RequestFailure(FailureKind Kind, string Message)
 {
-    /// <summary>Whether a retry may succeed. A write with an unknown outcome must be safe to repeat.</summary>
-    public bool IsTransient => Kind is FailureKind.Unavailable or FailureKind.OutcomeUnknown or FailureKind.Busy;
+    /// <inheritdoc cref="HarmonyException.IsTransient"/>
+    public bool IsTransient { get; private init; }
 
     /// <summary>The exit code of a command that ends with this failure.</summary>
     public int ExitCode => Kind switch
@@ -49,10 +49,14 @@ internal sealed record RequestFailure(FailureKind Kind, string Message)
                 : $"{call.Endpoint.Authority}: {call.Detail}")
         {
             ConnectionRemedy = ConnectionRemedyOf(call),
+            IsTransient = call.IsTransient,
         },
         HarmonyException { InnerException: EtcdException call } => Of(call),
         HarmonyException other =>
-            new(other.MayHaveHappened ? FailureKind.OutcomeUnknown : FailureKind.Failed, other.Message),
+            new(other.MayHaveHappened ? FailureKind.OutcomeUnknown : FailureKind.Failed, other.Message)
+            {
+                IsTransient = other.IsTransient,
+            },
         _ => null,
     };
 

@@ -150,7 +150,7 @@ internal sealed class Importer(
                 }
 
                 Interlocked.Increment(ref _retries);
-                await pause(retry.PauseAfter(attempt), cancellationToken);
+                await pause(Backoff.After(attempt), cancellationToken);
             }
         }
     }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using HarmonyDB.Client;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Journal;
 
@@ -8,9 +9,7 @@ namespace HarmonyDB.Server.Client;
 /// <summary>Makes the calls of the journal service on any node, and throws the database's exceptions.</summary>
 internal sealed class JournalCaller(EtcdClient etcd)
 {
-    private const int MaxFruitlessCalls = 10;
     private const double SlowestBytesPerSecond = 1 << 20;
-    private static readonly TimeSpan ResumePause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Makes a read with one response.</summary>
     public Task<TResponse> ReadOneAsync<TResponse>(
@@ -52,8 +51,8 @@ internal sealed class JournalCaller(EtcdClient etcd)
         EtcdStream<TRequest, TResponse>? call = null;
         bool hasBegun = false;
 
-        // Counts the calls in a row that have not got beyond their first response.
-        int fruitless = 0;
+        // A call's first response is no progress: a query that always breaks off after it must end.
+        var patience = new Patience(follows ? null : etcd.RequestTimeout);
         try
         {
             while (true)
@@ -65,28 +64,24 @@ internal sealed class JournalCaller(EtcdClient etcd)
                     {
                         (call, response) = await etcd.OnAnyNodeAsync(OpenAsync, cancellationToken)
                             .ConfigureAwait(false);
-                        (fruitless, hasBegun) = (fruitless + 1, true);
+                        hasBegun = true;
                     }
                     else
                     {
                         response = await call.ReadAsync(cancellationToken).ConfigureAwait(false);
-                        fruitless = 0;
+                        patience.Reset();
                     }
                 }
                 catch (EtcdException e)
                 {
-                    bool isTransient = e.StatusCode is GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded;
-                    bool resumes = follows
-                        ? hasBegun && (isTransient || e.IsOverloaded)
-                        : call is not null && isTransient && fruitless < MaxFruitlessCalls;
-                    if (!resumes)
+                    if (!hasBegun || !e.IsTransient || !patience.HasTime)
                     {
                         throw RemoteFailures.Of(e);
                     }
 
                     call?.Dispose();
                     call = null;
-                    await etcd.Transport.PauseAsync(ResumePause, cancellationToken).ConfigureAwait(false);
+                    await etcd.Transport.PauseAsync(patience.NextPause(), cancellationToken).ConfigureAwait(false);
                     continue;
                 }
 

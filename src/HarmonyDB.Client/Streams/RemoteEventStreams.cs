@@ -28,6 +28,15 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             write.Append.LastSequenceNumber = last;
         }
 
+        if (request.ExpectedVersion is { } expected)
+        {
+            write.Append.ExpectedSequenceNumber = expected.HighestSequenceNumber;
+            if (expected.Position is { } position)
+            {
+                write.Append.ExpectedPosition = position;
+            }
+        }
+
         WriteResponse response = await caller.WriteAsync(write, cancellationToken).ConfigureAwait(false);
         return new AppendResult(response.Succeeded, response.HighestSequenceNumber, response.Position);
     }
@@ -41,6 +50,7 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         write.Import = new ImportAction
         {
             ExpectedPosition = request.ExpectedPosition,
+            ReservedThrough = request.ReservedThrough,
             Events = { request.Events.Select(ToMessage) },
         };
         if (request.LastPosition is { } last)
@@ -66,6 +76,25 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         var request = new GetRequest { Journal = _journal, Stream = Checked(stream) };
         return ToInfo(await caller.ReadOneAsync(JournalMethods.Get, request, StreamState.Parser, cancellationToken)
             .ConfigureAwait(false));
+    }
+
+    /// <inheritdoc/>
+    public async Task<StreamVersion> GetVersionAsync(string stream, CancellationToken cancellationToken = default)
+    {
+        var request = new GetRequest { Journal = _journal, Stream = Checked(stream), Version = true };
+        StreamState state = await caller
+            .ReadOneAsync(JournalMethods.Get, request, StreamState.Parser, cancellationToken).ConfigureAwait(false);
+        return new StreamVersion(state.HighestSequenceNumber, state.HasPosition ? state.Position : null);
+    }
+
+    /// <inheritdoc/>
+    public async Task<PositionLoss?> FindLossAsync(long position, CancellationToken cancellationToken = default)
+    {
+        var request = new StatisticsRequest { Journal = _journal, SavedPosition = position };
+        StatisticsResponse response = await caller
+            .ReadOneAsync(JournalMethods.Statistics, request, StatisticsResponse.Parser, cancellationToken)
+            .ConfigureAwait(false);
+        return response.Loss is { } loss ? new PositionLoss(loss.KeptThrough, loss.ResumedAfter) : null;
     }
 
     /// <inheritdoc/>
@@ -108,10 +137,12 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         ArgumentNullException.ThrowIfNull(query);
         var request =
             new ListRequest { Journal = _journal, After = query.After, Limit = query.Limit, Follow = query.Follow };
+        ulong clusterId = 0;
         await foreach (ListResponse page in caller
             .ReadAsync(JournalMethods.List, request, ListResponse.Parser, query.Follow, cancellationToken)
             .ConfigureAwait(false))
         {
+            clusterId = ClusterChangedException.Check(clusterId, page.ClusterId);
             (request.After, request.Limit) = (page.Cursor, request.Limit - page.Streams.Count);
             yield return new StreamListPage([.. page.Streams.Select(ToInfo)], page.Cursor);
         }
@@ -205,10 +236,12 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
         ReadRequest query, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         ReadRequest request = query.Clone();
+        ulong clusterId = 0;
         await foreach (ReadResponse page in caller
             .ReadAsync(JournalMethods.Read, request, ReadResponse.Parser, request.Follow, cancellationToken)
             .ConfigureAwait(false))
         {
+            clusterId = ClusterChangedException.Check(clusterId, page.ClusterId);
             (request.After, request.Through, request.Limit) =
                 (page.After, page.Through, request.Limit - page.Events.Count);
             request.ClearLast();

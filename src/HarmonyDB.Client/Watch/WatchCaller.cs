@@ -9,8 +9,6 @@ namespace HarmonyDB.Server.Client;
 /// <summary>A watch that outlives connections and nodes: it goes on elsewhere after the last revision that came whole, so that nothing is lost or doubled.</summary>
 internal sealed class WatchCaller
 {
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
-
     private readonly GrpcTransport _caller;
     private readonly IReadOnlyList<Uri> _endpoints;
     private readonly TimeSpan _timeout;
@@ -55,7 +53,7 @@ internal sealed class WatchCaller
                         is GrpcStatusCode.Unavailable or GrpcStatusCode.Internal or GrpcStatusCode.Unknown
                             or GrpcStatusCode.DeadlineExceeded
                         ? isCreated || beginning.GoesOnAfter(exception)
-                        : isCreated && exception.IsOverloaded)
+                        : isCreated && exception.IsTransient)
                     {
                         break;
                     }
@@ -101,11 +99,9 @@ internal sealed class WatchCaller
             }
 
             failures++;
-            await _caller.PauseAsync(Pause(failures / _endpoints.Count), cancellationToken);
+            await _caller.PauseAsync(Backoff.After(1 + (failures / _endpoints.Count)), cancellationToken);
         }
     }
-
-    private static TimeSpan Pause(int rounds) => TimeSpan.FromMilliseconds(Math.Min(10 << Math.Min(rounds, 10), LongestPause.TotalMilliseconds));
 
     /// <summary>The revisions of another cluster are others. One restored from a snapshot may be behind the watch: what it writes until it is there would be missing without a word.</summary>
     /// <param name="cluster">The cluster that the watch began with; 0 before any has answered.</param>

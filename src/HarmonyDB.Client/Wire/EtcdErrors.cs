@@ -113,6 +113,10 @@ internal static class EtcdErrors
         _ => TransferTimedOut,
     };
 
+    /// <summary>A node without data served a read, and the database behind it was replaced.</summary>
+    public static GrpcStatus ClusterChanged { get; } = new(
+        GrpcStatusCode.FailedPrecondition, "harmonydb: the database was restored or recovered during the read");
+
     /// <returns>Null for an exception that is not one of the database's own.</returns>
     public static GrpcStatus? ToStatus(Exception exception) => exception switch
     {
@@ -144,6 +148,7 @@ internal static class EtcdErrors
         MembershipException refused => ToStatus(refused.Reason),
         AuthException refused => ToStatus(refused.Reason),
         NodeStoppedException => Stopped,
+        ClusterChangedException => ClusterChanged,
         ClusterVersionException old => new(GrpcStatusCode.FailedPrecondition, ClusterVersionPrefix + old.Message),
 
         // A type added later: what it says of the outcome is what must not get lost.

@@ -27,7 +27,10 @@ internal static class RemoteFailures
             GrpcStatusCode.FailedPrecondition
                 when failure.Detail.StartsWith(EtcdErrors.ClusterVersionPrefix, StringComparison.Ordinal) =>
                 new ClusterVersionException(failure.Detail[EtcdErrors.ClusterVersionPrefix.Length..]),
-            GrpcStatusCode.ResourceExhausted => new TooManyRequestsException(failure.Message, failure),
+            GrpcStatusCode.ResourceExhausted => new TooManyRequestsException(failure.Message, failure)
+            {
+                IsTooLarge = failure.Detail.Contains("message larger than max", StringComparison.Ordinal),
+            },
             GrpcStatusCode.InvalidArgument
                 when failure.Detail.StartsWith(EtcdErrors.KeyTooLargePrefix, StringComparison.Ordinal) =>
                 new InvalidRequestException(InvalidRequestReason.KeyTooLarge, failure.Message, failure),
@@ -52,7 +55,9 @@ internal static class RemoteFailures
         var texts = new Dictionary<string, Func<string, Exception, HarmonyException>>(StringComparer.Ordinal)
         {
             [EtcdErrors.NoLeader.Message] = (message, cause) => new RequestTimeoutException(message, cause),
-            [EtcdErrors.Stopped.Message] = (message, cause) => new NodeStoppedException(message, cause),
+            [EtcdErrors.Stopped.Message] =
+                (message, cause) => new NodeStoppedException(message, cause) { IsRemote = true },
+            [EtcdErrors.ClusterChanged.Message] = (message, cause) => new ClusterChangedException(message, cause),
             [EtcdErrors.TooManyRequests.Message] = (message, cause) => new TooManyRequestsException(message, cause),
             [EtcdErrors.NoSpace.Message] = (message, cause) => new DiskSpaceException(message, cause),
             [EtcdErrors.Corrupt.Message] = (message, cause) => new CorruptClusterException(message, cause),

@@ -33,6 +33,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private LeaderKnown? _leader;
     private IActorRef _raft = ActorRefs.Nobody;
     private TimeSpan _handOverFrom;
+    private ulong _cluster;
     private bool _gathering;
     private bool _ticking;
 
@@ -149,6 +150,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private void HandOver()
     {
         _gathering = false;
+        NoteCluster();
         if (_leader is { } leader)
         {
             // Another node's answers can get lost: nothing waits for company until they are there.
@@ -161,7 +163,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
                 }
                 else
                 {
-                    _peerLocator(leader.Address!).Tell(new ForwardedBatch(_clusterId(), batchId, payload) { After = after }, Self);
+                    _peerLocator(leader.Address!).Tell(new ForwardedBatch(_cluster, batchId, payload) { After = after }, Self);
                 }
             }
 
@@ -170,6 +172,18 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
                 _raft.Tell(new AskReadIndex(requestId));
             }
         }
+    }
+
+    // Only a node without data outlives its cluster. Each batch names the cluster that its session belongs to.
+    private void NoteCluster()
+    {
+        ulong cluster = _clusterId();
+        if (_cluster != 0 && cluster != _cluster)
+        {
+            _writes.ClusterChanged();
+        }
+
+        _cluster = cluster;
     }
 
     private void ChangeLeader(LeaderKnown leader)

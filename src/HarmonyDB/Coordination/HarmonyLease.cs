@@ -36,7 +36,7 @@ public sealed class HarmonyLease : Lease
         }
         """;
 
-    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
     private readonly SessionSource _sessions;
     private readonly ILoggingAdapter _log;
@@ -156,7 +156,7 @@ public sealed class HarmonyLease : Lease
             }
             catch (Exception e) when (e is HarmonyException or OperationCanceledException)
             {
-                await Task.Delay(10 * RetryPause, session.Ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(RetryPause, session.Ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
@@ -195,7 +195,7 @@ public sealed class HarmonyLease : Lease
         LeaseSession? inDoubt = null;
         try
         {
-            while (true)
+            for (int failures = 1; ; failures++)
             {
                 LeaseSession? session = null;
                 try
@@ -218,8 +218,8 @@ public sealed class HarmonyLease : Lease
                 {
                     session.End("the database's lease was revoked");
                 }
-                catch (Exception e) when (e is OperationCanceledException or HarmonyException { MayHaveHappened: true }
-                    or RequestTimeoutException or TooManyRequestsException)
+                catch (Exception e) when (e is OperationCanceledException
+                    or HarmonyException { MayHaveHappened: true } or HarmonyException { IsTransient: true })
                 {
                     inDoubt = session ?? inDoubt;
                     if (session is null && e is OperationCanceledException)
@@ -228,7 +228,7 @@ public sealed class HarmonyLease : Lease
                     }
                 }
 
-                await Task.Delay(RetryPause, deadline).ConfigureAwait(false);
+                await Task.Delay(Backoff.After(failures), deadline).ConfigureAwait(false);
             }
         }
         finally

@@ -71,6 +71,8 @@ internal sealed class ApplyBatch : IDisposable
     /// <summary>Whether an entry of the batch lets history go. Until <see cref="Commit"/> readers of the store can still see all that it takes away.</summary>
     public bool Compacts { get; private set; }
 
+    private EventStreamWriter Streams => _writer.Streams ??= new EventStreamWriter(_transaction);
+
     /// <summary>
     /// Applies an entry, unless it lets go of history that no reader of the store could have seen: a compaction has to be in the first entry of its batch.
     /// </summary>
@@ -157,6 +159,16 @@ internal sealed class ApplyBatch : IDisposable
         {
             _writer.Compact(_writer.Revision);
         }
+    }
+
+    /// <summary>
+    /// Moves positions and session ids beyond those of the old cluster when a new one is made, in the batch of its
+    /// first configuration. No log entry does this.
+    /// </summary>
+    public void BeginCluster(ulong clusterId)
+    {
+        ThrowIfNotOpen();
+        Streams.BeginCluster(clusterId);
     }
 
     /// <summary>
@@ -385,13 +397,13 @@ internal sealed class ApplyBatch : IDisposable
                 ApplyCompact(command.Compact, result);
                 break;
             case Command.OperationOneofCase.SessionRegister:
-                result.SessionId = _writer.Sessions.Register(index);
+                result.SessionId = _writer.Sessions.Register(index, _writer.SessionIdOffset);
                 break;
             case Command.OperationOneofCase.SessionExpire:
                 _writer.Sessions.Expire(command.SessionExpire.UnusedSince, index);
                 break;
             case Command.OperationOneofCase.Stream:
-                result.Stream = (_writer.Streams ??= new EventStreamWriter(_transaction)).Apply(command.Stream);
+                result.Stream = Streams.Apply(command.Stream, _writer.ClusterVersion);
                 break;
             case Command.OperationOneofCase.Auth:
                 result.LoginIndex = command.Auth.Login is null ? 0 : index;

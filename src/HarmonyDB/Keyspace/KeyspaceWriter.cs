@@ -62,6 +62,10 @@ internal sealed class KeyspaceWriter
     /// <summary>The sessions and the answers that they may ask for again.</summary>
     public SessionWriter Sessions => _sessions;
 
+    /// <summary>Added to new session ids, because a restored cluster uses the old one's log indexes again.</summary>
+    public ulong SessionIdOffset =>
+        ClusterVersion >= Messages.ClusterVersion.V3 ? (ulong)new RestoreMarks(new TreeView(_system)).Floor : 0;
+
     /// <summary>What was done to leases so far, in order.</summary>
     public List<LeaseChange> LeaseChanges => _leases.Changes;
 

@@ -33,7 +33,8 @@ internal static class ClusterVersion
 
     // What later versions added to operations of earlier ones.
     private static int RequiredByFields(Command command) =>
-        command.Caller is not null
+        command.Stream is { Expected: not null } or { Import.ReservedThrough: not 0 } ? V3
+        : command.Caller is not null
         || PutsLongKey(command.Put, command.Txn)
         || (command.Txn is { } txn && TxnWrites.AnyTwice(txn, V1) && !TxnWrites.AnyTwice(txn, V2))
             ? V2

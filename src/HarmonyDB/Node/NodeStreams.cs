@@ -9,10 +9,9 @@ namespace HarmonyDB.Node;
 /// <summary>Runs the queries of event streams on a member's own store, a page at a time.</summary>
 internal static class NodeStreams
 {
-    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
-
     /// <summary>
-    /// Runs a query. Its first page is linearizable. A live query that has begun outlasts a rebuild of the store.
+    /// Runs a query. Its first page is linearizable. Once it has begun it outlasts overload and a rebuild of the
+    /// store: a live query for ever, and any other for its timeout.
     /// </summary>
     public static async IAsyncEnumerable<StreamPage> ReadAsync(
         LocalNode node, StreamQuery query, TimeSpan timeout,
@@ -26,6 +25,7 @@ internal static class NodeStreams
         ulong topic = StreamLayout.Topic(query.Of, query.Journal.Span, query.Name.Span);
         NodeIncarnation? incarnation = null;
         StreamSignals.Subscription? subscription = null;
+        var patience = new Patience(query.Follows ? null : timeout);
         try
         {
             for (StreamPage? page = null; page is not { IsLast: true };)
@@ -47,15 +47,16 @@ internal static class NodeStreams
                     }
 
                     page = node.Read(incarnation, snapshot => StreamPageReader.Read(snapshot, query));
+                    page.ClusterId = node.View.Identity.ClusterId;
                 }
-                catch (HarmonyException e)
-                    when (query.Follows && page is not null && e is RequestTimeoutException or TooManyRequestsException)
+                catch (HarmonyException e) when (page is not null && e.IsTransient && patience.HasTime)
                 {
                     incarnation = null;
-                    await Task.Delay(RetryPause, cancellationToken).ConfigureAwait(false);
+                    await Task.Delay(patience.NextPause(), cancellationToken).ConfigureAwait(false);
                     continue;
                 }
 
+                patience.Reset();
                 yield return page;
                 query = query.Continue(page);
             }

@@ -154,6 +154,31 @@ internal sealed class PendingWrites
         }
     }
 
+    /// <summary>
+    /// Another cluster has taken the old one's place, and may or may not have the writes that the old one was handed.
+    /// They fail. The others continue in a new session.
+    /// </summary>
+    public void ClusterChanged()
+    {
+        foreach (ulong batchId in _inflight.Keys.ToArray())
+        {
+            Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
+        }
+
+        foreach (PendingCommand command in _waiting.Concat(_waitingForSession).ToArray())
+        {
+            if (command.HandedOver > 0 || command.IsRegistration)
+            {
+                Fail(command, WriteOutcomes.Unknown());
+            }
+
+            command.Command.Session = null;
+        }
+
+        _session.Become(0);
+        Release();
+    }
+
     /// <summary>Gives up what is past its deadline, and hands over again what had no answer for long, where that is safe.</summary>
     public void Expire(TimeSpan now)
     {

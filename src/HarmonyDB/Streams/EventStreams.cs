@@ -22,6 +22,15 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
             First = request.FirstSequenceNumber ?? (request.Events is [var first, ..] ? first.SequenceNumber : 0),
             Last = request.LastSequenceNumber ?? (request.Events is [.., var last] ? last.SequenceNumber : 0),
         };
+        if (request.ExpectedVersion is { } expected)
+        {
+            command.Expected = new ExpectedVersion { Highest = expected.HighestSequenceNumber };
+            if (expected.Position is { } position)
+            {
+                command.Expected.Position = position;
+            }
+        }
+
         ReadOnlyMemory<byte> run = StreamEncoding.Encode(request.Events, command.Append);
         StreamResult result = await transport.WriteAsync(command, run, cancellationToken).ConfigureAwait(false);
         return new AppendResult(result.Outcome == Outcome.Done, result.Highest, result.Position);
@@ -36,6 +45,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
             After = request.ExpectedPosition,
             Through = request.LastPosition
                 ?? (request.Events is [.., var last] ? last.Position : request.ExpectedPosition),
+            ReservedThrough = request.ReservedThrough,
         };
         ReadOnlyMemory<byte> page = StreamEncoding.Encode(request.Events, range);
         var command = new StreamCommand { Journal = _journal, Import = range };
@@ -64,6 +74,22 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
     {
         StreamPage page = await ReadOneAsync(Query(Kind.Stream, stream), cancellationToken).ConfigureAwait(false);
         return new StreamInfo(stream, page.Streams[0].Highest, page.Streams[0].DeletedThrough);
+    }
+
+    /// <inheritdoc/>
+    public async Task<StreamVersion> GetVersionAsync(string stream, CancellationToken cancellationToken = default)
+    {
+        StreamPage page = await ReadOneAsync(Query(Kind.Stream, stream), cancellationToken).ConfigureAwait(false);
+        return new StreamVersion(page.Streams[0].Highest, page.Streams[0].Position);
+    }
+
+    /// <inheritdoc/>
+    public async Task<PositionLoss?> FindLossAsync(long position, CancellationToken cancellationToken = default)
+    {
+        StreamQuery query = Query(Kind.Statistics);
+        query.After = position;
+        StreamPage page = await ReadOneAsync(query, cancellationToken).ConfigureAwait(false);
+        return page.Loss is { } loss ? new PositionLoss(loss.KeptThrough, loss.ResumedAfter) : null;
     }
 
     /// <inheritdoc/>

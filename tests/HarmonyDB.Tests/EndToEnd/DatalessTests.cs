@@ -57,7 +57,7 @@ public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<D
         Assert.Equal(1, (await _db.RevokeLeaseAsync(lease)).Deleted);
         Assert.Equal(["n1", "n2", "n3"], (await _db.StatusAsync()).Members.Select(m => m.Name));
         Assert.Empty((await _db.AlarmsAsync()).Alarms);
-        Assert.Equal(2, await _db.FinalizeUpgradeAsync());
+        Assert.Equal(HarmonyDB.Messages.ClusterVersion.Newest, await _db.FinalizeUpgradeAsync());
         Assert.NotEqual(0ul, (await _db.HashAsync()).Hash);
         Assert.Equal(0, (await _db.SnapshotAsync().LastAsync()).RemainingBytes);
     }

@@ -96,8 +96,7 @@ internal sealed class WaiterQueue(IHarmonyDb client, string name, TimeProvider t
             await client.WatchAsync(request with { StartRevision = revision + 1 }, cancellationToken)
                 .AnyAsync(response => response.Events.Count > 0, cancellationToken);
         }
-        catch (HarmonyException exception)
-            when (exception is CompactedRevisionException || RequestFailure.Of(exception)!.IsTransient)
+        catch (HarmonyException exception) when (exception is CompactedRevisionException or { IsTransient: true })
         {
             await Task.Delay(RetryInterval, time, cancellationToken);
         }
@@ -105,15 +104,15 @@ internal sealed class WaiterQueue(IHarmonyDb client, string name, TimeProvider t
 
     private async Task<T> RetryAsync<T>(Func<Task<T>> request, CancellationToken cancellationToken)
     {
-        while (true)
+        for (int failures = 1; ; failures++)
         {
             try
             {
                 return await request();
             }
-            catch (HarmonyException exception) when (RequestFailure.Of(exception)!.IsTransient)
+            catch (HarmonyException exception) when (exception.IsTransient)
             {
-                await Task.Delay(RetryInterval, time, cancellationToken);
+                await Task.Delay(Backoff.After(failures), time, cancellationToken);
             }
         }
     }

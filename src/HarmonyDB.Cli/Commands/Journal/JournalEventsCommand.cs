@@ -82,6 +82,14 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
                 ExitCode.NotFound, $"{ByteText.Excerpt(id)} has no events", "harmony journal ids");
         }
 
+        if (query is { Stream: null, After: > 0 }
+            && await streams.FindLossAsync(query.After, cancellationToken) is { } loss)
+        {
+            Host.Terminal.WriteRemark(
+                $"warning: a restore lost position {query.After}; continuing after {loss.KeptThrough}");
+            query = query with { After = loss.KeptThrough };
+        }
+
         bool isJson = IsJson(arguments);
         await foreach (IReadOnlyList<StoredEvent> page in streams.ReadAsync(query, cancellationToken))
         {

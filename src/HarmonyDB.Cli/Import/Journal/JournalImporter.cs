@@ -168,10 +168,9 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
             {
                 return await call();
             }
-            catch (HarmonyException e) when (RequestFailure.Of(e) is { IsTransient: true }
-                && attempt < RetryPolicy.Default.MaxAttempts)
+            catch (HarmonyException e) when (e.IsTransient && attempt < RetryPolicy.Default.MaxAttempts)
             {
-                await Task.Delay(RetryPolicy.Default.PauseAfter(attempt), time, cancellationToken);
+                await Task.Delay(Backoff.After(attempt), time, cancellationToken);
             }
         }
     }

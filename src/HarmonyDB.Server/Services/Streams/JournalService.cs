@@ -36,6 +36,14 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     private static GrpcStatusException Invalid(string problem) =>
         new(GrpcStatusCode.InvalidArgument, $"harmonydb: {problem}");
 
+    private static StreamVersion? ExpectedVersionOf(AppendAction append) => append switch
+    {
+        { HasExpectedSequenceNumber: true } =>
+            new(append.ExpectedSequenceNumber, append.HasExpectedPosition ? append.ExpectedPosition : null),
+        { HasExpectedPosition: true } => throw Invalid("expected_position needs expected_sequence_number"),
+        _ => null,
+    };
+
     private static long Number(EventQuery query, StoredEvent e) => query.Stream is null ? e.Position : e.SequenceNumber;
 
     // Replaces what depends on the time of the query by bounds, so that any node can continue it.
@@ -71,6 +79,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
                     {
                         FirstSequenceNumber = append.HasFirstSequenceNumber ? append.FirstSequenceNumber : null,
                         LastSequenceNumber = append.HasLastSequenceNumber ? append.LastSequenceNumber : null,
+                        ExpectedVersion = ExpectedVersionOf(append),
                     },
                     cancellationToken);
                 return new WriteResponse
@@ -84,6 +93,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
                     new EventImport(import.ExpectedPosition, [.. import.Events.Select(ToStoredEvent)])
                     {
                         LastPosition = import.HasLastPosition ? import.LastPosition : null,
+                        ReservedThrough = import.ReservedThrough,
                     },
                     cancellationToken);
                 return new WriteResponse { Succeeded = imported.Succeeded, Position = imported.Position };
@@ -140,13 +150,29 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         throw Invalid($"the upload does not have the {content.Length} bytes that it announced");
     }
 
-    private async Task<StreamState> GetAsync(GetRequest request, CancellationToken cancellationToken) =>
-        ToMessage(await database.Streams(request.Journal).GetAsync(request.Stream, cancellationToken));
+    private async Task<StreamState> GetAsync(GetRequest request, CancellationToken cancellationToken)
+    {
+        IEventStreams streams = database.Streams(request.Journal);
+        if (!request.Version)
+        {
+            return ToMessage(await streams.GetAsync(request.Stream, cancellationToken));
+        }
+
+        StreamVersion version = await streams.GetVersionAsync(request.Stream, cancellationToken);
+        var state = new StreamState { Name = request.Stream, HighestSequenceNumber = version.HighestSequenceNumber };
+        return version.Position is { } position ? new StreamState(state) { Position = position } : state;
+    }
+
+    private async Task<ulong> ClusterIdAsync(CancellationToken cancellationToken) =>
+        (await database.StatusAsync(cancellationToken)).Header.ClusterId;
 
     private async Task<StatisticsResponse> StatisticsAsync(
         StatisticsRequest request, CancellationToken cancellationToken)
     {
-        JournalStatistics s = await database.Streams(request.Journal).StatisticsAsync(cancellationToken);
+        IEventStreams streams = database.Streams(request.Journal);
+        JournalStatistics s = await streams.StatisticsAsync(cancellationToken);
+        PositionLoss? loss =
+            request.SavedPosition > 0 ? await streams.FindLossAsync(request.SavedPosition, cancellationToken) : null;
         return new StatisticsResponse
         {
             Position = s.Position,
@@ -156,6 +182,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             Snapshots = s.Snapshots,
             SnapshotBytes = s.SnapshotBytes,
             Pending = s.Pending,
+            Loss = loss is null ? null : new Loss { KeptThrough = loss.KeptThrough, ResumedAfter = loss.ResumedAfter },
         };
     }
 
@@ -174,7 +201,8 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
         };
         query = await PinAsync(streams, query, call.Cancellation);
         IAsyncEnumerable<IReadOnlyList<StoredEvent>> pages = streams.ReadAsync(query, call.Cancellation);
-        await call.WriteAsync(new ReadResponse { After = query.After, Through = query.Through });
+        ulong clusterId = await ClusterIdAsync(call.Cancellation);
+        await call.WriteAsync(new ReadResponse { After = query.After, Through = query.Through, ClusterId = clusterId });
         await foreach (IReadOnlyList<StoredEvent> page in pages)
         {
             // A reader may pause for as long as it likes, unless its page has a large event.
@@ -195,12 +223,19 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     {
         long limit = request.HasLimit ? request.Limit : long.MaxValue;
         var query = new StreamListQuery { After = request.After, Limit = limit, Follow = request.Follow };
+        ulong? clusterId = null;
         await foreach (StreamListPage page in database.Streams(request.Journal)
             .ListPagesAsync(query, call.Cancellation))
         {
             IEnumerable<StreamInfo> found =
                 page.Streams.Where(s => s.Name.Contains(request.Contains, StringComparison.OrdinalIgnoreCase));
-            await call.WriteAsync(new ListResponse { Streams = { found.Select(ToMessage) }, Cursor = page.Cursor });
+            clusterId ??= await ClusterIdAsync(call.Cancellation);
+            await call.WriteAsync(new ListResponse
+            {
+                Streams = { found.Select(ToMessage) },
+                Cursor = page.Cursor,
+                ClusterId = clusterId.Value,
+            });
         }
     }
 

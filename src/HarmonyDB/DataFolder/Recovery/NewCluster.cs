@@ -63,6 +63,7 @@ internal sealed class NewCluster
         {
             batch.ApplyConfiguration(keyspace.AppliedIndex + 1, _configuration.WithVersion(clusterVersion).ToPayload());
             batch.RaiseRevision(_options.BumpRevision, _options.MarkCompacted);
+            batch.BeginCluster(_configuration.ClusterId);
             batch.Commit();
         }
 

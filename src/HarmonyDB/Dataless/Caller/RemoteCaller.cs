@@ -15,7 +15,8 @@ namespace HarmonyDB.Dataless;
 /// <param name="stopped">Cancelled when that actor has stopped.</param>
 internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, CancellationToken stopped)
 {
-    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(20);
+    // An attempt with less time would only replace the cause of the failure by a timeout.
+    private static readonly TimeSpan MinAttemptTime = TimeSpan.FromMilliseconds(20);
     private static long _lastCallId;
 
     /// <summary>Makes a call that has one response.</summary>
@@ -40,8 +41,10 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopped);
         (long? failingSince, bool hasBegun) = (Stopwatch.GetTimestamp(), false);
+        int failures = 0;
         while (true)
         {
+            TimeSpan pause;
             IAsyncEnumerator<TResponse> attempt =
                 AttemptAsync(method, request(), Left(), subscription, end.Token).GetAsyncEnumerator(end.Token);
             await using var _ = attempt.ConfigureAwait(false);
@@ -61,18 +64,22 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
                         : new OutcomeUnknownException(
                             "The node has stopped: the request may or may not have happened.");
                 }
-                catch (RequestTimeoutException) when (Left() > RetryPause)
+                catch (HarmonyException e) when (Repeats(e) && Left() > 2 * MinAttemptTime)
                 {
                     failingSince ??= Stopwatch.GetTimestamp();
+                    pause = TimeSpan.FromTicks(Math.Clamp(Left().Ticks / 2, 0, Backoff.After(++failures).Ticks));
                     break;
                 }
 
-                (failingSince, hasBegun) = (null, true);
+                (failingSince, failures, hasBegun) = (null, 0, true);
                 yield return attempt.Current;
             }
 
-            await Task.Delay(RetryPause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
         }
+
+        // As on a member, the caller handles overload until the call has begun. Another member may have a leader.
+        bool Repeats(HarmonyException failure) => hasBegun ? failure.IsTransient : failure is RequestTimeoutException;
 
         TimeSpan Left() => failingSince is { } since && !(hasBegun && subscription is not null)
             ? timeout - Stopwatch.GetElapsedTime(since)

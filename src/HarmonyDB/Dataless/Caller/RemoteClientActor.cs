@@ -22,6 +22,7 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
     private MemberState _cluster = new();
     private Exception? _failure;
     private bool _isFlushQueued;
+    private LeaderKnown? _leader;
 
     /// <summary>Creates the actor and its child.</summary>
     public RemoteClientActor(RemoteClientSettings settings)
@@ -110,21 +111,34 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         }
     }
 
-    // A member that was partitioned may report a leader that has been deposed.
+    // A partitioned member may report a deposed leader. The node stays with its cluster while that has a leader.
     private void Follow(MemberState state)
     {
-        if (state.ClusterId == _cluster.ClusterId && state.Term < _cluster.Term)
+        bool isSameCluster = state.ClusterId == _cluster.ClusterId;
+        if (isSameCluster ? state.Term < _cluster.Term : _channels.Values.Any(KnowsLeader))
         {
             return;
         }
 
-        bool isNewLeader = (state.ClusterId, state.Term, state.LeaderAddress)
-            != (_cluster.ClusterId, _cluster.Term, _cluster.LeaderAddress);
         _cluster = state;
         _settings.Publish(state);
-        if (isNewLeader && state.LeaderAddress.Length > 0)
+        _leader = isSameCluster ? _leader : null;
+        if (state.LeaderAddress.Length > 0)
         {
-            _client.Tell(new LeaderKnown(IsSelf: false, state.LeaderAddress, new Term(state.Term)));
+            TellLeader(state.LeaderAddress);
+        }
+    }
+
+    private bool KnowsLeader(MemberChannel channel) =>
+        channel.State is { Leader: not 0 } state && state.ClusterId == _cluster.ClusterId;
+
+    private void TellLeader(string? address)
+    {
+        var leader = new LeaderKnown(IsSelf: false, address, new Term(_cluster.Term));
+        if (leader != _leader)
+        {
+            _leader = leader;
+            _client.Tell(leader);
         }
     }
 
@@ -161,11 +175,17 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
     // Calls stay with one member until it fails, or lacks a leader that another member has.
     private void Rebalance()
     {
-        if (_preferred is not { IsHealthy: true })
+        // Writes wait, so that they can go to whichever cluster returns, instead of ending with an unknown outcome.
+        if (_leader is not null && !_channels.Values.Any(KnowsLeader))
+        {
+            TellLeader(null);
+        }
+
+        if (_preferred is not { IsHealthy: true } || !KnowsLeader(_preferred))
         {
             MemberChannel[] serving = [.. _channels.Values.Where(channel => channel.State is { IsServing: true })];
             Random.Shared.Shuffle(serving);
-            MemberChannel? healthy = serving.FirstOrDefault(c => c.IsHealthy && c.State!.Term >= _cluster.Term);
+            MemberChannel? healthy = serving.FirstOrDefault(c => KnowsLeader(c) && c.State!.Term >= _cluster.Term);
             if (healthy is not null && _preferred is not null)
             {
                 _preferred.AbandonIdempotentCalls();

@@ -35,10 +35,12 @@ internal static class RemoteReads
         this RemoteCaller caller, ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         request.ThrowIfOutOfRange();
+        ulong clusterId = 0;
         IAsyncEnumerable<ScanPage> pages =
             caller.StreamAsync(RemoteMethods.Scan, () => RemoteMethod.Encode(request), null, cancellationToken);
         await foreach (ScanPage page in pages.ConfigureAwait(false))
         {
+            clusterId = ClusterChangedException.Check(clusterId, page.Header.ClusterId);
             yield return page;
             if (!page.More)
             {
@@ -59,11 +61,13 @@ internal static class RemoteReads
     public static async IAsyncEnumerable<StreamPage> ReadAsync(
         this RemoteCaller caller, StreamQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        ulong clusterId = 0;
         IAsyncEnumerable<StreamPage> pages = caller.StreamAsync(
             RemoteMethods.ReadStreams, () => RemoteMethod.Encode(query), query.Follows ? new() : null,
             cancellationToken);
         await foreach (StreamPage page in pages.ConfigureAwait(false))
         {
+            clusterId = ClusterChangedException.Check(clusterId, page.ClusterId);
             yield return page;
             if (page.IsLast)
             {

@@ -39,8 +39,9 @@ internal sealed class SessionWriter
 
     /// <summary>Registers a session. If there are too many, the one that was used least lately ends.</summary>
     /// <param name="index">The entry that registers it.</param>
+    /// <param name="offset">Added to its id. It never falls.</param>
     /// <returns>Its id: never 0, and never another session's.</returns>
-    public ulong Register(ulong index)
+    public ulong Register(ulong index, ulong offset)
     {
         EndEntry(index);
         if (Sessions.Count >= KeyspaceLayout.SessionsMax)
@@ -49,7 +50,7 @@ internal sealed class SessionWriter
         }
 
         // Entries are many, but commands of one entry are no more than 2^16.
-        var id = checked((index << 16) + _registered++);
+        var id = checked((index << 16) + offset + _registered++);
         var session = new Session(id, new SessionRecord(index, 0, 0, 0));
         _known[id] = session;
         Write(session, isNew: true);

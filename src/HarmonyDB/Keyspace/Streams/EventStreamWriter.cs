@@ -19,6 +19,9 @@ internal sealed class EventStreamWriter
     private readonly StreamTrees _trees;
     private readonly StreamSweeper _sweeper;
     private readonly UploadWriter _uploads;
+    private readonly TreeWriter _system;
+    private long _floor;
+    private bool _isVersion3;
     private long _sweepUnits;
 
     /// <summary>Creates it for a transaction, which stays its owner's.</summary>
@@ -27,6 +30,8 @@ internal sealed class EventStreamWriter
         _trees = new StreamTrees(transaction);
         _sweeper = new StreamSweeper(_trees);
         _uploads = new UploadWriter(_trees, _sweeper);
+        _system = transaction.OpenTree(KeyspaceLayout.SystemTree);
+        _floor = new RestoreMarks(new TreeView(_system)).Floor;
     }
 
     /// <summary>What the entries that have ended add to the state hash, modulo 2^64.</summary>
@@ -36,8 +41,9 @@ internal sealed class EventStreamWriter
     public HashSet<ulong> Topics { get; } = [];
 
     /// <summary>Applies a command that has no <see cref="StreamLayout.Problem(StreamCommand)"/>.</summary>
-    public StreamResult Apply(StreamCommand command)
+    public StreamResult Apply(StreamCommand command, int clusterVersion)
     {
+        _isVersion3 = clusterVersion >= ClusterVersion.V3;
         _sweepUnits = Math.Max(_sweepUnits, SweptPerEntry);
         if (command.ActionCase == Action.Sweep)
         {
@@ -51,6 +57,7 @@ internal sealed class EventStreamWriter
             return new StreamResult { Outcome = creates ? Outcome.TooManyJournals : Outcome.Done };
         }
 
+        counters.Number = _isVersion3 ? Math.Max(counters.Number, _floor) : counters.Number;
         var journal = new StreamKey(command.Journal.Span);
         StreamRecord stream = command.Stream.IsEmpty ? default : Find(journal, command.Stream.Span);
         Outcome outcome = command.ActionCase switch
@@ -66,6 +73,22 @@ internal sealed class EventStreamWriter
         return new StreamResult { Outcome = outcome, Highest = stream.Highest, Position = counters.Position };
     }
 
+    /// <summary>Moves the numbers of all journals, present and future, beyond those of the cluster before.</summary>
+    public void BeginCluster(ulong clusterId)
+    {
+        long jump = RestoreMarks.JumpOf(clusterId);
+        foreach (byte[] name in _trees.JournalNames())
+        {
+            JournalRecord counters = _trees.Journal(name, creates: false)!;
+            Skip(new StreamKey(name), counters, checked(Math.Max(counters.End, _floor) + jump));
+            counters.Number = checked(Math.Max(counters.Number, _floor) + jump);
+        }
+
+        _trees.WriteJournals();
+        _floor = checked(_floor + jump);
+        RestoreMarks.WriteFloor(_system, _floor);
+    }
+
     /// <summary>Ends a log entry. One that had stream commands frees some space.</summary>
     public void EndEntry()
     {
@@ -77,7 +100,8 @@ internal sealed class EventStreamWriter
     private Outcome Append(in StreamKey journal, JournalRecord counters, ref StreamRecord stream, StreamCommand command)
     {
         // The fence: all numbers of all writers pass here in order, so one that has missed a write repeats a number.
-        bool isConflict = command.Append.First <= stream.Highest;
+        bool isConflict = command.Append.First <= stream.Highest
+            || (command.Expected is { } expected && !stream.IsAt(expected));
         if (TakeEvents(journal, command, isConflict, out ReadOnlySpan<byte> run) is not Outcome.Done and var failure)
         {
             return failure;
@@ -88,15 +112,33 @@ internal sealed class EventStreamWriter
             return Outcome.Malformed;
         }
 
-        stream = Write(journal, counters, stream with { Highest = command.Append.Last }, command.Stream.Span);
-        while (!run.IsEmpty)
+        stream = stream.Number != 0 ? stream : Create(journal, counters, stream, command.Stream.Span);
+        if (!run.IsEmpty)
         {
-            Store(journal, counters, stream.Number, ++counters.Position, new EventCodec(ref run));
+            if (_isVersion3 && counters.End < _floor)
+            {
+                Skip(journal, counters, _floor);
+            }
+
+            counters.Position = counters.End;
+            while (!run.IsEmpty)
+            {
+                Store(journal, counters, stream.Number, ++counters.Position, new EventCodec(ref run));
+            }
+
+            stream = stream with { Position = _isVersion3 ? counters.Position : 0 };
         }
 
+        stream = Write(journal, counters, stream with { Highest = command.Append.Last }, command.Stream.Span);
         Topics.Add(StreamLayout.Topic(Kind.EventsOfStream, command.Journal.Span, command.Stream.Span));
         Topics.Add(StreamLayout.Topic(Kind.AllEvents, command.Journal.Span, []));
         return Outcome.Done;
+    }
+
+    private void Skip(in StreamKey journal, JournalRecord counters, long through)
+    {
+        RestoreMarks.WriteGap(_system, journal, counters.End, through);
+        counters.Position = through;
     }
 
     private Outcome Import(in StreamKey journal, JournalRecord counters, StreamCommand command)
@@ -133,6 +175,7 @@ internal sealed class EventStreamWriter
         }
 
         counters.Position = command.Import.Through;
+        counters.Reserved = Math.Max(counters.Reserved, command.Import.ReservedThrough);
         Topics.Add(StreamLayout.Topic(Kind.AllEvents, command.Journal.Span, []));
         return Outcome.Done;
     }
@@ -144,7 +187,7 @@ internal sealed class EventStreamWriter
         streams = [];
         for (ByteString name = ByteString.Empty; !page.IsEmpty;)
         {
-            Varint.Read(ref page);
+            long position = (long)Varint.Read(ref page);
             name = EventCodec.ReadBytes(ref page) is { IsEmpty: false } next ? ByteString.CopyFrom(next) : name;
             StreamRecord stream = streams.TryGetValue(name, out StreamRecord known) ? known : Find(journal, name.Span);
             long sequence = new EventCodec(ref page).Sequence;
@@ -153,7 +196,7 @@ internal sealed class EventStreamWriter
                 return false;
             }
 
-            streams[name] = stream with { Highest = sequence };
+            streams[name] = stream with { Highest = sequence, Position = _isVersion3 ? position : 0 };
         }
 
         return true;
@@ -280,16 +323,20 @@ internal sealed class EventStreamWriter
     private StreamRecord Write(
         in StreamKey journal, JournalRecord counters, StreamRecord stream, ReadOnlySpan<byte> name)
     {
-        if (stream.Number == 0)
-        {
-            stream = stream with { Number = ++counters.Number };
-            counters.Streams++;
-            _trees.Put(
-                StreamTree.Names, journal.With(name, stackalloc byte[StreamKey.MaxNameKeyBytes]), [stream.Number]);
-            Topics.Add(StreamLayout.Topic(Kind.Streams, StreamKey.JournalOf(journal.Span), []));
-        }
-
-        _trees.Put(StreamTree.Streams, journal.With(stream.Number).Span, [stream.Highest, stream.DeletedThrough], name);
+        stream = stream.Number != 0 ? stream : Create(journal, counters, stream, name);
+        ReadOnlySpan<long> numbers = [stream.Highest, stream.DeletedThrough, StreamRecord.PositionMark, stream.Position];
+        StreamKey key = journal.With(stream.Number);
+        _trees.Put(StreamTree.Streams, key.Span, stream.Position == 0 ? numbers[..2] : numbers, name);
         return stream;
+    }
+
+    private StreamRecord Create(
+        in StreamKey journal, JournalRecord counters, StreamRecord stream, ReadOnlySpan<byte> name)
+    {
+        long number = ++counters.Number;
+        counters.Streams++;
+        _trees.Put(StreamTree.Names, journal.With(name, stackalloc byte[StreamKey.MaxNameKeyBytes]), [number]);
+        Topics.Add(StreamLayout.Topic(Kind.Streams, StreamKey.JournalOf(journal.Span), []));
+        return stream with { Number = number };
     }
 }

@@ -70,7 +70,7 @@ internal static class StreamLayout
             { Append: { } range } when range.First < 1 || range.Last < range.First =>
                 $"the sequence numbers {range.First} to {range.Last}",
             { Import: { } range } when range.After < 0 || range.Through < range.After
-                || range.Through > MaxImportedPosition =>
+                || range.Through > MaxImportedPosition || range.ReservedThrough is < 0 or > MaxImportedPosition =>
                 $"the positions {range.After} to {range.Through}",
             { SaveSnapshot.Sequence: < 0 } or { DeleteThrough: < 0 } => "a negative sequence number",
             { Upload: < 0 } or { UploadBytes: < 0 } or { Stage: < 0 or > MaxSnapshotBytes } => "an impossible upload",

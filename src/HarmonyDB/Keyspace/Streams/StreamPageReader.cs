@@ -72,6 +72,8 @@ internal sealed class StreamPageReader
                 break;
             default:
                 (_page.Journal, _page.Limit) = (Describe(counters), 0);
+                _page.Loss = new RestoreMarks(new TreeView(_snapshot, KeyspaceLayout.SystemTree))
+                    .FindLoss(_journal, counters, Math.Max(0, _query.After));
                 break;
         }
 
@@ -182,12 +184,13 @@ internal sealed class StreamPageReader
 
     private void AddStream(StreamRecord stream, ReadOnlySpan<byte> name)
     {
-        _bytes += name.Length + (2 * Varint.BytesMax);
+        _bytes += name.Length + (3 * Varint.BytesMax);
         _page.Streams.Add(new StreamState
         {
             Name = ByteString.CopyFrom(name),
             Highest = stream.Highest,
             DeletedThrough = stream.DeletedThrough,
+            Position = stream.Position,
         });
     }
 

@@ -19,8 +19,16 @@ internal sealed class JournalRecord
 
     public long SnapshotBytes { get; set; }
 
-    /// <summary>The stored form: these as varints.</summary>
-    public long[] Numbers => [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes];
+    /// <summary>Appends get positions above this one. Only an import sets it, from cluster version 3 on.</summary>
+    public long Reserved { get; set; }
+
+    /// <summary>The highest position that a reader can have saved.</summary>
+    public long End => Math.Max(Position, Reserved);
+
+    /// <summary>The stored form: these as varints. <see cref="Reserved"/> is left out while it is 0.</summary>
+    public long[] Numbers => Reserved == 0
+        ? [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes]
+        : [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes, Reserved];
 
     public static JournalRecord Read(ReadOnlySpan<byte> stored) => new()
     {
@@ -31,10 +39,14 @@ internal sealed class JournalRecord
         EventBytes = (long)Varint.Read(ref stored),
         Snapshots = (long)Varint.Read(ref stored),
         SnapshotBytes = (long)Varint.Read(ref stored),
+        Reserved = stored.IsEmpty ? 0 : (long)Varint.Read(ref stored),
     };
 }
 
-/// <summary>A stream. Its record has the two sequence numbers as varints, and then its name.</summary>
+/// <summary>
+/// A stream. Its record has the two sequence numbers as varints, then <see cref="PositionMark"/> and the position if it
+/// has one, and then its name.
+/// </summary>
 /// <param name="Number">
 /// Stands for it in keys; 0 for a stream that does not exist. Never used again after a purge.
 /// </param>
@@ -42,6 +54,12 @@ internal sealed class JournalRecord
 /// <param name="DeletedThrough">Events up to this number are hidden, whether or not their space is free yet.</param>
 internal readonly record struct StreamRecord(long Number, long Highest, long DeletedThrough)
 {
+    /// <summary>As a varint it begins with the byte 0xFF, which no name in UTF-8 does.</summary>
+    public const long PositionMark = 0xFF;
+
+    /// <summary>The position of its newest event; 0 if it has had none since cluster version 3.</summary>
+    public long Position { get; init; }
+
     /// <summary>Finds a stream by its name.</summary>
     public static StreamRecord Find(TreeView names, TreeView streams, in StreamKey journal, ReadOnlySpan<byte> name) =>
         names.TryGet(journal.With(name, stackalloc byte[StreamKey.MaxNameKeyBytes]), out ReadOnlySpan<byte> stored)
@@ -53,10 +71,24 @@ internal readonly record struct StreamRecord(long Number, long Highest, long Del
         TreeView streams, scoped in StreamKey journal, long number, out ReadOnlySpan<byte> name)
     {
         StreamKey key = journal.With(number);
-        return streams.TryGet(key.Span, out name)
-            ? new StreamRecord(number, (long)Varint.Read(ref name), (long)Varint.Read(ref name))
-            : default;
+        if (!streams.TryGet(key.Span, out name))
+        {
+            return default;
+        }
+
+        var stream = new StreamRecord(number, (long)Varint.Read(ref name), (long)Varint.Read(ref name));
+        if (name is not [(byte)PositionMark, ..])
+        {
+            return stream;
+        }
+
+        Varint.Read(ref name);
+        return stream with { Position = (long)Varint.Read(ref name) };
     }
+
+    /// <summary>Whether it has the history that a writer has seen. No position is given out twice.</summary>
+    public bool IsAt(Messages.ExpectedVersion expected) =>
+        Highest == expected.Highest && (Position == 0 || !expected.HasPosition || Position == expected.Position);
 }
 
 /// <summary>An upload that is open. Stored as varints.</summary>

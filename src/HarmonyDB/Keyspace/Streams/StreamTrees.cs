@@ -49,6 +49,19 @@ internal sealed class StreamTrees(WriteTransaction transaction)
         return record;
     }
 
+    /// <summary>The names of all journals.</summary>
+    public List<byte[]> JournalNames()
+    {
+        List<byte[]> names = [];
+        using Cursor cursor = this[StreamTree.Journals].OpenCursor();
+        for (bool found = cursor.SeekFirst(); found; found = cursor.Next())
+        {
+            names.Add(StreamKey.JournalOf(cursor.Key).ToArray());
+        }
+
+        return names;
+    }
+
     /// <summary>Stores the counters that were handed out.</summary>
     public void WriteJournals()
     {

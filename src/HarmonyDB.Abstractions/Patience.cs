@@ -1,0 +1,25 @@
+using System.Diagnostics;
+
+namespace HarmonyDB.Client;
+
+/// <summary>Counts the transient failures in a row of one long read, and limits how long they may last.</summary>
+/// <remarks>Not thread-safe.</remarks>
+/// <param name="limit">Counted from the first failure in a row; null for a read that waits out any outage.</param>
+internal sealed class Patience(TimeSpan? limit)
+{
+    private int _failures;
+    private long _firstFailure;
+
+    /// <summary>Whether the read may be tried again.</summary>
+    public bool HasTime => limit is null || _failures == 0 || Stopwatch.GetElapsedTime(_firstFailure) < limit;
+
+    /// <summary>Counts a failure, and returns the pause before the next attempt.</summary>
+    public TimeSpan NextPause()
+    {
+        _firstFailure = _failures == 0 ? Stopwatch.GetTimestamp() : _firstFailure;
+        return Backoff.After(++_failures);
+    }
+
+    /// <summary>Notes that the read has made progress.</summary>
+    public void Reset() => _failures = 0;
+}

@@ -1,0 +1,36 @@
+using System.Runtime.Serialization;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>
+/// A stored event or snapshot cannot be deserialized, or an event adapter has failed on it. The inner exception says
+/// why. Nothing was skipped or changed.
+/// </summary>
+public sealed class UnreadableEventException : SerializationException
+{
+    internal UnreadableEventException(string what, string persistenceId, long sequenceNr, long? offset, Exception cause)
+        : base(
+            $"{what} {sequenceNr} of \"{persistenceId}\"{(offset is null ? "" : $" at offset {offset}")} cannot be "
+            + $"read: {cause.Message}",
+            cause)
+    {
+        PersistenceId = persistenceId;
+        SequenceNr = sequenceNr;
+        Offset = offset;
+    }
+
+    /// <summary>The persistence id.</summary>
+    public string PersistenceId { get; }
+
+    /// <summary>The sequence number.</summary>
+    public long SequenceNr { get; }
+
+    /// <summary>
+    /// The event's offset: a query that starts after it skips the event. Null for a snapshot, and for an event of
+    /// another plugin whose query fails before it gives the offset.
+    /// </summary>
+    public long? Offset { get; }
+
+    internal static UnreadableEventException Of(Client.StoredEvent stored, Exception cause) =>
+        new("Event", stored.Stream, stored.SequenceNumber, stored.Position, cause);
+}
