@@ -123,11 +123,23 @@ internal sealed class KestrelSetup(
     private static Socket Listen(EndPoint endpoint)
     {
         Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveDelaySeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveIntervalSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes);
+        Prefer(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, 1);
+        Prefer(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveDelaySeconds);
+        Prefer(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveIntervalSeconds);
+        Prefer(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes);
         return socket;
+
+        void Prefer(SocketOptionLevel level, SocketOptionName name, int value)
+        {
+            try
+            {
+                socket.SetSocketOption(level, name, value);
+            }
+            catch (SocketException)
+            {
+                // A system without the option finds a vanished peer later, by its own defaults.
+            }
+        }
     }
 
     private sealed class Limits(int maxConnections, ILogger logger)

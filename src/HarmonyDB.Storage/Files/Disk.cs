@@ -14,6 +14,12 @@ public abstract class Disk
     /// <summary>The failure that latched this disk, or null while it works.</summary>
     public abstract DeviceFailedException? Failure { get; }
 
+    /// <summary>
+    /// Whether Windows' rules hold: an open file cannot be replaced, and a mapped one can be neither deleted nor
+    /// truncated. Both can be renamed. A refusal is an <see cref="UnauthorizedAccessException"/> and changes nothing.
+    /// </summary>
+    public virtual bool ProtectsOpenFiles => false;
+
     /// <summary>Opens a file.</summary>
     /// <param name="path">Full path of the file.</param>
     /// <param name="mode">Whether the file must exist, must not, or may, and whether it can be written.</param>

@@ -27,6 +27,9 @@ public interface IDiskFile : IDisposable
     void Allocate(long lengthBytes);
 
     /// <summary>Cuts the file to a length, or extends it with zeros.</summary>
+    /// <exception cref="UnauthorizedAccessException">
+    /// The file is mapped, and <see cref="Disk.ProtectsOpenFiles"/>.
+    /// </exception>
     void SetLength(long lengthBytes);
 
     /// <summary>Makes everything written so far, and the length, survive power loss: <c>fdatasync</c>.</summary>

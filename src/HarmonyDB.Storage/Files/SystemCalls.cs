@@ -77,12 +77,12 @@ internal static partial class SystemCalls
         return result == -1 ? Marshal.GetLastPInvokeError() : 0;
     }
 
-    /// <summary>Flushes a directory's entries. Windows has no such call: NTFS orders them through its own journal.</summary>
+    /// <summary>Flushes a directory's entries.</summary>
     public static int FlushDirectory(string path)
     {
         if (OperatingSystem.IsWindows())
         {
-            return 0;
+            return WindowsFiles.FlushDirectory(path);
         }
 
         var descriptor = OpenDescriptor(path, OperatingSystem.IsLinux() ? LinuxCloseOnExec : AppleCloseOnExec);
@@ -194,7 +194,8 @@ internal static partial class SystemCalls
     /// <summary>Whether an error number says that the device failed, that the system gave it up and made it read-only, or that the file system needs repair.</summary>
     public static bool IsDeviceError(int error)
     {
-        return error is InputOutputError or ReadOnlyFileSystem || (OperatingSystem.IsLinux() && error == LinuxNeedsCleaning);
+        return error is InputOutputError or ReadOnlyFileSystem or WindowsDeviceError
+            || (OperatingSystem.IsLinux() && error == LinuxNeedsCleaning);
     }
 
     /// <summary>Whether an error number or HRESULT of a read says that the device, or the file system, cannot give back what is there.</summary>

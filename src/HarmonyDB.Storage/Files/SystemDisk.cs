@@ -17,6 +17,9 @@ public sealed class SystemDisk : Disk
     public override DeviceFailedException? Failure => Volatile.Read(ref _failure);
 
     /// <inheritdoc/>
+    public override bool ProtectsOpenFiles => OperatingSystem.IsWindows();
+
+    /// <inheritdoc/>
     public override IDiskFile Open(string path, DiskFileMode mode)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -116,7 +119,7 @@ public sealed class SystemDisk : Disk
         ThrowIfFailed();
         try
         {
-            File.Delete(path);
+            WindowsFiles.WhileBusy(() => File.Delete(path), isReplacing: false);
         }
         catch (IOException exception)
         {
@@ -131,7 +134,7 @@ public sealed class SystemDisk : Disk
         ThrowIfFailed();
         try
         {
-            File.Move(from, to, overwrite: true);
+            WindowsFiles.WhileBusy(() => File.Move(from, to, overwrite: true), isReplacing: true);
         }
         catch (IOException exception)
         {

@@ -83,6 +83,10 @@ internal sealed class SystemFile : IDiskFile
         {
             RandomAccess.SetLength(_handle, lengthBytes);
         }
+        catch (IOException exception) when (exception.HResult == WindowsFiles.FileIsMapped)
+        {
+            throw new UnauthorizedAccessException($"'{Path}' cannot be truncated while it is mapped.", exception);
+        }
         catch (IOException exception)
         {
             ThrowWriteFailure("ftruncate", exception.HResult, lengthBytes);

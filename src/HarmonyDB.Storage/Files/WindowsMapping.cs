@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace HarmonyDB.Storage.Files;
 
-/// <summary>A view made by .NET. Written for Windows and reasoned about only: not run there.</summary>
+/// <summary>A view made by .NET, for Windows.</summary>
 internal sealed unsafe class WindowsMapping : IDiskMapping
 {
     private readonly MemoryMappedFile _file;
@@ -14,7 +14,16 @@ internal sealed unsafe class WindowsMapping : IDiskMapping
     {
         const MemoryMappedFileAccess access = MemoryMappedFileAccess.Read;
         _file = MemoryMappedFile.CreateFromFile(handle, mapName: null, capacity: 0, access, HandleInheritability.None, leaveOpen: true);
-        _view = _file.CreateViewAccessor(0, lengthBytes, access);
+        try
+        {
+            _view = _file.CreateViewAccessor(0, lengthBytes, access);
+        }
+        catch
+        {
+            // It would keep the file from being deleted or truncated.
+            _file.Dispose();
+            throw;
+        }
 
         // The pointer counts as a reference of the view's SafeHandle, so nothing but Dispose can unmap it.
         _view.SafeMemoryMappedViewHandle.AcquirePointer(ref _pointer);

@@ -183,7 +183,8 @@ public sealed class ReadTransaction : IDisposable
     internal bool TryClaim() => Volatile.Read(ref _claimed) == 0 && Interlocked.CompareExchange(ref _claimed, 1, 0) == 0;
 
     /// <summary>Registers a claimed reader with the newest state.</summary>
-    internal void Begin(string? name)
+    /// <returns>False if the newest state has no mapping just now; the caller then releases the reader.</returns>
+    internal bool TryBegin(string? name)
     {
         Snapshot snapshot;
         _name = name;
@@ -203,7 +204,8 @@ public sealed class ReadTransaction : IDisposable
         }
         while (snapshot != _store.Current);
 
-        _snapshot = snapshot;
+        _snapshot = snapshot.Mapping.IsWithdrawn ? null : snapshot;
+        return _snapshot is not null;
     }
 
     /// <summary>Gives the slot back.</summary>

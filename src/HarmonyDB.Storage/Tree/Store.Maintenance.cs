@@ -201,6 +201,11 @@ public sealed partial class Store
                     return false;
                 }
 
+                if (_options.Disk.ProtectsOpenFiles)
+                {
+                    return _file.LengthBytes <= (long)pageCount * PageSizeBytes || TryTruncateUnmapped(pageCount);
+                }
+
                 if (pageCount < _file.PageCapacity)
                 {
                     _file.ShrinkMapping(pageCount, _freelist.Unwritten.List());
@@ -235,6 +240,58 @@ public sealed partial class Store
             }
 
             return pages;
+        }
+    }
+
+    // Windows truncates no file that has any mapping. So new readers wait for StateLock, which the caller holds, while
+    // those that are open end. A reader that has been open for long is not waited for.
+    private bool TryTruncateUnmapped(ulong pageCount)
+    {
+        const int MaxPauses = 10;
+        TimeSpan pause = TimeSpan.FromMilliseconds(2);
+        if (_readers.List().Exists(static reader => reader.Age > TimeSpan.FromMilliseconds(100)))
+        {
+            return false;
+        }
+
+        Mapping mapping = _current.Mapping;
+        mapping.IsWithdrawn = true;
+        Interlocked.MemoryBarrier();
+        for (int pauses = 0; _readers.List().Count > 0; pauses++)
+        {
+            if (pauses == MaxPauses)
+            {
+                mapping.IsWithdrawn = false;
+                return false;
+            }
+
+            _file.Pause(pause);
+        }
+
+        // A transaction that grew the file and was then aborted leaves the newest state on an older mapping.
+        _file.ReleaseRetired(retired => retired == mapping);
+        mapping.Unmap();
+        try
+        {
+            return _file.TryTruncateUnmapped(pageCount, _freelist.Unwritten.List());
+        }
+        catch (MappingFailedException exception)
+        {
+            // The state stays on the withdrawn mapping, so readers get this failure, too.
+            Interlocked.CompareExchange(ref _failure, exception, null);
+            throw new StoreFailedException(Path, exception);
+        }
+        catch (IOException exception)
+        {
+            Latch(exception);
+            throw;
+        }
+        finally
+        {
+            if (_failure is not MappingFailedException)
+            {
+                Volatile.Write(ref _current, _current.Remap(_file.Mapping));
+            }
         }
     }
 

@@ -160,7 +160,13 @@ public sealed partial class Store : IDisposable
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed), this);
         ReadTransaction reader = _readers.Claim();
-        reader.Begin(name);
+        while (!reader.TryBegin(name))
+        {
+            reader.Release();
+            AwaitMapping();
+            reader = _readers.Claim();
+        }
+
         if (Volatile.Read(ref _isDisposed))
         {
             reader.Dispose();
@@ -387,6 +393,18 @@ public sealed partial class Store : IDisposable
         if (Volatile.Read(ref _isDisposed))
         {
             ReleaseWhenUnused();
+        }
+    }
+
+    // The file is being truncated, under the lock.
+    private void AwaitMapping()
+    {
+        lock (StateLock)
+        {
+            if (_current.Mapping.IsWithdrawn)
+            {
+                ThrowIfFailed();
+            }
         }
     }
 

@@ -66,6 +66,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         {
             StartTimer();
             _files.CatchUp.Settle(_files.Store.DurableMark);
+            _files.DeleteReplacedStores();
             Checkpoint();
         });
         Receive<CheckpointDone>(_ =>

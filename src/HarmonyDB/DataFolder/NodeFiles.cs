@@ -22,6 +22,7 @@ internal sealed class NodeFiles : IDisposable
     private readonly StoreOptions _storeOptions;
     private OpenStore _open;
     private bool _wasSwapped;
+    private bool _mayHaveReplacedStores;
 
     private NodeFiles(
         Disk disk, string directory, (IDisposable Folder, IDisposable Store) locks, FolderIdentity identity, SegmentedLog log, OpenStore open, StoreOptions storeOptions,
@@ -36,6 +37,8 @@ internal sealed class NodeFiles : IDisposable
         Log = log;
         CatchUp = new CatchUpMark(disk, directory);
         _open = open;
+        _mayHaveReplacedStores = disk.ProtectsOpenFiles;
+        DeleteReplacedStores();
     }
 
     /// <summary>Whose folder it is, as it was opened.</summary>
@@ -216,7 +219,14 @@ internal sealed class NodeFiles : IDisposable
         Volatile.Write(ref _open, new OpenStore(store, new KeyspaceStateMachine(store)));
         Volatile.Write(ref _wasSwapped, true);
         old.Dispose();
+        _mayHaveReplacedStores = _disk.ProtectsOpenFiles;
+        DeleteReplacedStores();
     }
+
+    /// <summary>Deletes the <see cref="ReplacedStores"/> whose readers have ended. For the store writer's thread.</summary>
+    /// <exception cref="DeviceFailedException">The device failed.</exception>
+    public void DeleteReplacedStores() =>
+        _mayHaveReplacedStores = _mayHaveReplacedStores && !ReplacedStores.TryDeleteAll(_disk, _directory);
 
     /// <summary>What a replica starts from.</summary>
     /// <exception cref="DataFolderException">Identity and log contradict each other.</exception>

@@ -49,7 +49,7 @@ internal sealed partial class HistoryRecorder : IDisposable
     /// <summary>Records one history.</summary>
     public static History Record(CrashSubject subject, int seed)
     {
-        using var disk = CrashImage.Empty.ToDisk(0);
+        using var disk = CrashImage.Empty.ToDisk(0, hasWindowsRules: seed % 2 == 1);
         var recording = new RecordingDisk(disk, CrashImage.Empty);
         using var recorder = new HistoryRecorder(subject, seed, recording, () => recording.Events.Count);
         recorder.Run(recorder._random.Next(StepsMinimum, StepsMaximum));

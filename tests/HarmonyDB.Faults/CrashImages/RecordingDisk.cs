@@ -29,6 +29,8 @@ internal sealed class RecordingDisk : Disk
 
     private int LastNumber { get; set; }
 
+    public override bool ProtectsOpenFiles => _inner.ProtectsOpenFiles;
+
     public override IDiskFile Open(string path, DiskFileMode mode)
     {
         path = Path.GetFullPath(path);

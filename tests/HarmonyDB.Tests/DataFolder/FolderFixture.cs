@@ -50,7 +50,8 @@ internal static class FolderFixture
     /// <summary>Makes the folder of a member whose log goes up to an entry, all of it applied and closed in good order.</summary>
     public static SimulatedDisk Member(ulong lastIndex = 1, int birth = 1, params string[] others)
     {
-        var disk = new SimulatedDisk(seed: 1);
+        // With Windows' rules, which allow less: quarantine, rebuild and recovery must work under them.
+        var disk = new SimulatedDisk(seed: 1) { HasWindowsRules = true };
         using NodeFiles files = Open(disk, birth);
         AppendBirth(files, null, others);
         files.SaveIdentity(ClusterId, 1);

@@ -44,9 +44,14 @@ public sealed class SnapshotInstallationTests
     [InlineData(DiskFault.PowerCut, CrashKind.ProcessKilled, 0)]
     [InlineData(DiskFault.DeviceError, CrashKind.ProcessKilled, 0)]
     [InlineData(DiskFault.DeviceError, CrashKind.PowerLost, 0)]
-    public void R45_R46_R47_R48_R50_Follower_StoppedAtAnyDiskOperation_KeepsWhatItToldAndEndsWithTheSameState(DiskFault fault, CrashKind kind, ulong seed)
+    [InlineData(DiskFault.PowerCut, CrashKind.PowerLost, 0, true)]
+    [InlineData(DiskFault.PowerCut, CrashKind.PowerLostTorn, 1, true)]
+    [InlineData(DiskFault.PowerCut, CrashKind.ProcessKilled, 0, true)]
+    [InlineData(DiskFault.DeviceError, CrashKind.PowerLost, 0, true)]
+    public void R45_R46_R47_R48_R50_Follower_StoppedAtAnyDiskOperation_KeepsWhatItToldAndEndsWithTheSameState(
+        DiskFault fault, CrashKind kind, ulong seed, bool isWindows = false)
     {
-        using SimulatedDisk member = NewMember(birth: 1);
+        using SimulatedDisk member = NewMember(birth: 1, isWindows);
         byte[] expected;
         using (SimulatedDisk disk = member.CrashedCopy(CrashKind.ProcessKilled, seed))
         using (var follower = new FollowerOnDisk(disk))
@@ -83,10 +88,30 @@ public sealed class SnapshotInstallationTests
             Assert.Equal((NextIndex, NextIndex, NextIndex), (again.Files.Log.FirstIndex, again.Files.Log.LastIndex, again.Files.Keyspace.AppliedIndex));
             Assert.True(expected.AsSpan().SequenceEqual(Hash(again.Files)), $"{context}: {string.Join(' ', again.Sent)}; {again.Restored} {again.View}");
             Assert.True(again.Files.Store.Check().IsHealthy, context);
+            Assert.Equal(["store.hdb"], StoresOn(disk));
         }
 
         // Both sides of the moment that decides were seen.
         Assert.True(old > 10 && installed > 3, $"{old} old, {installed} new");
+    }
+
+    [Fact]
+    public void Windows_ReaderOfTheReplacedStore_KeepsItsFileUntilItEnds()
+    {
+        using SimulatedDisk disk = NewMember(birth: 1, isWindows: true);
+        using var follower = new FollowerOnDisk(disk);
+        using (ReadTransaction old = follower.Files.BeginRead())
+        {
+            GoOn(follower, transferId: 1);
+            follower.Files.DeleteReplacedStores();
+
+            Assert.Equal((OldIndex, NextIndex), (old.Mark, follower.Files.Keyspace.AppliedIndex));
+            Assert.NotEmpty(old.ListTrees());
+            Assert.Equal(["store.hdb", "store.replaced.1"], StoresOn(disk));
+        }
+
+        follower.Files.DeleteReplacedStores();
+        Assert.Equal(["store.hdb"], StoresOn(disk));
     }
 
     [Fact]
@@ -133,6 +158,9 @@ public sealed class SnapshotInstallationTests
         Assert.Equal((1ul, SnapshotIndex), (follower.Files.Log.FirstIndex, follower.View.Applied.Value));
         Assert.Empty(disk.ListFiles(IncomingDirectory));
     }
+
+    private static IEnumerable<string> StoresOn(SimulatedDisk disk) =>
+        disk.ListFiles(DataDirectory).Where(name => name.StartsWith("store.", StringComparison.Ordinal));
 
     private static void AssertKept(List<RaftMessage> told, ReplicaRestore restore, bool isNew, string context)
     {
@@ -191,9 +219,9 @@ public sealed class SnapshotInstallationTests
     }
 
     // A member of three that has applied a little, and was closed in good order.
-    private static SimulatedDisk NewMember(int birth)
+    private static SimulatedDisk NewMember(int birth, bool isWindows = false)
     {
-        var disk = new SimulatedDisk(seed: 1);
+        var disk = new SimulatedDisk(seed: 1) { HasWindowsRules = isWindows };
         using NodeFiles files = Open(disk, birth);
         files.Log.Append(new LogHardState(1, 0, 1), [new LogEntry(1, 1, (byte)EntryKind.Configuration, Configuration.ToPayload())]);
         files.Log.Append(null, [new LogEntry(2, 1, (byte)EntryKind.Noop, default), new LogEntry(3, 1, (byte)EntryKind.Noop, default)]);

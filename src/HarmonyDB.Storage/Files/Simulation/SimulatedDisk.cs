@@ -67,6 +67,19 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
     /// </summary>
     public bool CopiesOnWrite { get; set; }
 
+    /// <summary>
+    /// Whether the disk has Windows' rules: those of <see cref="ProtectsOpenFiles"/>, and no mapping is longer than its
+    /// file.
+    /// </summary>
+    public bool HasWindowsRules
+    {
+        get => Handles is not null;
+        init => Handles = value ? new SimulatedHandles() : null;
+    }
+
+    /// <inheritdoc/>
+    public override bool ProtectsOpenFiles => HasWindowsRules;
+
     /// <summary>Length of all files together, in bytes: what counts against <see cref="CapacityBytes"/>.</summary>
     public long UsedBytes
     {
@@ -96,6 +109,9 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
 
     internal Lock Gate { get; } = new();
 
+    /// <summary>Null without Windows' rules.</summary>
+    internal SimulatedHandles? Handles { get; private init; }
+
     /// <summary>
     /// Simulates the end of the process and, by default, a power cut. The disk is then as the next process finds it.
     /// </summary>
@@ -111,6 +127,7 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
             _lifetime++;
             _powerCut = false;
             _locks.Clear();
+            Handles?.Clear();
             _faults.Clear();
             _readFault = default;
             Volatile.Write(ref _failure, null);
@@ -127,8 +144,7 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
     {
         lock (Gate)
         {
-            var copy = new SimulatedDisk(seed, _maximumFileBytes) { CapacityBytes = CapacityBytes, CopiesOnWrite = CopiesOnWrite };
-            copy._directories.UnionWith(_directories);
+            SimulatedDisk copy = CopyWithoutFiles(seed);
             copy._names = kind == CrashKind.ProcessKilled
                 ? _names.Copy(_maximumFileBytes)
                 : _names.AfterPowerCut(_maximumFileBytes, kind == CrashKind.PowerLostTorn ? copy._random : null);
@@ -157,8 +173,7 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         ArgumentNullException.ThrowIfNull(arrives);
         lock (Gate)
         {
-            var copy = new SimulatedDisk(0, _maximumFileBytes) { CapacityBytes = CapacityBytes, CopiesOnWrite = CopiesOnWrite };
-            copy._directories.UnionWith(_directories);
+            SimulatedDisk copy = CopyWithoutFiles(seed: 0);
             copy._names.Link(Path.GetFullPath(path), Find(path).AfterPowerCut(_maximumFileBytes, arrives, lengthArrives));
             copy._names.Flush(Path.GetDirectoryName(Path.GetFullPath(path))!);
             return copy;
@@ -188,7 +203,9 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
                 inode = Create(path);
             }
 
-            return new SimulatedFile(this, inode, path, _lifetime, mode != DiskFileMode.ReadOnly);
+            var file = new SimulatedFile(this, inode, path, _lifetime, mode != DiskFileMode.ReadOnly);
+            Handles?.Add(file, inode);
+            return file;
         }
     }
 
@@ -245,10 +262,12 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         lock (Gate)
         {
             ThrowIfPowerCut();
-            if (_names.Find(path) is not null)
+            if (_names.Find(path) is { } inode)
             {
+                Handles?.ThrowIfMapped(path, inode);
                 var fault = BeginMetadata("unlink", new DiskOperation(DiskOperationKind.Delete, path, 0, 0));
                 _names.Unlink(path);
+                Handles?.NoteDeleted(path, inode);
                 CutPowerIf(fault);
             }
         }
@@ -264,6 +283,7 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
             ThrowIfPowerCut();
             Find(from);
             ThrowIfNoDirectory(Path.GetDirectoryName(to)!);
+            Handles?.ThrowIfTaken(to, _names.Find(to));
             var fault = BeginMetadata("rename", new DiskOperation(DiskOperationKind.Rename, to, 0, 0));
             _names.Rename(from, to);
             CutPowerIf(fault);
@@ -351,6 +371,15 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         return due;
     }
 
+    /// <summary>Notes that a file was closed, or a mapping removed.</summary>
+    internal void NoteClosed(object holder)
+    {
+        lock (Gate)
+        {
+            Handles?.Remove(holder);
+        }
+    }
+
     internal void CutPowerIf(DiskFault? fault)
     {
         if (fault == DiskFault.PowerCut)
@@ -387,9 +416,22 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         return new Random(unchecked((int)(seed ^ (seed >> 32))));
     }
 
+    private SimulatedDisk CopyWithoutFiles(ulong seed)
+    {
+        var copy = new SimulatedDisk(seed, _maximumFileBytes)
+        {
+            CapacityBytes = CapacityBytes,
+            CopiesOnWrite = CopiesOnWrite,
+            HasWindowsRules = HasWindowsRules,
+        };
+        copy._directories.UnionWith(_directories);
+        return copy;
+    }
+
     private SimulatedInode Create(string path)
     {
         ThrowIfNoDirectory(Path.GetDirectoryName(path)!);
+        Handles?.ThrowIfTaken(path, current: null);
         var fault = BeginMetadata("open", new DiskOperation(DiskOperationKind.Create, path, 0, 0));
         var inode = new SimulatedInode(_maximumFileBytes, KindOf(path));
         _names.Link(path, inode);

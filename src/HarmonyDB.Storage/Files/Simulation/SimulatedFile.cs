@@ -111,7 +111,7 @@ internal sealed class SimulatedFile : IDiskFile
         }
     }
 
-    public bool MapsBeyondEnd => true;
+    public bool MapsBeyondEnd => !_disk.HasWindowsRules;
 
     public IDiskMapping Map(long lengthBytes)
     {
@@ -119,7 +119,14 @@ internal sealed class SimulatedFile : IDiskFile
         lock (_disk.Gate)
         {
             ThrowIfUnusable();
-            return new SimulatedMapping(_disk, _inode, lengthBytes);
+            if (!MapsBeyondEnd)
+            {
+                ArgumentOutOfRangeException.ThrowIfGreaterThan(lengthBytes, _inode.LengthBytes);
+            }
+
+            var mapping = new SimulatedMapping(_disk, _inode, lengthBytes);
+            _disk.Handles?.Add(mapping, _inode);
+            return mapping;
         }
     }
 
@@ -128,6 +135,7 @@ internal sealed class SimulatedFile : IDiskFile
         if (!_disposed)
         {
             _disposed = true;
+            _disk.NoteClosed(this);
             _inode.Memory.ReleaseReference();
         }
     }
@@ -143,6 +151,11 @@ internal sealed class SimulatedFile : IDiskFile
     private void ChangeLength(DiskOperationKind kind, long lengthBytes)
     {
         ThrowIfNotWritable();
+        if (lengthBytes < _inode.LengthBytes)
+        {
+            _disk.Handles?.ThrowIfMapped(Path, _inode);
+        }
+
         var fault = _disk.Begin(new DiskOperation(kind, Path, 0, lengthBytes));
         if (fault == DiskFault.DeviceError)
         {

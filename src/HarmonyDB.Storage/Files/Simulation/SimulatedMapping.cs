@@ -42,6 +42,7 @@ internal sealed unsafe class SimulatedMapping : IDiskMapping
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
         {
+            _disk.NoteClosed(this);
             _memory.ReleaseReference();
         }
     }

@@ -46,6 +46,13 @@ internal sealed unsafe class Mapping : IDisposable
     /// <summary>Number of pages that have an address. Those behind the end of the file must not be touched.</summary>
     internal ulong PageCount { get; }
 
+    /// <summary>Whether new readers must keep off it, because it is being unmapped or has been.</summary>
+    internal bool IsWithdrawn
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     private ulong BlockCount => (PageCount / PagesPerBlock) + 1;
 
     /// <summary>What the file says of a page.</summary>
@@ -125,6 +132,9 @@ internal sealed unsafe class Mapping : IDisposable
             }
         }
     }
+
+    /// <summary>Releases the view of the file, and keeps what the next mapping takes over.</summary>
+    internal void Unmap() => _mapping.Dispose();
 
     /// <inheritdoc/>
     public void Dispose()

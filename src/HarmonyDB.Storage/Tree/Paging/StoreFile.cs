@@ -233,6 +233,36 @@ internal sealed class StoreFile : IDisposable
         }
     }
 
+    /// <summary>
+    /// Truncates the file where that needs it unmapped, and maps it again. No reader or writer may be open, and no
+    /// older mapping left.
+    /// </summary>
+    /// <returns>False if another process has the file mapped.</returns>
+    internal bool TryTruncateUnmapped(ulong pageCount, ReadOnlySpan<ulong> unwritten)
+    {
+        lock (_writing)
+        {
+            _mapping.Unmap();
+            try
+            {
+                _file.SetLength((long)pageCount * PageSizeBytes);
+                Volatile.Write(ref _pageCapacity, pageCount);
+                return true;
+            }
+            catch (UnauthorizedAccessException)
+            {
+                return false;
+            }
+            finally
+            {
+                Replace(MapBytes((long)pageCount * PageSizeBytes), unwritten);
+            }
+        }
+    }
+
+    /// <inheritdoc cref="IDiskFile.Pause"/>
+    internal void Pause(TimeSpan duration) => _file.Pause(duration);
+
     /// <summary>Memory for a page that the writer makes, in a place that no reader and no durable state needs.</summary>
     internal unsafe byte* MakePage(ulong pageId)
     {

@@ -135,6 +135,7 @@ internal sealed class IncomingSnapshot : IDisposable
     internal static void ReplaceStore(Disk disk, string dataDirectory, ulong index, ulong term)
     {
         string directory = DirectoryIn(dataDirectory);
+        ReplacedStores.MoveAside(disk, dataDirectory);
         disk.Rename(StorePath(directory, index, term), NodeFiles.StorePath(dataDirectory));
         disk.FlushDirectory(dataDirectory);
         disk.FlushDirectory(directory);
