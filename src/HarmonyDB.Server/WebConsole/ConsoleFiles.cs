@@ -26,7 +26,12 @@ internal sealed class ConsoleFiles(BrowserPolicy policy)
         headers["Referrer-Policy"] = "same-origin";
 
         string path = http.Request.Path.Value!;
-        path = path == Root + "/" ? path + "index.html" : path;
+        path = path switch
+        {
+            "/" => Root,
+            Root + "/" => path + "index.html",
+            _ => path,
+        };
         await using Stream? file = typeof(ConsoleFiles).Assembly.GetManifestResourceStream(path[1..]);
         if (!policy.IsConsoleEnabled)
         {
@@ -46,7 +51,7 @@ internal sealed class ConsoleFiles(BrowserPolicy policy)
             headers.Allow = HttpMethods.Get;
             await RejectAsync(http, StatusCodes.Status405MethodNotAllowed, "Only GET is allowed.");
         }
-        else if (path is Root or "/")
+        else if (path == Root)
         {
             http.Response.Redirect("console/");
         }
