@@ -39,6 +39,16 @@ public sealed class ImportFormatTests
     [InlineData("p\t1,5\nq\t2,5\n", "--value-field 2", "p=1,5|q=2,5")]
     [InlineData("p\t\"x\" y\n", "--value-field 2 --no-quotes", "p=\"x\" y")]
     [InlineData("p|1\nq|2\n", "--value-field 2", "p=1|q=2")]
+    [InlineData("id,tags\np,x;y\nq,z;w\n", "--header --value-field 2", "p=x;y|q=z;w")]
+    [InlineData("os\tn\np (a; b)\t1\nq (c; d)\t2\n", "--header --value-field 2", "p (a; b)=1|q (c; d)=2")]
+    [InlineData("id,a;b\np,x;y\n", "--key-field id --value-field 2", "p=x;y")]
+    [InlineData("p;x,1,2\nq;y,3,4\n", "--value-field 3", "p;x=2|q;y=4")]
+    [InlineData("key,value\n\"p\",\"x;y\"\n\"q\",\"\"\n", "", "p=x;y|q=")]
+    [InlineData("key,value\n", "", "")]
+    [InlineData("id,2019,2020\np,1,2\n", "--key-field id --value-field 2020", "p=2")]
+    [InlineData("id,2019,2020\np,1,2\n", "--value-field 2019", "p=1")]
+    [InlineData("id, n, c\np, \"L, \"\"A\"\"\", B\nq, R, D\n", "--value-field n", "p=L, \"A\"|q=R")]
+    [InlineData("id, n, c\n\"p\", L, B\n", "--value-field c", "p=B")]
     [InlineData("sep=:\r\np:1\r\n", "--value-field 2", "p=1")]
     [InlineData("\u00ef\u00bb\u00bfp;1\n", "", "p=p;1")]
     [InlineData("p;\"1\n2\"\rq;3\r", "--value-field 2", "p=1\n2|q=3")]
@@ -69,6 +79,11 @@ public sealed class ImportFormatTests
     [InlineData("p;\"5 inch\nq;2\n", "", "p=p;\"5 inch|q=q;2", "line 1 has a quote that is not closed")]
     [InlineData("p;1\r2\nq;2\n", "", "p=p;1\r2|q=q;2", "line 1 has a carriage return")]
     [InlineData("Doe, J;1\nRoe, K;2\n", "--value-field 2", "Doe, J=1|Roe, K=2", "both ';' and ','")]
+    [InlineData("1|Lee, A|B\n2|Ray, B|D\n", "--value-field 2", "1=Lee, A|2=Ray, B", "using '|'")]
+    [InlineData("p;a,b\nq;c,d\n", "", "p=p;a,b|q=q;c,d", "using ';'")]
+    [InlineData("A=1\nB=2\n", "", "A=1=A=1|B=2=B=2", "no delimiter was found")]
+    [InlineData("id,1,2\np,x,y\n", "--header --value-field 2", "p=x", "the field named 2 has number 3")]
+    [InlineData("key,value\n\"p\",\"'=1\"\n", "", "p='=1", "may have been escaped")]
     [InlineData("p,1\n", "--delimiter ;", "p,1=p,1", "';' does not occur")]
     [InlineData("p ;1\n", "", "p =p ;1", "ends with a space")]
     [InlineData("{\"kvs\":[{\"key\":\"cA==\"}],\"more\":true}", "", "p=", "only a part")]
@@ -82,7 +97,12 @@ public sealed class ImportFormatTests
     [Theory]
     [InlineData("Doe, J\nRoe, K\n", "", "the delimiter is ambiguous")]
     [InlineData("user|1\nuser|2\n", "", "the delimiter is ambiguous")]
-    [InlineData("id,tags\np,x;y\nq,z;w\n", "", "both ';' and ','")]
+    [InlineData("p,x;y\nq,z;w\n", "", "both ';' and ','")]
+    [InlineData("p;x\t1\nq;y\t2\n", "", "--delimiter ';' or --delimiter '\\t'")]
+    [InlineData("p;a,b\nq;c,d\n", "--value-field 2", "both ';' and ','")]
+    [InlineData("[\n [\"a\",\"1\"],\n [\"b\",\"2\"]\n]\n", "", "JSON without objects")]
+    [InlineData("[\"a\",1]\n[\"b\",2]\n", "", "JSON without objects")]
+    [InlineData("id, n\np, \"x\ny\"\n", "--value-field n", "line 2 has a quote that is not closed")]
     [InlineData("sep=,\np,1\n", "--delimiter ;", "line 1 names ','")]
     [InlineData("id,n\np,1\n", "--key-field sku", "has no field 'sku'")]
     [InlineData("id,id\np,1\n", "--key-field id", "more than one field 'id'")]
@@ -177,6 +197,20 @@ public sealed class ImportFormatTests
             new ImportWarnings(Assert.Fail));
         var read = source.Read(CancellationToken.None).Cast<ImportRecord>();
         Assert.Equal(values, read.Select(record => Encoding.UTF8.GetString(record.Value)));
+    }
+
+    [Theory]
+    [InlineData("agents.tsv", "p;x\t1\n")]
+    [InlineData("AGENTS.TSV.gz", "p;x\t1\n")]
+    [InlineData("agents.psv", "p;x|1\n")]
+    public async Task TwoReadings_TheExtensionDecides(string name, string input)
+    {
+        DirectoryInfo directory = Directory.CreateTempSubdirectory();
+        string file = Path.Combine(directory.FullName, name);
+        await File.WriteAllTextAsync(file, input);
+        CommandRun run = await CommandRun.OfAsync(_cluster, "import", file, "--value-field", "2");
+        directory.Delete(recursive: true);
+        Assert.Equal((0, "p;x=1"), (run.ExitCode, _cluster.Content()));
     }
 
     internal static byte[] Gzip(byte[] bytes)

@@ -91,6 +91,19 @@ public sealed partial class JournalTests
             (ExitCode.Usage, 0), (run.ExitCode, (await cluster.Database.Streams("bad").StatisticsAsync()).Position));
     }
 
+    [Theory]
+    [InlineData("events")]
+    [InlineData("ids")]
+    [InlineData("stats")]
+    [InlineData("export")]
+    public async Task Command_JournalThatWasNeverWritten_IsAnError(string command)
+    {
+        CommandRun run = await cluster.RunAsync("journal", command, "--journal", "typo");
+
+        Assert.Equal((ExitCode.NotFound, ""), (run.ExitCode, run.Output));
+        Assert.Contains("journal named", run.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Backup_HasTheStreams_AndStoreCheckCoversThem()
     {

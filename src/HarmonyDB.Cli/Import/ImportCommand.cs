@@ -158,7 +158,11 @@ internal sealed class ImportCommand(CommandHost host, GlobalOptions globals) : I
         NoQuotes = arguments.GetValue(_noQuotes),
         Encoding = arguments.GetValue(_encoding) is { } name ? TextInput.FindEncoding(name) : null,
         Prefix = arguments.GetValue(_prefix) ?? "",
+        Extension = ExtensionOf(arguments.GetRequiredValue(_file).ToLowerInvariant()),
     };
+
+    private static string ExtensionOf(string file) =>
+        Path.GetExtension(file.EndsWith(".gz", StringComparison.Ordinal) ? file[..^".gz".Length] : file);
 
     private void Print(ImportSummary summary)
     {

@@ -23,6 +23,12 @@ internal sealed record ImportOptions
     /// <summary>The encoding of input without a byte order mark; null keeps its bytes.</summary>
     public Encoding? Encoding { get; init; }
 
+    /// <summary>The extension of the file's name in lower case, not counting ".gz"; empty if it has none.</summary>
+    public string Extension { get; init; } = "";
+
+    /// <summary>Whether the options show that a record has several fields.</summary>
+    public bool ExpectsFields => this is not { KeyField: null or "1", ValueField: null, HasHeader: false };
+
     /// <summary>The text that is prepended to each key.</summary>
     public string Prefix { get; init; } = "";
 }

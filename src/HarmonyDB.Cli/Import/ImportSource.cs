@@ -72,7 +72,15 @@ internal sealed class ImportSource(Func<Stream> open, ImportOptions options, Imp
                 "remove the lines around the JSON");
         }
 
-        IEnumerable<ImportItem> items = options.Delimiter is null && JsonLayout.Detect(sample) is { } layout
+        JsonLayout? layout = options.Delimiter is null ? JsonLayout.Detect(sample) : null;
+        if (layout is null && options.Delimiter is null && JsonLayout.IsArrays(sample))
+        {
+            throw new CommandException(
+                ExitCode.Usage, "the input is JSON without objects",
+                "write each record as {\"key\": ..., \"value\": ...}, or give --delimiter to read a table");
+        }
+
+        IEnumerable<ImportItem> items = layout is not null
             ? new JsonRecordReader(text, layout, options, warnings).Read()
             : new TableRecordReader(text, options, warnings).Read();
         foreach (ImportItem item in items)

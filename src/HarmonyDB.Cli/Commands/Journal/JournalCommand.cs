@@ -1,6 +1,7 @@
 using System.CommandLine;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.Keys;
+using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
@@ -29,6 +30,9 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
 
     protected CommandHost Host => host;
 
+    /// <summary>Whether the journal need not exist yet.</summary>
+    protected virtual bool AcceptsNewJournal(ParseResult arguments) => false;
+
     /// <inheritdoc/>
     public Command Describe()
     {
@@ -41,7 +45,18 @@ internal abstract class JournalCommand(CommandHost host, GlobalOptions globals) 
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         using HarmonyDbClient client = globals.Connect(arguments);
-        return await RunAsync(client.Streams(arguments.GetValue(_journal) ?? ""), arguments, cancellationToken);
+        string name = arguments.GetValue(_journal) ?? "";
+        IEventStreams streams = client.Streams(name);
+        if (name.Length > 0 && !AcceptsNewJournal(arguments)
+            && await streams.StatisticsAsync(cancellationToken) is { Position: 0, Streams: 0, Snapshots: 0 })
+        {
+            throw new CommandException(
+                ExitCode.NotFound,
+                $"nothing was ever written to a journal named {ByteText.Excerpt(name)}",
+                "the journal-name of the plugin, or no --journal for the default journal");
+        }
+
+        return await RunAsync(streams, arguments, cancellationToken);
     }
 
     protected static Option<string?> NameOption(string name, string helpName, string description)

@@ -38,6 +38,32 @@ internal sealed record JsonLayout(bool IsLines, bool IsEtcdResponse)
         return new JsonLayout(!isResponse && !spansLines, isResponse);
     }
 
+    /// <summary>Whether the input is one or more JSON arrays, as far as the sample shows.</summary>
+    public static bool IsArrays(ReadOnlySpan<byte> sample)
+    {
+        var options = new JsonReaderOptions { AllowMultipleValues = true, AllowTrailingCommas = true };
+        var reader = new Utf8JsonReader(sample, isFinalBlock: false, new JsonReaderState(options));
+        try
+        {
+            bool hasElement = false;
+            while (reader.Read())
+            {
+                if (reader is { CurrentDepth: 0, TokenType: not (JsonTokenType.StartArray or JsonTokenType.EndArray) })
+                {
+                    return false;
+                }
+
+                hasElement |= reader.CurrentDepth > 0;
+            }
+
+            return hasElement;
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Whether JSON follows lines that begin with <c>//</c>, <c>#</c> or a Markdown code fence.</summary>
     public static bool FollowsComment(ReadOnlySpan<byte> sample)
     {

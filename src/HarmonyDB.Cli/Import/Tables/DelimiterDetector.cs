@@ -2,10 +2,13 @@ using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.Import.Tables;
 
-/// <summary>Chooses the delimiter. The semicolon wins every tie: it was the only default in release 0.1.0.</summary>
+/// <summary>
+/// Chooses the delimiter. Each one that splits most rows is a reading of the input. Evidence rules readings out, and
+/// the input is rejected if more than one remains.
+/// </summary>
 internal static class DelimiterDetector
 {
-    private static readonly string[] Alternatives = ["\t", ",", "|"];
+    private static readonly string[] Delimiters = [";", "\t", ",", "|"];
 
     /// <summary>Returns the beginning of the input, split with its delimiter.</summary>
     /// <exception cref="CommandException">The delimiter is ambiguous.</exception>
@@ -22,80 +25,114 @@ internal static class DelimiterDetector
                     "leave --delimiter out");
         }
 
-        TableSample preferred = Split(options.Delimiter ?? ";");
-        TableSample? other = Alternatives.Append(";").Where(delimiter => delimiter != preferred.Delimiter)
-            .Select(Split)
-            .Where(sample => sample.SplitsMostRows)
-            .MaxBy(sample => (sample.IsRegular, sample.SplitRows));
-        if (other is null)
+        TableSample[] readings = [.. Delimiters.Select(Split).Where(sample => sample.SplitsMostRows)];
+        if (options.Delimiter is null && readings.Length > 0)
         {
-            return preferred;
+            return Choose(readings, options, warnings);
         }
 
-        if (options.Delimiter is not null)
+        TableSample given = Split(options.Delimiter ?? ";");
+        if (given.SplitRows == 0 && options.Delimiter is null && CommonSeparator(given) is { } separator)
         {
-            if (preferred.SplitRows == 0 && other.IsRegular)
-            {
-                warnings.Add(
-                    $"the delimiter {Show(preferred.Delimiter)} does not occur, so each whole line is a key; "
-                    + $"the lines have {Show(other.Delimiter)}");
-            }
-
-            return preferred;
+            warnings.Add(
+                "no delimiter was found, so each whole line is a key; "
+                + $"--delimiter {Show(separator)} splits the lines there");
+        }
+        else if (given.SplitRows == 0 && readings.FirstOrDefault(sample => sample.IsRegular) is { } other)
+        {
+            warnings.Add(
+                $"the delimiter {Show(given.Delimiter)} does not occur, so each whole line is a key; "
+                + $"the lines have {Show(other.Delimiter)}");
         }
 
-        return Choose(preferred, other, options, warnings);
+        return given;
 
         TableSample Split(string delimiter) => new(text, isWhole, delimiter, options.NoQuotes);
     }
 
-    private static TableSample Choose(
-        TableSample semicolon, TableSample other, ImportOptions options, ImportWarnings warnings)
+    private static TableSample Choose(TableSample[] readings, ImportOptions options, ImportWarnings warnings)
     {
-        string shown = Show(other.Delimiter);
-        if (semicolon.SplitsMostRows && other.Rows.Any(HasUnquotedSemicolon))
+        // The strongest evidence first. Evidence that fits no reading rules none out.
+        Func<TableSample, bool>[] evidence =
+        [
+            sample => TableLayout.HasFields(sample, options),
+            sample => IsNamedByExtension(sample, options) && sample.IsRegular,
+            sample => sample.SplitsAlike(skippedRows: 0),
+            sample => sample.SplitsAlike(sample.TitleRows),
+            sample => sample.HasValidQuotes,
+            sample => sample.IsRegular,
+            sample => options.Extension == ".csv" && sample.Delimiter is "," or ";",
+            sample => !(sample.Delimiter == "," && readings.Any(other => other != sample && other.HasOnlyDecimalCommas)),
+        ];
+        TableSample[] left = evidence.Aggregate(readings, Narrow);
+        TableSample[] best = Narrow(left, sample => !sample.IsPunctuation);
+        if (best is not [{ Delimiter: ";" }] && ReadingOfFirstRelease(readings, options) is { } semicolon)
         {
-            // Both split the lines. That is harmless if the other one comes later, as a decimal comma does.
-            byte rival = (byte)other.Delimiter[0];
-            bool comesFirst = other.IsRegular && semicolon.Rows.All(row => row.Fields[0].Contains(rival));
-            if (comesFirst && (other.SplitRows > semicolon.SplitRows || !IsValid(semicolon)))
-            {
-                return IsValid(other) && !IsValid(semicolon)
-                    ? other
-                    : throw Ambiguous($"the lines have both ';' and {shown}", shown);
-            }
-
-            if (comesFirst)
-            {
-                warnings.Add($"the lines have both ';' and {shown}; using ';' (--delimiter {shown} selects the other)");
-            }
-
+            WarnOfRival(semicolon, best.First(sample => sample != semicolon), warnings);
             return semicolon;
         }
 
-        bool expectsFields = options is not { KeyField: null or "1", ValueField: null, HasHeader: false };
-        if (!expectsFields && (!other.IsRegular || other.Delimiter == "|" || IsProse(other)))
+        if (best is not [TableSample chosen])
         {
-            throw Ambiguous($"the lines have {shown}, which may separate fields or be part of the keys", shown);
+            throw Ambiguous(
+                $"the lines have both {Show(best[0].Delimiter)} and {Show(best[1].Delimiter)}",
+                best.Select(sample => sample.Delimiter));
         }
 
-        return other;
+        bool mayBeKeys = !options.ExpectsFields && chosen.Delimiter != ";" && !IsNamedByExtension(chosen, options);
+        if (mayBeKeys && (!chosen.IsRegular || chosen.Delimiter == "|" || chosen.IsPunctuation))
+        {
+            throw Ambiguous(
+                $"the lines have {Show(chosen.Delimiter)}, which may separate fields or be part of the keys",
+                [chosen.Delimiter, ";"]);
+        }
+
+        if (left.FirstOrDefault(sample => sample != chosen) is { } rival)
+        {
+            WarnOfRival(chosen, rival, warnings);
+        }
+
+        return chosen;
     }
 
-    private static bool HasUnquotedSemicolon(Row row)
+    private static TableSample[] Narrow(TableSample[] readings, Func<TableSample, bool> fits) =>
+        readings.Any(fits) ? [.. readings.Where(fits)] : readings;
+
+    private static bool IsNamedByExtension(TableSample sample, ImportOptions options) =>
+        (options.Extension, sample.Delimiter) is (".tsv" or ".tab", "\t") or (".psv", "|");
+
+    // Release 0.1.0 split at semicolons. Its command lines keep working for lines such as "key;a,b".
+    private static TableSample? ReadingOfFirstRelease(TableSample[] readings, ImportOptions options)
     {
-        bool isQuoted = false;
-        return row.HasBadQuotes || row.Text.Any(value => !(isQuoted ^= value == '"') && value == ';');
+        if (options is not { ValueField: null, HasHeader: false }
+            || TableLayout.Number(options.KeyField ?? "1") is not int key
+            || readings is not [{ Delimiter: ";", IsPunctuation: false } semicolon, ..]
+            || readings.Any(sample => sample.Delimiter == "\t" || IsNamedByExtension(sample, options)))
+        {
+            return null;
+        }
+
+        byte[] rivals = [.. readings.Select(sample => (byte)sample.Delimiter[0]), (byte)'"'];
+        return semicolon.Rows.All(row =>
+            row.Fields.Length >= Math.Max(2, key) && !row.Fields[key - 1].AsSpan().ContainsAny(rivals))
+            ? semicolon
+            : null;
     }
 
-    private static bool IsValid(TableSample sample) => !sample.Rows.Any(row => row.HasBadQuotes);
+    // A character that most lines have, and that is unusual in a key.
+    private static string? CommonSeparator(TableSample sample) => "=: ~^#"
+        .Where(separator => sample.Rows.Count(row => row.Text.Contains((byte)separator)) * 2 > sample.Rows.Count)
+        .Select(char.ToString)
+        .FirstOrDefault();
 
-    // As in "Smith, Ann": programs write no space after a delimiter.
-    private static bool IsProse(TableSample sample) =>
-        sample.Delimiter == "," && sample.Rows.All(row => row.Fields.Skip(1).All(field => field is [(byte)' ', ..]));
+    private static void WarnOfRival(TableSample chosen, TableSample rival, ImportWarnings warnings) => warnings.Add(
+        $"the lines have both {Show(chosen.Delimiter)} and {Show(rival.Delimiter)}; using {Show(chosen.Delimiter)} "
+        + $"(--delimiter {Show(rival.Delimiter)} selects the other)");
 
-    private static CommandException Ambiguous(string cause, string shown) =>
-        new(ExitCode.Usage, $"the delimiter is ambiguous: {cause}", $"--delimiter {shown} or --delimiter ';'");
+    private static CommandException Ambiguous(string cause, IEnumerable<string> delimiters) => new(
+        ExitCode.Usage,
+        $"the delimiter is ambiguous: {cause}",
+        string.Join(" or ", delimiters.Select(delimiter => $"--delimiter {Show(delimiter)}")));
 
     private static string Show(string delimiter) => $"'{delimiter.Replace("\t", "\\t", StringComparison.Ordinal)}'";
 }

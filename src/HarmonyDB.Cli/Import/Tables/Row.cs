@@ -9,6 +9,12 @@ namespace HarmonyDB.Cli.Import.Tables;
 /// <param name="HasBadQuotes">Whether it is invalid CSV, so that the quotes were read as ordinary characters.</param>
 internal sealed record Row(long LineNumber, byte[] Text, byte[][] Fields, bool HasBadQuotes = false)
 {
+    /// <summary>Whether some of its fields were in quotes.</summary>
+    public bool IsQuoted { get; init; }
+
+    /// <summary>Whether a space follows each delimiter.</summary>
+    public bool IsPadded { get; init; }
+
     /// <summary>Whether the row is over the length limit.</summary>
     public bool IsTooLong => Fields.Length == 0;
 

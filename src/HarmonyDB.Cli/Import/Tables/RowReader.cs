@@ -28,6 +28,9 @@ internal sealed class RowReader
         }
     }
 
+    /// <summary>Whether spaces between a delimiter and an unquoted field are left out.</summary>
+    public bool SkipsPadding { get; init; }
+
     /// <summary>Reads the rows, once.</summary>
     public IEnumerable<Row> Read()
     {
@@ -50,8 +53,75 @@ internal sealed class RowReader
             fields.Add(line[field]);
         }
 
+        bool isPadded = fields.Skip(1).All(field => field is [(byte)' ', ..]);
         bool isQuoted = _csv is not null && fields.Exists(field => field is [(byte)'"', ..]);
-        return (isQuoted ? ParseQuoted(line.Length) : null) ?? new Row(_lines.LineNumber, line, [.. fields], isQuoted);
+        bool hasPaddedQuote =
+            _csv is not null && fields.Exists(field => field is [(byte)' ', ..] && Unpad(field) is [(byte)'"', ..]);
+        bool mayBePadded = hasPaddedQuote || (isQuoted && SkipsPadding);
+        Row? quoted = (mayBePadded ? ParsePadded(line) : null) ?? (isQuoted ? ParseQuoted(line.Length) : null);
+        if (quoted is not null)
+        {
+            return quoted;
+        }
+
+        bool hasBadQuotes = isQuoted || (hasPaddedQuote && line.AsSpan().Count((byte)'"') % 2 == 1);
+        byte[][] values = SkipsPadding ? [.. fields.Select(field => Unpad(field).ToArray())] : [.. fields];
+        return new Row(_lines.LineNumber, line, values, hasBadQuotes) { IsPadded = isPadded };
+    }
+
+    private static ReadOnlySpan<byte> Unpad(ReadOnlySpan<byte> field) => field.TrimStart((byte)' ');
+
+    // One line with spaces before opening quotes, as people write CSV. RFC 4180, and so the library, has no such fields.
+    private Row? ParsePadded(byte[] line)
+    {
+        var fields = new List<byte[]>();
+        bool isPadded = true;
+        for (ReadOnlySpan<byte> rest = line; ; rest = rest[1..])
+        {
+            isPadded &= fields.Count == 0 || rest is [(byte)' ', ..];
+            if (Unpad(rest) is [(byte)'"', .. var content])
+            {
+                int end = ClosingQuote(content);
+                if (end < 0)
+                {
+                    return null;
+                }
+
+                string escaped = Encoding.Latin1.GetString(content[..end]);
+                fields.Add(Encoding.Latin1.GetBytes(escaped.Replace("\"\"", "\"", StringComparison.Ordinal)));
+                rest = Unpad(content[(end + 1)..]);
+            }
+            else
+            {
+                int end = rest.IndexOf(_delimiter) is >= 0 and int found ? found : rest.Length;
+                fields.Add((SkipsPadding ? Unpad(rest[..end]) : rest[..end]).ToArray());
+                rest = rest[end..];
+            }
+
+            if (rest.IsEmpty)
+            {
+                return new Row(_lines.LineNumber, line, [.. fields]) { IsQuoted = true, IsPadded = isPadded };
+            }
+
+            if (!rest.StartsWith(_delimiter))
+            {
+                return null;
+            }
+        }
+    }
+
+    // The index of the first quote that is not doubled, or -1.
+    private static int ClosingQuote(ReadOnlySpan<byte> content)
+    {
+        for (int i = 0; i < content.Length; i++)
+        {
+            if (content[i] == '"' && (++i == content.Length || content[i] != '"'))
+            {
+                return i - 1;
+            }
+        }
+
+        return -1;
     }
 
     private Row? ParseQuoted(int lineLength)
@@ -70,7 +140,7 @@ internal sealed class RowReader
             bool hasMore = length < input.Buffered.Length || input.Fill();
             if (fields is not null && _lines.IsAtLineEnd(input.Buffered.Span[text.Length..]))
             {
-                return new Row(_lines.LineNumber, text, fields);
+                return new Row(_lines.LineNumber, text, fields) { IsQuoted = true };
             }
 
             if (text.Length < length || !hasMore)

@@ -18,15 +18,24 @@ internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
         "key", "id", "name", "code", "value", "email", "description", "date", "type",
     };
 
+    /// <summary>Whether the table looks like the CSV of <c>harmony export</c>.</summary>
+    public bool IsExport { get; private init; }
+
     /// <exception cref="CommandException">A named field is missing from the header, or is there twice.</exception>
     public static TableLayout Detect(TableSample sample, ImportOptions options, ImportWarnings warnings)
     {
-        string keyField = options.KeyField ?? "1";
-        string[] names = [.. new[] { keyField, options.ValueField }.OfType<string>().Where(f => Number(f) is null)];
+        string[] names = Names(sample, options);
         Row? first = sample.Rows.ElementAtOrDefault(sample.TitleRows);
         if (first is null)
         {
             return new TableLayout(null, 0, null);
+        }
+
+        // As harmony export writes it. Release 0.1.0 knew only semicolons, and no header.
+        if (options is { KeyField: null, ValueField: null, HasHeader: false } && sample.Delimiter != ";"
+            && sample.Rows[0].Names.SequenceEqual(["key", "value"], StringComparer.OrdinalIgnoreCase))
+        {
+            return new TableLayout(sample.Rows[0], 0, 1) { IsExport = true };
         }
 
         Row? header = null;
@@ -49,7 +58,33 @@ internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
         }
 
         return new TableLayout(
-            header, Index(header, keyField), options.ValueField is { } value ? Index(header, value) : null);
+            header,
+            options.KeyField is { } key ? IndexOf(key) : 0,
+            options.ValueField is { } value ? IndexOf(value) : null);
+
+        int IndexOf(string field)
+        {
+            if (names.Contains(field))
+            {
+                return Index(header!, field);
+            }
+
+            int index = Number(field)!.Value - 1;
+            if (header is not null && Find(header, field) is [int other] && other != index)
+            {
+                warnings.Add($"{field} is read as the number of a field; the field named {field} has number {other + 1}");
+            }
+
+            return index;
+        }
+    }
+
+    /// <summary>Whether a reading has the fields that the options give by name or by number.</summary>
+    public static bool HasFields(TableSample sample, ImportOptions options)
+    {
+        string[] names = Names(sample, options);
+        return sample.Rows.Any(row => Given(options).All(field =>
+            names.Contains(field) ? Find(row, field).Length > 0 : Number(field) <= row.Fields.Length));
     }
 
     /// <summary>The number that a field option gives; null if it gives a name.</summary>
@@ -58,20 +93,26 @@ internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
             ? number
             : null;
 
-    private static int Index(Row? header, string field)
-    {
-        if (Number(field) is { } number)
-        {
-            return number - 1;
-        }
+    private static IEnumerable<string> Given(ImportOptions options) =>
+        new[] { options.KeyField, options.ValueField }.OfType<string>();
 
-        int[] found = Find(header!, field);
+    // A number is a name, such as a year, if no row has that many fields and the header has it.
+    private static string[] Names(TableSample sample, ImportOptions options) =>
+    [
+        .. Given(options).Where(field => Number(field) is not int number
+            || (sample.Rows.All(row => row.Fields.Length < number)
+                && sample.Rows.Take(sample.TitleRows + 1).Any(row => Find(row, field).Length > 0))),
+    ];
+
+    private static int Index(Row header, string field)
+    {
+        int[] found = Find(header, field);
         if (found is [int index])
         {
             return index;
         }
 
-        string names = string.Join(", ", header!.Names.Take(MaxNamesShown).Select(ByteText.Excerpt));
+        string names = string.Join(", ", header.Names.Take(MaxNamesShown).Select(ByteText.Excerpt));
         throw new CommandException(
             ExitCode.Usage,
             $"the header in line {header.LineNumber} has {(found is [] ? "no" : "more than one")} field '{field}'",

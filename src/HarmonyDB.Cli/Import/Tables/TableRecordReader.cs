@@ -25,7 +25,10 @@ internal sealed class TableRecordReader(InputBuffer input, ImportOptions options
             CheckQuotes(row, layout);
         }
 
-        var reader = new RowReader(input, sample.Delimiter, sample.IsCrALineBreak, options.NoQuotes);
+        var reader = new RowReader(input, sample.Delimiter, sample.IsCrALineBreak, options.NoQuotes)
+        {
+            SkipsPadding = layout.Header is { IsPadded: true, Fields.Length: > 1 },
+        };
         foreach (Row row in reader.Read().Skip(sample.HasSeparatorLine ? 1 : 0))
         {
             if (row.LineNumber > lastSkippedLine)
@@ -52,6 +55,13 @@ internal sealed class TableRecordReader(InputBuffer input, ImportOptions options
                 + "--encoding converts them, for example --encoding windows-1252");
         }
 
+        if (layout.IsExport && (MayBeEscaped(key) || MayBeEscaped(value)))
+        {
+            warnings.Add(
+                $"line {row.LineNumber} may have been escaped by harmony export, and is imported as it is; "
+                + "an export as JSON Lines is exact");
+        }
+
         if (ByteText.HasInvisibleEdge(key))
         {
             warnings.Add($"line {row.LineNumber}: the key begins or ends with a space or an invisible character");
@@ -69,6 +79,9 @@ internal sealed class TableRecordReader(InputBuffer input, ImportOptions options
 
         return new ImportRecord(row.LineNumber, key, value);
     }
+
+    private static bool MayBeEscaped(ReadOnlySpan<byte> cell) =>
+        cell is [(byte)'\'', ..] || cell.IndexOf("\\x"u8) >= 0 || cell.IndexOf("\\u"u8) >= 0;
 
     private static string? Problem(Row row, TableLayout layout)
     {

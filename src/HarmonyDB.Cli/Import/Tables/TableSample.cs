@@ -1,9 +1,10 @@
+using System.Text.RegularExpressions;
 using HarmonyDB.Cli.Input;
 
 namespace HarmonyDB.Cli.Import.Tables;
 
 /// <summary>The first rows of the input, split with one delimiter.</summary>
-internal sealed class TableSample
+internal sealed partial class TableSample
 {
     private const int MaxRows = 1000;
     private const int MaxTitleRows = 20;
@@ -64,6 +65,20 @@ internal sealed class TableSample
         .CountBy(row => row.Fields.Length)
         .Any(count => count.Value * 2 > SplitRows);
 
+    /// <summary>Whether some fields are quoted, and all quotes are where CSV has them.</summary>
+    public bool HasValidQuotes => Rows.Any(row => row.IsQuoted) && !Rows.Any(row => row.HasBadQuotes);
+
+    /// <summary>Whether a space always follows the delimiter, as in "Smith, Ann". Programs write none.</summary>
+    public bool IsPunctuation => Delimiter is "," or ";" && Rows.All(row => row.IsPadded);
+
+    /// <summary>Whether the fields have commas only as the decimal separators of numbers.</summary>
+    public bool HasOnlyDecimalCommas => Rows.All(row => row.Fields.Length > 1)
+        && Rows.SelectMany(row => row.Names).All(text => !text.Contains(',') || DecimalNumber().IsMatch(text));
+
+    /// <summary>Whether all rows but the first few are valid CSV with the same number of fields, two or more.</summary>
+    public bool SplitsAlike(int skippedRows) => Rows.Skip(skippedRows).All(row =>
+        row.Fields.Length > 1 && row.Fields.Length == Rows[^1].Fields.Length && !row.HasBadQuotes);
+
     /// <summary>The delimiter that a line such as <c>sep=;</c> names; null for any other line.</summary>
     public static string? SeparatorLine(ReadOnlySpan<byte> line)
     {
@@ -73,4 +88,7 @@ internal sealed class TableSample
             ? ((char)line[4]).ToString()
             : null;
     }
+
+    [GeneratedRegex(@"^[-+]?[0-9][0-9.]*,[0-9]+$")]
+    private static partial Regex DecimalNumber();
 }
