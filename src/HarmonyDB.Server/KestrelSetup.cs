@@ -52,7 +52,6 @@ internal sealed class KestrelSetup(
         // HttpVersionDetector makes Kestrel expect the scheme https, and clients without TLS name http.
         kestrel.AllowAlternateSchemes = true;
         kestrel.RequestHeaderEncodingSelector = UnreadText.ForHeader;
-        kestrel.Limits.MaxConcurrentUpgradedConnections = 0;
         kestrel.Limits.MaxRequestBodySize = options.MaxMessageBytes;
         kestrel.Limits.RequestHeadersTimeout = options.RequestHeadersTimeout;
         kestrel.Limits.Http2.MaxStreamsPerConnection = options.MaxStreamsPerConnection;

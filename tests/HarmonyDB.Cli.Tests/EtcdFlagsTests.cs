@@ -37,6 +37,9 @@ public sealed class EtcdFlagsTests : IDisposable
     [InlineData("--name= --cert-file= --max-txn-ops 5", "harmony.name = default")]
     [InlineData("--as-etcd --name n1", "harmony.data-dir = \"n1.etcd\"")]
     [InlineData("--data-dir a\"b\\c${x}", "harmony.data-dir = \"a\\\"b\\\\c${x}\"")]
+    [InlineData(
+        "--name n3 --initial-cluster-state existing --initial-cluster =http://localhost:1,=http://localhost:2,n3=http://localhost:3",
+        "  { name = unstarted-1, raft-address = \"localhost:2\" }")]
     [InlineData("--pre-vote=F", "harmony.raft.pre-vote = false")]
     [InlineData("--debug --name n1", "akka.loglevel = DEBUG")]
     [InlineData("--log-level warn", "akka.loglevel = WARNING")]
@@ -83,6 +86,7 @@ public sealed class EtcdFlagsTests : IDisposable
     [InlineData(
         "--initial-cluster default=http://localhost:1 --initial-advertise-peer-urls http://localhost:2", "must list")]
     [InlineData("--initial-cluster http://localhost:1", "must be NAME=")]
+    [InlineData("--initial-cluster =http://localhost:1", "must be NAME=")]
     [InlineData("--initial-cluster-state existing", "lists no other member")]
     [InlineData("--auth-token opaque", "(See --auth-token.)")]
     [InlineData("--auth-token jwt,key=k", "jwt with sign-method=")]

@@ -23,6 +23,34 @@ public sealed class HarmonyNodeTests
     }
 
     [Fact]
+    public async Task NewNode_ReportsItsQuotaAndAHashThatIsNotZero()
+    {
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("harmony-node-");
+        int[] ports = [.. FreePorts.Take(2)];
+        Config config = HarmonyConfig.Parse($$"""
+            harmony {
+              name = n1
+              data-dir = "{{Path.Combine(directory.FullName, "data")}}"
+              cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{ports[0]}}" }]
+              server.client-urls = ["http://127.0.0.1:{{ports[1]}}"]
+              store.quota-bytes = 3GiB
+            }
+            """);
+        await using (HarmonyNode node = await HarmonyNode.StartAsync(config))
+        {
+            using var client = new Client.EtcdClient(new Client.EtcdClientOptions
+            {
+                Endpoints = [node.ClientEndpoint.ToString()],
+                RequestTimeout = TimeSpan.FromMinutes(1),
+            });
+            Assert.NotEqual(0u, (await client.HashAsync(node.ClientEndpoint)).Hash);
+            Assert.Equal(3L << 30, (await client.StatusAsync(node.ClientEndpoint)).DbSizeQuota);
+        }
+
+        directory.Delete(recursive: true);
+    }
+
+    [Fact]
     public async Task Start_AnotherNodeListensAtTheRaftAddress_IsRefused()
     {
         var address = $"127.0.0.1:{FreePorts.Take(1)[0]}";

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.IO.Pipelines;
 using System.Text.Json;
 using Google.Protobuf;
 using HarmonyDB.Server.Grpc;
@@ -8,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 namespace HarmonyDB.Server.Json;
 
 /// <summary>A call whose messages are JSON values, one after the other, in the body of a POST; the answer is one value, or for a method that streams a line for each.</summary>
-internal sealed class JsonCall : RpcCall
+internal class JsonCall : RpcCall
 {
     private readonly bool _isStreaming;
     private readonly long _bodyBytesMax;
@@ -28,6 +29,9 @@ internal sealed class JsonCall : RpcCall
         _bodyBytesMax = bodyBytesMax;
     }
 
+    /// <summary>Where the caller's values arrive.</summary>
+    protected virtual PipeReader Body => Http.Request.BodyReader;
+
     public override string? Header(string name) => JsonGateway.Header(Http, name);
 
     public override ValueTask EndAsync(GrpcStatus status) => JsonGateway.EndAsync(Http, status);
@@ -35,7 +39,7 @@ internal sealed class JsonCall : RpcCall
     protected override async ValueTask<TMessage?> ReadNextAsync<TMessage>(MessageParser<TMessage> parser, CancellationToken cancellationToken)
         where TMessage : class
     {
-        var body = Http.Request.BodyReader;
+        var body = Body;
         using var message = new PartialMessageBudget.Message(_arriving, cancellationToken);
         while (true)
         {

@@ -3,8 +3,12 @@ using System.Text.Json;
 using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
 using HarmonyDB.Server.WebConsole;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.WebSockets;
 using Microsoft.AspNetCore.WebUtilities;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 
 namespace HarmonyDB.Server.Json;
 
@@ -22,18 +26,23 @@ internal sealed class JsonGateway
 
     private readonly RpcInvoker _invoker;
     private readonly BrowserPolicy _browsers;
+    private readonly WebSocketMiddleware _webSockets;
 
     public JsonGateway(RpcInvoker invoker, BrowserPolicy browsers)
     {
         _invoker = invoker;
         _browsers = browsers;
+        _webSockets = new(RouteAsync, Options.Create(new WebSocketOptions()), NullLoggerFactory.Instance);
     }
 
     /// <summary>Whether a path belongs to the gateway.</summary>
     public static bool IsUnderPrefix(string path) => JsonRoute.IsUnderPrefix(path);
 
     /// <summary>Answers a request to such a path. The content type does not matter, as in etcd: tools send JSON under any.</summary>
-    public async Task HandleAsync(HttpContext http)
+    public Task HandleAsync(HttpContext http) =>
+        HttpMethods.IsPost(http.Request.Method) ? RouteAsync(http) : _webSockets.Invoke(http);
+
+    private async Task RouteAsync(HttpContext http)
     {
         if (JsonRoute.Find(http.Request.Path.Value ?? "") is not { } method)
         {
@@ -41,7 +50,9 @@ internal sealed class JsonGateway
             return;
         }
 
-        if (!HttpMethods.IsPost(http.Request.Method))
+        var isStreaming = _invoker.Methods.IsStreaming(method);
+        var isPost = HttpMethods.IsPost(http.Request.Method);
+        if (!isPost && !(isStreaming && http.WebSockets.IsWebSocketRequest))
         {
             http.Response.Headers.Allow = HttpMethods.Post;
             await RefuseAsync(http, StatusCodes.Status405MethodNotAllowed, OnlyPost);
@@ -54,8 +65,9 @@ internal sealed class JsonGateway
             return;
         }
 
-        var isStreaming = _invoker.Methods.IsStreaming(method);
-        await _invoker.AnswerAsync(new JsonCall(http, isStreaming, BodyBytesMax, _invoker.Arriving), method);
+        await (isPost
+            ? _invoker.AnswerAsync(new JsonCall(http, isStreaming, BodyBytesMax, _invoker.Arriving), method)
+            : WebSocketCall.ServeAsync(http, _invoker, method, BodyBytesMax));
     }
 
     /// <summary>What the caller said beside its messages, under the name that etcd's gateway has for it, too.</summary>
@@ -85,19 +97,36 @@ internal sealed class JsonGateway
     /// <returns>The length of the line, in bytes.</returns>
     public static int WriteLine(HttpContext http, string name, Action<Utf8JsonWriter> writeValue)
     {
-        var line = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(line, ProtoJson.WriterOptions))
-        {
-            json.WriteStartObject();
-            json.WritePropertyName(name);
-            writeValue(json);
-            json.WriteEndObject();
-        }
-
+        ArrayBufferWriter<byte> line = ToObject(name, writeValue);
         line.Write("\n"u8);
         line.WrittenSpan.CopyTo(http.Response.BodyWriter.GetSpan(line.WrittenCount));
         http.Response.BodyWriter.Advance(line.WrittenCount);
         return line.WrittenCount;
+    }
+
+    /// <summary>An object with one property, which is how a stream has each response and its failure.</summary>
+    public static ArrayBufferWriter<byte> ToObject(string name, Action<Utf8JsonWriter> writeValue)
+    {
+        var text = new ArrayBufferWriter<byte>();
+        using var json = new Utf8JsonWriter(text, ProtoJson.WriterOptions);
+        json.WriteStartObject();
+        json.WritePropertyName(name);
+        writeValue(json);
+        json.WriteEndObject();
+        json.Flush();
+        return text;
+    }
+
+    /// <summary>Writes the failure that ends a stream.</summary>
+    public static void WriteFailure(Utf8JsonWriter json, GrpcStatus status)
+    {
+        var httpStatus = HttpStatusOf(status.Code);
+        json.WriteStartObject();
+        json.WriteNumber("grpc_code", (int)status.Code);
+        json.WriteNumber("http_code", httpStatus);
+        json.WriteString("message", status.Message);
+        json.WriteString("http_status", ReasonPhrases.GetReasonPhrase(httpStatus));
+        json.WriteEndObject();
     }
 
     // Bytes are a third longer in base64, and every name and number has its text.
@@ -141,16 +170,7 @@ internal sealed class JsonGateway
     // The status is long sent; the last line says how it ended.
     private static async Task EndStreamAsync(HttpContext http, GrpcStatus status)
     {
-        var httpStatus = HttpStatusOf(status.Code);
-        WriteLine(http, "error", json =>
-        {
-            json.WriteStartObject();
-            json.WriteNumber("grpc_code", (int)status.Code);
-            json.WriteNumber("http_code", httpStatus);
-            json.WriteString("message", status.Message);
-            json.WriteString("http_status", ReasonPhrases.GetReasonPhrase(httpStatus));
-            json.WriteEndObject();
-        });
+        WriteLine(http, "error", json => WriteFailure(json, status));
         await http.Response.BodyWriter.FlushAsync(http.RequestAborted);
     }
 }

@@ -34,6 +34,7 @@ internal static class EtcdApi
         var turns = new WaiterQueue(database);
         var journal = new JournalService(database, sendTimeout);
         var peerScheme = (database as HarmonyDb)?.Settings.Peer.UrlScheme ?? "tcp";
+        var quotaBytes = (database as HarmonyDb)?.Settings.Store.QuotaBytes ?? 0;
         database = database is HarmonyDb node ? node.WithoutSession : database;
 
         var locks = new LockService(database, turns);
@@ -42,7 +43,7 @@ internal static class EtcdApi
         var lease = new LeaseService(database);
         var watch = new WatchService(database, sendTimeout, maxWatches);
         var cluster = new ClusterService(database, peerScheme);
-        var maintenance = new MaintenanceService(database, sendTimeout);
+        var maintenance = new MaintenanceService(database, sendTimeout, quotaBytes);
         return new RpcMethodTable(
             [
                 .. HealthReflection.Descriptor.Services,

@@ -11,11 +11,14 @@ internal sealed class MaintenanceService
 {
     private readonly Db.IHarmonyDb _database;
     private readonly TimeSpan _sendTimeout;
+    private readonly long _quotaBytes;
 
     /// <param name="database">What it serves.</param>
     /// <param name="sendTimeout">How long a caller may take nothing of a snapshot before it is cut off.</param>
-    public MaintenanceService(Db.IHarmonyDb database, TimeSpan sendTimeout)
+    /// <param name="quotaBytes">The quota of the store's file; 0 for none.</param>
+    public MaintenanceService(Db.IHarmonyDb database, TimeSpan sendTimeout, long quotaBytes)
     {
+        _quotaBytes = quotaBytes;
         _database = database;
         _sendTimeout = sendTimeout;
     }
@@ -29,6 +32,7 @@ internal sealed class MaintenanceService
             Version = ApiVersion.Etcd,
             DbSize = status.StoreBytes,
             DbSizeInUse = status.StoreBytesInUse,
+            DbSizeQuota = _quotaBytes,
             Leader = status.Leader,
             RaftIndex = status.RaftIndex,
             RaftTerm = status.Header.RaftTerm,
@@ -36,7 +40,7 @@ internal sealed class MaintenanceService
             ClusterVersion = (uint)status.ClusterVersion,
             SupportedClusterVersion = (uint)status.SupportedClusterVersion,
 
-            // There is no quota but the disk, and no downgrade under way, ever: dbSizeQuota stays 0, and downgradeInfo says no.
+            // No downgrade is ever in progress.
             StorageVersion = ApiVersion.EtcdCluster,
             DowngradeInfo = new DowngradeInfo(),
             IsLearner = status.Members.Any(member => member.Id == status.Header.MemberId && member.IsLearner),
@@ -123,8 +127,8 @@ internal sealed class MaintenanceService
         }
     }
 
-    // Etcd's field has half the bits.
-    private static uint Fold(ulong hash) => (uint)hash ^ (uint)(hash >> 32);
+    // Etcd's field has half the bits. Clients take 0, which a state without keys has, for a missing hash.
+    private static uint Fold(ulong hash) => Math.Max(1, (uint)hash ^ (uint)(hash >> 32));
 
     public async Task<MoveLeaderResponse> MoveLeaderAsync(MoveLeaderRequest request, CancellationToken cancellationToken)
     {
