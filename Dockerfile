@@ -8,6 +8,8 @@ RUN dotnet publish src/HarmonyDB.Cli -c Release -o /app --nologo
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 COPY --from=build /app /opt/harmony
 COPY hocon /etc/harmony
+# The entry point compares node.conf with this copy.
+COPY deploy/docker/entrypoint.sh hocon/node.conf /opt/entrypoint/
 # The base image brings the unprivileged user and its id, APP_UID. A named volume takes over the owner of the folder it covers.
 RUN mkdir /var/lib/harmony && chown ${APP_UID} /var/lib/harmony
 ENV PATH="/opt/harmony:${PATH}" \
@@ -22,5 +24,4 @@ EXPOSE 2379 4053
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s --retries=3 \
     CMD ["harmony", "auth", "status", "--endpoints", "127.0.0.1:2379", "--timeout", "3s"]
 
-ENTRYPOINT ["harmony"]
-CMD ["start", "--config", "/etc/harmony/node.conf"]
+ENTRYPOINT ["sh", "/opt/entrypoint/entrypoint.sh"]

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks the deployment files, each with its own tool. Starts no container and needs no cluster.
 #
-#   deploy/check.sh [systemd|compose|helm|alerts|dashboard]...
+#   deploy/check.sh [systemd|compose|entrypoint|helm|alerts|dashboard]...
 #
 # A part whose tool is missing is skipped. The exit code is 1 if a part failed, and 77 if all were skipped.
 set -uo pipefail
@@ -46,6 +46,20 @@ check_compose() {
   fi
   "${compose[@]}" -f ../docker-compose.yml config >"$work/compose" || fail "docker-compose.yml is invalid"
   [ "$(grep -c '^ *build:' "$work/compose")" -eq 1 ] || fail "exactly one service must build the image"
+}
+
+# With a program in place of harmony that prints its arguments.
+check_entrypoint() {
+  mkdir "$work/image"
+  cp docker/entrypoint.sh ../hocon/node.conf "$work/image"
+  printf '#!/bin/sh\necho "$@"\n' >"$work/image/harmony"
+  chmod +x "$work/image/harmony"
+  local run=(env -i "PATH=$work/image:$PATH" HARMONY_DATA_DIR=data CONFIG_FILE=../hocon/node.conf)
+  local entrypoint=(sh "$work/image/entrypoint.sh")
+  [[ $("${run[@]}" "${entrypoint[@]}") == "start --insecure "* ]] || fail "without settings it must start a node to try"
+  [[ $("${run[@]}" HARMONY_NAME=n2 "${entrypoint[@]}") == "start --config "* ]] || fail "a variable must select node.conf"
+  [[ $("${run[@]}" CONFIG_FILE=check.sh "${entrypoint[@]}") == "start --config check.sh" ]] || fail "another file must be used"
+  [[ $("${run[@]}" "${entrypoint[@]}" status) == status ]] || fail "arguments must go to harmony"
 }
 
 check_helm() {
@@ -115,7 +129,7 @@ PYTHON
   promtool check rules "$work/queries.yml" || fail "a query of the dashboard is invalid"
 }
 
-[ $# -gt 0 ] || set -- systemd compose helm alerts dashboard
+[ $# -gt 0 ] || set -- systemd compose entrypoint helm alerts dashboard
 result=77
 for part in "$@"; do
   declare -F "check_$part" >/dev/null || fail "there is no part $part"

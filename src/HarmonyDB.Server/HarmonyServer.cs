@@ -161,14 +161,22 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         _certificates?.Dispose();
     }
 
+    /// <summary>The listeners for the address that <see cref="HarmonyServerOptions.Host"/> names.</summary>
+    internal static IEnumerable<Listener> ListenersAt(IPAddress address, HarmonyServerOptions options)
+    {
+        bool coversLoopback =
+            IPAddress.IsLoopback(address) || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+        IPAddress[] all = options.ListensOnLoopback && !coversLoopback ? [address, IPAddress.Loopback] : [address];
+        return all.Select(at => new Listener(new(at, options.Port), options.Tls is not null, IsForMetrics: false));
+    }
+
     private static async Task<Listener[]> ResolveListenersAsync(
         HarmonyServerOptions options, CancellationToken cancellationToken)
     {
         var listeners = new List<Listener>();
         if (options.ListenUrls.Count == 0)
         {
-            var endpoint = new IPEndPoint(await ResolveAsync(options.Host, cancellationToken), options.Port);
-            listeners.Add(new Listener(endpoint, options.Tls is not null, IsForMetrics: false));
+            listeners.AddRange(ListenersAt(await ResolveAsync(options.Host, cancellationToken), options));
         }
 
         foreach (var (index, url) in options.ListenUrls.Concat(options.MetricsUrls).Index())

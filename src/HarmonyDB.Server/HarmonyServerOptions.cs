@@ -43,6 +43,12 @@ public sealed record HarmonyServerOptions
     /// <summary>TLS, with what the server shows and asks for; null for clear text. Its files are read again when they change. Default: null.</summary>
     public ServerTlsSettings? Tls { get; init; }
 
+    /// <summary>
+    /// Whether clients are also served at 127.0.0.1, with the same port and TLS, if <see cref="Host"/> is one of the
+    /// machine's other addresses. No effect with <see cref="ListenUrls"/>. Default: false.
+    /// </summary>
+    public bool ListensOnLoopback { get; init; }
+
     /// <summary>Whether the web console is served at <c>/console/</c>. Default: true.</summary>
     public bool ServesConsole { get; init; } = true;
 
@@ -155,6 +161,7 @@ public sealed record HarmonyServerOptions
             Port = listen.Port,
             ListenUrls = settings.Server.ListenUrls,
             MetricsUrls = settings.Server.MetricsUrls,
+            ListensOnLoopback = settings.Server.ListensOnLoopback,
             Insecure = settings.Server.Insecure,
             InsecureMetrics = settings.Server.InsecureMetrics,
             Tls = settings.Server.Tls,

@@ -22,6 +22,19 @@ public sealed class ListenerTests : IDisposable
     }
 
     [Fact]
+    public void ListensOnLoopback_AddsAListenerOnlyBesideAnotherAddress()
+    {
+        (string Host, string Bound)[] cases =
+        [
+            ("192.0.2.1", "192.0.2.1:7 127.0.0.1:7"), ("0.0.0.0", "0.0.0.0:7"), ("::", "[::]:7"),
+            ("127.0.0.2", "127.0.0.2:7"),
+        ];
+        Assert.All(cases, expected => Assert.Equal(expected.Bound, string.Join(' ', HarmonyServer
+            .ListenersAt(IPAddress.Parse(expected.Host), new() { Port = 7, ListensOnLoopback = true })
+            .Select(listener => listener.Endpoint))));
+    }
+
+    [Fact]
     public async Task ClearTextAndTls_ServeSideBySide()
     {
         var ca = TestCertificate.Root("ca");

@@ -84,7 +84,8 @@ internal sealed class GlobalOptions
     {
         var scheme = _tls.Read(result) is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps;
         return ParseEndpoints(
-            result.GetValue(_endpoints) ?? _host.EnvironmentVariable(EndpointsVariable) ?? DefaultEndpoint,
+            result.GetValue(_endpoints) ?? _host.EnvironmentVariable(EndpointsVariable)
+                ?? RunningPlayground.FindEndpoint(_host) ?? DefaultEndpoint,
             scheme,
             problem => throw new CommandException(ExitCode.Usage, $"{EndpointsVariable}: {problem}", $"{EndpointsVariable}={scheme}://{DefaultEndpoint}"));
     }

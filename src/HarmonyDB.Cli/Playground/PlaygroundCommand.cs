@@ -88,6 +88,16 @@ internal sealed class PlaygroundCommand : ICommand
                 return await new Demo(_host, layout.Nodes).RunAsync(cancellationToken);
             }
 
+            var nodes = cluster.Nodes.Select(node => (node.Layout.ClientEndpoint.Authority, node.ProcessId)).ToList();
+            using var announced = nodes[0].Authority == GlobalOptions.DefaultEndpoint
+                ? RunningPlayground.Announce(_host, nodes)
+                : null;
+            if (announced is null)
+            {
+                string endpoints = string.Join(',', nodes.Select(node => node.Authority));
+                _host.Terminal.WriteLine($"Commands find them with {GlobalOptions.EndpointsVariable}={endpoints}");
+            }
+
             _host.Terminal.WriteLine($"The console is at {ConsoleUrl.Of(layout.Nodes[0].ClientEndpoint)}");
             _host.Terminal.WriteLine("Ctrl+C stops them.");
             return await WatchAsync(cluster, cancellationToken);

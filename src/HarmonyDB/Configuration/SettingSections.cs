@@ -229,6 +229,9 @@ public sealed record ServerSettings
     /// <summary>All places where clients are served; empty if there is only <see cref="Listen"/>.</summary>
     public IReadOnlyList<Uri> ListenUrls { get; init; } = [];
 
+    /// <summary>Whether clients are served at 127.0.0.1 as well as at <see cref="Listen"/>.</summary>
+    public bool ListensOnLoopback { get; init; }
+
     /// <summary>Further places that serve only metrics and health checks.</summary>
     public IReadOnlyList<Uri> MetricsUrls { get; init; } = [];
 
@@ -295,6 +298,7 @@ public sealed record ServerSettings
         var settings = new ServerSettings
         {
             Listen = endpoint,
+            ListensOnLoopback = reader.Switch("harmony.server.listen-on-loopback"),
             ServesConsole = reader.Switch("harmony.server.console.enabled"),
             ConsoleHosts =
             [
