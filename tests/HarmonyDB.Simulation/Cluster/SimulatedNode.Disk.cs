@@ -156,10 +156,10 @@ internal sealed partial class SimulatedNode
     private static bool Caused<TException>(Exception? failure)
         where TException : Exception => failure is not null && (failure is TException || Caused<TException>(failure.InnerException));
 
-    // In every fourth seed the nodes run on Windows.
+    // In every third seed the nodes run on Windows.
     private SimulatedDisk NewDisk() => new(_random.NextUInt64(), _simulation.DiskFileBytesMaximum)
     {
-        HasWindowsRules = _simulation.Settings.Seed % 4 == 3,
+        HasWindowsRules = _simulation.Settings.Seed % 3 == 2,
     };
 
     private NodeFiles Open() => NodeFiles.Open(_settings, Disk.Device, _random.NextGuid);
