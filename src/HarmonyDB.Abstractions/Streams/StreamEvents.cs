@@ -112,6 +112,12 @@ public sealed record EventQuery
     /// Whether to wait for new events. Otherwise the query ends with the last that existed when it began.
     /// </summary>
     public bool Follow { get; init; }
+
+    /// <summary>
+    /// Gets the position of an event that was deleted before the query reached it, no later than the page that passes
+    /// that position. Only a node calls it, and not for the query of one stream.
+    /// </summary>
+    internal Action<long>? OnMissed { get; init; }
 }
 
 /// <summary>The state of a stream.</summary>

@@ -111,9 +111,18 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
             wire.Last = last;
         }
 
-        return transport.Read(wire, cancellationToken)
-            .Where(page => !page.Data.IsEmpty)
-            .Select(IReadOnlyList<StoredEvent> (page) => StreamEncoding.Decode(page.Data.Memory));
+        wire.ReportsMissed = query is { OnMissed: not null, Stream: null };
+        return transport.Read(wire, cancellationToken).Select(Decode).Where(events => events.Count > 0);
+
+        IReadOnlyList<StoredEvent> Decode(StreamPage page)
+        {
+            if (page.MissedPosition > 0)
+            {
+                query.OnMissed?.Invoke(page.MissedPosition);
+            }
+
+            return StreamEncoding.Decode(page.Data.Memory);
+        }
     }
 
     /// <inheritdoc/>

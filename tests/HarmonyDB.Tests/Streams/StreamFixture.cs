@@ -18,9 +18,9 @@ internal sealed class StreamFixture : IDisposable
 
     private readonly Lock _gate = new();
 
-    public StreamFixture()
+    public StreamFixture(int clusterVersion = ClusterVersion.V2)
     {
-        NodeIdentity self = new("n1", "127.0.0.1:4053", [], Guid.Empty, 0, 0) { SupportedVersion = ClusterVersion.V2 };
+        NodeIdentity self = new("n1", "127.0.0.1:4053", [], Guid.Empty, 0, 0) { SupportedVersion = clusterVersion };
         using ApplyBatch batch = Keyspace.StateMachine.BeginApply();
         batch.ApplyConfiguration(1, ClusterConfiguration.Initial(7, [self]).ToPayload());
         batch.Commit();

@@ -17,6 +17,7 @@ internal sealed class EventStreamWriter
     private const int MaxSnapshotsDeletedAtOnce = 256;
 
     private readonly StreamTrees _trees;
+    private readonly DeletionMarks _deletions;
     private readonly StreamSweeper _sweeper;
     private readonly UploadWriter _uploads;
     private readonly TreeWriter _system;
@@ -28,9 +29,10 @@ internal sealed class EventStreamWriter
     public EventStreamWriter(WriteTransaction transaction)
     {
         _trees = new StreamTrees(transaction);
-        _sweeper = new StreamSweeper(_trees);
-        _uploads = new UploadWriter(_trees, _sweeper);
         _system = transaction.OpenTree(KeyspaceLayout.SystemTree);
+        _deletions = new DeletionMarks(_system);
+        _sweeper = new StreamSweeper(_trees, _deletions);
+        _uploads = new UploadWriter(_trees, _sweeper);
         _floor = new RestoreMarks(new TreeView(_system)).Floor;
     }
 
@@ -44,6 +46,7 @@ internal sealed class EventStreamWriter
     public StreamResult Apply(StreamCommand command, int clusterVersion)
     {
         _isVersion3 = clusterVersion >= ClusterVersion.V3;
+        _deletions.IsEnabled = _isVersion3;
         _sweepUnits = Math.Max(_sweepUnits, SweptPerEntry);
         if (command.ActionCase == Action.Sweep)
         {

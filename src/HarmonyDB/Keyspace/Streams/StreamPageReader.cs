@@ -45,6 +45,12 @@ internal sealed class StreamPageReader
             _stream = StreamRecord.Find(Tree(StreamTree.Names), _streams, _journal, _query.Name.Span);
         }
 
+        if (_query.ReportsMissed)
+        {
+            var system = new TreeView(_snapshot, KeyspaceLayout.SystemTree);
+            NoteDeleted(DeletionMarks.Read(system, _journal, _query.Name.Span));
+        }
+
         switch (_query.Of)
         {
             case Kind.EventsOfStream:
@@ -177,10 +183,18 @@ internal sealed class StreamPageReader
         _stream = stream == _stream.Number ? _stream : StreamRecord.Find(_streams, _journal, stream, out _);
         ReadOnlySpan<byte> rest = encoded;
         var found = new EventCodec(ref rest);
-        return _stream.Number != 0
-            && found.Sequence > _stream.DeletedThrough
-            && (_query.Of != Kind.EventsWithTag || found.HasTag(_query.Name.Span));
+        bool isSelected = _query.Of != Kind.EventsWithTag || found.HasTag(_query.Name.Span);
+        bool isDeleted = _stream.Number == 0 || found.Sequence <= _stream.DeletedThrough;
+        if (isSelected && isDeleted && _query.ReportsMissed)
+        {
+            NoteDeleted(position);
+        }
+
+        return isSelected && !isDeleted;
     }
+
+    private void NoteDeleted(long position) =>
+        _page.MissedPosition = Math.Max(_page.MissedPosition, position > _query.After ? position : 0);
 
     private void AddStream(StreamRecord stream, ReadOnlySpan<byte> name)
     {

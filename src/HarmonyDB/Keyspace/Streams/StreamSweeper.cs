@@ -5,7 +5,7 @@ namespace HarmonyDB.Keyspace;
 /// <summary>
 /// Frees the space of deleted events, purged streams and dropped uploads, in steps whose size depends on the log alone.
 /// </summary>
-internal sealed class StreamSweeper(StreamTrees trees)
+internal sealed class StreamSweeper(StreamTrees trees, DeletionMarks marks)
 {
     // The unit of work is a key; hashing this many bytes takes about as long as deleting one.
     private const int BytesPerUnit = 16 << 10;
@@ -40,6 +40,7 @@ internal sealed class StreamSweeper(StreamTrees trees)
             StreamRecord stream = StreamRecord.Find(new TreeView(trees[StreamTree.Streams]), journal, number, out _);
             bool isGone = stream.Number == 0;
             SweepEvents(journal, counters, number, isGone ? long.MaxValue : stream.DeletedThrough);
+            marks.Write(journal);
             if (isGone)
             {
                 SweepSnapshotsAndChunks(journal, counters, number);
@@ -91,6 +92,7 @@ internal sealed class StreamSweeper(StreamTrees trees)
                 tags[count++] = StreamLayout.HashOfTag(EventCodec.ReadBytes(ref rest));
             }
 
+            marks.Note(position, tags[..count]);
             counters.Events--;
             counters.EventBytes -= found.Encoded.Length;
             _units -= 1 + count + (found.Encoded.Length / BytesPerUnit);
