@@ -18,6 +18,8 @@ internal static class DatabaseServices
         services.TryAddSingleton(provider => ResolveMember(provider, null));
         services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, key) => Resolve(provider, $"{key}").Database);
         services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, key) => ResolveMember(provider, $"{key}"));
+        Register(services, HostedCollections.Collections);
+        Register(services, HostedCollections.Reminders);
     }
 
     /// <summary>A database of the host, started if need be; null is the unnamed one.</summary>
@@ -45,6 +47,14 @@ internal static class DatabaseServices
         {
             _isResolvingSystem = false;
         }
+    }
+
+    private static void Register<T>(IServiceCollection services, Func<ActorSystem, string?, T> resolve)
+        where T : class
+    {
+        services.TryAddSingleton(provider => resolve(SystemOf(provider, null), null));
+        services.TryAddKeyedSingleton(
+            KeyedService.AnyKey, (provider, key) => resolve(SystemOf(provider, $"{key}"), $"{key}"));
     }
 
     private static HarmonyDb ResolveMember(IServiceProvider provider, string? name) =>

@@ -57,19 +57,22 @@ public sealed class HarmonyCounter
     {
         long sum = _stored.NumberOf(await _stored.GetStateAsync(tx, default).ConfigureAwait(false));
         var deltas = new RangeCursor(tx, KeyRange.Of(_stored.Keys.Entries), guards: ScanGuards.None);
-        int count = 0;
-        for (; count < MaxFoldDeltas && await deltas.NextAsync(default).ConfigureAwait(false) is { } delta; count++)
+        List<byte[]> folded = [];
+        while (folded.Count < MaxFoldDeltas && await deltas.NextAsync(default).ConfigureAwait(false) is { } delta)
         {
             sum += _stored.DeltaOf(delta);
-            tx.Delete(delta.Key.ToArray());
+            folded.Add(delta.Key.ToArray());
         }
 
-        if (count > 0)
+        // After a conflict, another fold has usually done the work.
+        if (folded.Count < (tx.IsRetry ? FoldDeltas : 1))
         {
-            tx.Put(_stored.Keys.State, StateCodec.Encode(sum));
+            return 0;
         }
 
-        return count;
+        folded.ForEach(tx.Delete);
+        tx.Put(_stored.Keys.State, StateCodec.Encode(sum));
+        return folded.Count;
     }
 
     private async Task<Func<int, bool>> SendAsync(IReadOnlyList<long> amounts)
@@ -107,9 +110,7 @@ public sealed class HarmonyCounter
             int folded;
             do
             {
-                // After a conflict, another fold has done the work.
-                folded = await runner.RunAsync(tx => tx.IsRetry ? new(0) : FoldAsync(tx), default)
-                    .ConfigureAwait(false);
+                folded = await runner.RunAsync(FoldAsync, default).ConfigureAwait(false);
             }
             while (folded == MaxFoldDeltas);
         }

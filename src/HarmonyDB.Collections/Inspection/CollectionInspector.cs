@@ -1,0 +1,205 @@
+using System.Buffers.Text;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>Which entries of a collection <see cref="CollectionInspector.ReadAsync"/> returns.</summary>
+public sealed record InspectionRange
+{
+    /// <summary>One key as text; for tuples, the first item or a JSON array of first items. Null for all.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>The <see cref="InspectedEntry.Position"/> to continue after; null to start at the beginning.</summary>
+    public string? After { get; init; }
+
+    /// <summary>Reads a queue's dead letters instead of its items.</summary>
+    public bool DeadLetters { get; init; }
+}
+
+/// <summary>Reads collections without their definitions, for tools. It never writes.</summary>
+/// <remarks>
+/// All its calls read the revision of its first one, so create one for each task. For one caller at a time.
+/// </remarks>
+/// <param name="database">The database.</param>
+/// <param name="prefix">The key prefix of the collections, for those of a read model; null for all others.</param>
+public sealed class CollectionInspector(IHarmonyDb database, string? prefix = null)
+{
+    private readonly string _root = prefix is null ? CollectionKeys.Root : $"{prefix.TrimEnd('/')}/";
+    private readonly SnapshotReader _reader = new(database);
+
+    /// <summary>Describes all collections in the order of their keys. It counts the entries of each.</summary>
+    /// <param name="after">The name to continue after; null to start at the beginning.</param>
+    /// <param name="cancellationToken">Ends the list.</param>
+    public async IAsyncEnumerable<CollectionSummary> ListAsync(
+        string? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var rest = KeyRange.Of(Encoding.UTF8.GetBytes(_root));
+        int rootBytes = rest.Start.Length;
+        rest = after is null ? rest : rest with { Start = KeyRange.Of(new CollectionKeys(_root, after).Prefix).End };
+        while (true)
+        {
+            var first = new RangeRequest(rest.Start, rest.End) { Limit = 1, KeysOnly = true, WithoutCount = true };
+            if ((await _reader.RangeAsync(first, cancellationToken).ConfigureAwait(false)).KeyValues is not [var next])
+            {
+                yield break;
+            }
+
+            // Skips to the next name, or past a key that belongs to no collection.
+            int slash = next.Key.Span[rootBytes..].IndexOf((byte)'/');
+            byte[] passed = next.Key[..(slash < 0 ? next.Key.Length : rootBytes + slash + 1)].ToArray();
+            rest = rest with { Start = slash < 0 ? [.. passed, 0] : KeyRange.Of(passed).End };
+            string name = slash < 0 ? "" : Encoding.UTF8.GetString(passed, rootBytes, slash);
+            if (await DescribeAsync(name, cancellationToken).ConfigureAwait(false) is { } summary)
+            {
+                yield return summary;
+            }
+        }
+    }
+
+    /// <summary>Describes one collection; null if it does not exist.</summary>
+    public async Task<CollectionSummary?> DescribeAsync(string name, CancellationToken cancellationToken = default)
+    {
+        Transaction tx = BeginRead();
+        var keys = new CollectionKeys(_root, name);
+        try
+        {
+            if (await DescriptorAsync(tx, name, cancellationToken).ConfigureAwait(false) is not { } descriptor)
+            {
+                return null;
+            }
+
+            bool isQueue = descriptor.Kind == CollectionKind.Queue;
+            return new CollectionSummary(name, Descriptor.NameOf(descriptor.Kind))
+            {
+                Key = descriptor.Key,
+                Value = descriptor.Value,
+                Indexes = descriptor.Indexes,
+                Problem = descriptor.Dropping ? "It is being dropped." : null,
+                Count = await NumberAsync(tx, name, descriptor, cancellationToken).ConfigureAwait(false)
+                    ?? await CountAsync(KeyRange.Of(keys.Entries)).ConfigureAwait(false),
+                Due = isQueue
+                    ? await CountAsync(new(keys.Due, QueueRecord.DueKey(keys, DateTime.UtcNow.Ticks + 1)))
+                        .ConfigureAwait(false)
+                    : null,
+                DeadLetters = isQueue ? await CountAsync(KeyRange.Of(keys.DeadLetters)).ConfigureAwait(false) : null,
+            };
+        }
+        catch (CollectionException e)
+        {
+            return new CollectionSummary(name, "unknown") { Problem = e.Message };
+        }
+
+        ValueTask<long> CountAsync(KeyRange range) => tx.CountAsync(range, cancellationToken);
+    }
+
+    /// <summary>Reads entries by key, or a queue's items by due time.</summary>
+    /// <remarks>An entry that cannot be decoded is returned with its bytes and its problem.</remarks>
+    /// <exception cref="KeyNotFoundException">There is no such collection.</exception>
+    /// <exception cref="FormatException">The range does not suit the collection.</exception>
+    /// <exception cref="CollectionException">Its definition cannot be decoded.</exception>
+    public async IAsyncEnumerable<InspectedEntry> ReadAsync(
+        string name,
+        InspectionRange? range = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        range ??= new InspectionRange();
+        Transaction tx = BeginRead();
+        var keys = new CollectionKeys(_root, name);
+        Descriptor descriptor = await DescriptorAsync(tx, name, cancellationToken).ConfigureAwait(false)
+            ?? throw new KeyNotFoundException($"There is no collection \"{name}\".");
+        bool isQueue = descriptor.Kind == CollectionKind.Queue;
+        if (range.DeadLetters && !isQueue)
+        {
+            throw new FormatException($"\"{name}\" is not a queue, so it has no dead letters.");
+        }
+
+        byte[] key = range.Key is null ? [] : KeyText.Encode(descriptor.Key, range.Key);
+        if (await NumberAsync(tx, name, descriptor, cancellationToken).ConfigureAwait(false) is { } number)
+        {
+            yield return new InspectedEntry("", null) { Value = JsonSerializer.SerializeToElement(number) };
+            yield break;
+        }
+
+        bool isByDue = isQueue && !range.DeadLetters;
+        byte[] under = isByDue ? keys.Due : isQueue ? keys.DeadLetters : keys.Entries;
+        byte[] start = isByDue && key.Length > 0
+            && await tx.GetAsync(keys.Entry(key), cancellationToken).ConfigureAwait(false) is { } receipt
+                ? QueueRecord.ItemKey(name, keys, key, receipt.Value.Span)
+                : [.. under, .. key];
+        KeyRange selected = range.After is null
+            ? KeyRange.Of(start)
+            : KeyRange.Of(start).Past([.. under, .. Base64Url.DecodeFromChars(range.After)], descending: false);
+        var cursor = new RangeCursor(tx, selected);
+        while (await cursor.NextAsync(cancellationToken).ConfigureAwait(false) is { } next)
+        {
+            byte[] position = next.Key[under.Length..].ToArray();
+            byte[] own = isByDue ? position[Math.Min(position.Length, QueueRecord.DueKeyBytes)..] : position;
+            yield return Decode(name, descriptor, Base64Url.EncodeToString(position), own, next.Value);
+        }
+    }
+
+    private static InspectedEntry Decode(
+        string name, Descriptor descriptor, string position, byte[] key, ReadOnlyMemory<byte> value)
+    {
+        var entry = new InspectedEntry(position, null);
+        try
+        {
+            entry = entry with { Key = KeyEncoding.ToJson(key) };
+            if (descriptor.Kind == CollectionKind.Queue)
+            {
+                var record = QueueRecord.Parse(name, key, value);
+                string? error = record.Error.Length == 0 ? null : record.Error;
+                entry = entry with { Due = record.DueTime, Attempts = record.Attempts, Error = error };
+                value = record.Payload;
+            }
+
+            return descriptor.Value switch
+            {
+                "" => entry,
+                ValueCodec.JsonName => entry with { Value = ParseJson(value.Span) },
+                ValueCodec.Utf8Name =>
+                    entry with { Value = JsonSerializer.SerializeToElement(ValueCodec.Utf8.Decode(value.Span)) },
+                _ => entry with { Bytes = value.ToArray() },
+            };
+        }
+        catch (Exception e) when (e is CollectionException or FormatException or ArgumentException or JsonException
+            or OverflowException or InvalidOperationException)
+        {
+            Exception named =
+                e as CollectionException ?? new CollectionDecodeException(name, KeyEncoding.Describe(key), e);
+            return entry with { Bytes = value.ToArray(), Problem = named.Message };
+        }
+    }
+
+    // The parser accepts invalid text inside strings, which would fail only when the value is written.
+    private static JsonElement ParseJson(ReadOnlySpan<byte> value) =>
+        JsonSerializer.SerializeToElement(JsonElement.Parse(ValueCodec.Utf8.Decode(value)), ValueCodec.JsonOptions);
+
+    private Transaction BeginRead() => new(_reader, TransactionMode.ReadOnly);
+
+    private async Task<Descriptor?> DescriptorAsync(Transaction tx, string name, CancellationToken token) =>
+        CollectionDefinition.IsValidName(name)
+        && await tx.GetAsync(new CollectionKeys(_root, name).Definition, token).ConfigureAwait(false) is { } stored
+            ? Descriptor.Parse(name, stored.Value.Span)
+            : null;
+
+    // The value of a counter or a sequence; null for other kinds.
+    private async Task<long?> NumberAsync(Transaction tx, string name, Descriptor descriptor, CancellationToken token)
+    {
+        var scope = new TransactionScope(new Catalog(_root, []), tx);
+        switch (descriptor.Kind)
+        {
+            case CollectionKind.Counter:
+                return await scope.Open(new CounterDefinition(name)).GetAsync(token).ConfigureAwait(false);
+            case CollectionKind.Sequence:
+                StoredCollection stored = scope.Catalog.Of(new SequenceDefinition(name));
+                KeyValue? state = await stored.GetStateAsync(tx, token).ConfigureAwait(false);
+                return stored.NumberOf(state) + (_root == CollectionKeys.Root ? state?.Version ?? 0 : 0);
+            default:
+                return null;
+        }
+    }
+}

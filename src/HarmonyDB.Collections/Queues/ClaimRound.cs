@@ -1,0 +1,181 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>A consumer that waits for items.</summary>
+internal sealed class Demand(TimeSpan claimFor, int maxItems)
+{
+    public TimeSpan ClaimFor => claimFor;
+
+    public int MaxItems => maxItems;
+
+    public TaskCompletionSource<List<Claim>> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+}
+
+/// <summary>
+/// Reads the head of a queue and claims its due items for waiting consumers in one request. Each item is a nested
+/// transaction, so losing a race for it costs only that item. For one caller at a time.
+/// </summary>
+internal sealed class ClaimRound(QueueStore store)
+{
+    private const int MaxRequestBytes = 512 * 1024;
+    private const int MaxHeadBytes = 2 << 20;
+
+    // After a lost race, choose at random among this many times more items, for this many rounds.
+    private const int ContendedSpread = 4;
+    private const int ContendedRounds = 32;
+
+    private KeyValue? _descriptor;
+    private int _contendedRounds;
+    private int _largestItemBytes = QueueLimits.MaxItemBytes;
+
+    /// <summary>Serves the demands that it can.</summary>
+    /// <returns>UTC ticks before which no item that was read or claimed is due.</returns>
+    public async Task<long> RunAsync(IReadOnlyList<Demand> demands, CancellationToken token)
+    {
+        int wanted = Math.Min(QueueLimits.MaxBatchItems, demands.Sum(demand => demand.MaxItems));
+        RangeResult head = await ReadHeadAsync(wanted, token).ConfigureAwait(false);
+        if (_descriptor is null)
+        {
+            Transaction read = store.Runner.BeginRead();
+            await store.Stored.OpenAsync(read, null, token).ConfigureAwait(false);
+            _descriptor = await read.GetAsync(store.Keys.Definition, token).ConfigureAwait(false);
+        }
+
+        long now = store.Now;
+        KeyValue[] due = [.. head.KeyValues.TakeWhile(item => DueOf(item) <= now)];
+        long next = due.Length < head.KeyValues.Count ? DueOf(head.KeyValues[due.Length])
+            : head.More ? 0
+            : long.MaxValue;
+        if (due.Length == 0 || _descriptor is null)
+        {
+            // Without a descriptor the queue was dropped since the read. The watch reports new items.
+            return due.Length == 0 ? next : long.MaxValue;
+        }
+
+        if (_contendedRounds > 0)
+        {
+            _contendedRounds--;
+            Random.Shared.Shuffle(due);
+        }
+
+        List<Part> parts = Plan(due, demands, now);
+        var request = new TxnRequest
+        {
+            Compares = [TxnCompare.ModRevision(_descriptor.Key, TxnCompareResult.Equal, _descriptor.ModRevision)],
+            Success = [.. parts.Select(part => part.Request)],
+        };
+
+        // Not cancelled: claims whose consumer has left are given back, which needs the result.
+        TxnResult result = await store.Runner.Database.TxnAsync(request, CancellationToken.None).ConfigureAwait(false);
+        if (!result.Succeeded)
+        {
+            _descriptor = null;
+            return 0;
+        }
+
+        await DeliverAsync([.. parts.Where((_, i) => ((TxnResult)result.Results[i]).Succeeded)], parts.Count, now)
+            .ConfigureAwait(false);
+        return parts.Count < due.Length ? 0 : Math.Min(next, parts.Min(part => part.Claim?.Record.Due ?? next));
+    }
+
+    private long DueOf(KeyValue item) => QueueRecord.DueOf(store.Keys, item.Key.Span);
+
+    // At the newest revision and without a count, so that the cost does not depend on the queue's depth or history.
+    private async Task<RangeResult> ReadHeadAsync(int wanted, CancellationToken token)
+    {
+        var all = KeyRange.Of(store.Keys.Due);
+        int limit = Math.Min(wanted * (_contendedRounds > 0 ? ContendedSpread : 1), MaxHeadBytes / _largestItemBytes);
+        var request = new RangeRequest(all.Start, all.End) { Limit = Math.Max(1, limit), WithoutCount = true };
+        RangeResult head = await store.Runner.Database.RangeAsync(request, token).ConfigureAwait(false);
+        if (head.KeyValues.Count > 0)
+        {
+            _largestItemBytes = head.KeyValues.Max(item => item.Key.Length + item.Value.Length);
+        }
+
+        return head;
+    }
+
+    private List<Part> Plan(KeyValue[] due, IReadOnlyList<Demand> demands, long now)
+    {
+        List<Part> parts = [];
+        var turns = new Queue<(Demand Demand, int Taken)>(demands.Select(demand => (demand, 0)));
+        long bytes = 0;
+        foreach (KeyValue item in due)
+        {
+            if (parts.Count == QueueLimits.MaxBatchItems || bytes >= MaxRequestBytes || turns.Count == 0)
+            {
+                break;
+            }
+
+            var record = QueueRecord.ParseItem(store.Stored.Name, store.Keys, item);
+            if (record.Attempts >= store.Retries.MaxAttempts)
+            {
+                parts.Add(new Part(Bury(item, record with { Due = now }), null, null));
+            }
+            else if (turns.Peek().Taken == 0 || record.Attempts < store.Retries.MaxAttempts / 2)
+            {
+                // The later half of an item's attempts is never prefetched, so it cannot be spent in a buffer.
+                (Demand demand, int taken) = turns.Dequeue();
+                parts.Add(Take(item, record, demand, now));
+                if (taken + 1 < demand.MaxItems)
+                {
+                    turns.Enqueue((demand, taken + 1));
+                }
+            }
+
+            bytes += (4 * item.Key.Length) + item.Value.Length;
+        }
+
+        return parts;
+    }
+
+    private Part Take(KeyValue item, QueueRecord record, Demand demand, long now)
+    {
+        int attempt = record.Attempts + 1;
+        long until = now + demand.ClaimFor.Ticks;
+        long backoff = attempt < store.Retries.MaxAttempts ? store.Retries.TicksAfter(attempt) : 0;
+        QueueRecord claimed = record with { Due = until + backoff, Attempts = attempt };
+        byte[] receipt = claimed.NewReceipt();
+        TxnRequest request = Replace(
+            item,
+            new PutRequest(claimed.Key(store.Keys), claimed.ToBytes()) { IsImmutable = true },
+            new PutRequest(store.Keys.Entry(record.Id), receipt) { IsImmutable = true });
+        return new Part(request, demand, new Claim(claimed, receipt, record.Due, until));
+    }
+
+    private TxnRequest Bury(KeyValue item, QueueRecord record) => Replace(
+        item,
+        new DeleteRangeRequest(store.Keys.Entry(record.Id)),
+        new PutRequest(store.DeadLetterKey(record.Id), record.ToBytes()));
+
+    private static TxnRequest Replace(KeyValue item, TxnOperation first, TxnOperation second) => new()
+    {
+        Compares = [TxnCompare.ModRevision(item.Key, TxnCompareResult.Equal, item.ModRevision)],
+        Success = [new DeleteRangeRequest(item.Key), first, second],
+    };
+
+    private async Task DeliverAsync(List<Part> won, int planned, long now)
+    {
+        _contendedRounds = won.Count < planned ? ContendedRounds : _contendedRounds;
+        foreach (Part part in won)
+        {
+            CollectionMetrics.Item(store.Stored.Name, part.Claim is null ? "dead" : "claimed");
+            if (part.Claim is { } claim)
+            {
+                CollectionMetrics.Waited(store.Stored.Name, TimeSpan.FromTicks(now - claim.WasDue));
+            }
+        }
+
+        List<Claim> unwanted = [];
+        foreach (IGrouping<Demand, Part> group in won.Where(part => part.Demand is not null).GroupBy(p => p.Demand!))
+        {
+            List<Claim> claims = [.. group.Select(part => part.Claim!)];
+            unwanted.AddRange(group.Key.Done.TrySetResult(claims) ? [] : claims);
+        }
+
+        await store.ReleaseAsync(unwanted).ConfigureAwait(false);
+    }
+
+    private sealed record Part(TxnRequest Request, Demand? Demand, Claim? Claim);
+}

@@ -1,0 +1,51 @@
+namespace HarmonyDB.Collections;
+
+/// <summary>An item as it is stored in a queue, or among its dead letters. Immutable.</summary>
+/// <typeparam name="T">The type of the item.</typeparam>
+public class QueueItem<T>
+{
+    private readonly StoredCollection _stored;
+    private readonly IValueCodec<T> _codec;
+    private readonly QueueRecord _record;
+
+    internal QueueItem(StoredCollection stored, IValueCodec<T> codec, QueueRecord record)
+    {
+        _stored = stored;
+        _codec = codec;
+        _record = record;
+    }
+
+    /// <summary>The id of the item.</summary>
+    public string Id => field ??= _stored.DecodeKey<string>(_record.Id);
+
+    /// <summary>The item, decoded anew on each use. So one bad item fails its handler, and not the queue.</summary>
+    /// <exception cref="CollectionDecodeException">The item cannot be decoded.</exception>
+    public T Item => _stored.Decode(_codec, _record.Id, _record.Payload.Span);
+
+    /// <summary>When it can next be claimed; for a dead letter, when it became one.</summary>
+    public DateTimeOffset Due => _record.DueTime;
+
+    /// <summary>How often it was claimed. A delivery counts itself, so the first has 1.</summary>
+    public int Attempts => _record.Attempts;
+
+    /// <summary>The error that was last given to <see cref="HarmonyQueue{T}.RetryAsync"/>; null if none was.</summary>
+    public string? LastError => _record.Error.Length == 0 ? null : _record.Error;
+
+    internal string Queue => _stored.Name;
+}
+
+/// <summary>A claimed item. Acknowledge it, or it is delivered again after its claim has run out.</summary>
+/// <typeparam name="T">The type of the item.</typeparam>
+public sealed class Delivery<T> : QueueItem<T>
+{
+    internal Delivery(StoredCollection stored, IValueCodec<T> codec, Claim claim)
+        : base(stored, codec, claim.Record)
+    {
+        Claim = claim;
+    }
+
+    /// <summary>When the claim runs out. It stays valid after that until the item is claimed again.</summary>
+    public DateTimeOffset ClaimedUntil => new(Claim.Until, TimeSpan.Zero);
+
+    internal Claim Claim { get; }
+}

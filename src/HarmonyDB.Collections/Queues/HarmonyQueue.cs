@@ -1,0 +1,314 @@
+using System.Runtime.CompilerServices;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>A work queue with delays, claims that run out, retries with backoff, and dead letters.</summary>
+/// <remarks>
+/// Items are delivered at least once, in about the order of their due times. Writes in the transaction that
+/// acknowledges an item happen exactly once. Clocks that differ change timing, never safety. Safe for use from any
+/// thread. See <see cref="HarmonyCollections"/> for durability and errors.
+/// </remarks>
+/// <typeparam name="T">The type of the items.</typeparam>
+public sealed class HarmonyQueue<T>
+{
+    private readonly Scope _scope;
+    private readonly QueueStore _store;
+    private readonly IValueCodec<T> _codec;
+    private readonly Batcher<Claim>? _acknowledgements;
+    private readonly Lock _claiming = new();
+    private Claimer? _claimer;
+
+    internal HarmonyQueue(Scope scope, QueueStore store, IValueCodec<T> codec)
+    {
+        _scope = scope;
+        _store = store;
+        _codec = codec;
+        _acknowledgements = scope.Standalone is null ? null : new(QueueLimits.MaxBatchItems, store.AcknowledgeAsync);
+    }
+
+    /// <summary>Adds an item, and returns its id.</summary>
+    /// <param name="item">The item; not null, and at most 64 KiB when encoded.</param>
+    /// <param name="due">The earliest time of delivery; null for now.</param>
+    /// <param name="id">
+    /// 1 to 1,024 characters; null for a new one. It replaces the item with this id, whose delivery is then lost.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public ValueTask<string> EnqueueAsync(
+        T item, DateTimeOffset? due = null, string? id = null, CancellationToken cancellationToken = default)
+    {
+        byte[] payload = _codec.Encode(item ?? throw new ArgumentNullException(nameof(item)));
+        if (payload.Length > QueueLimits.MaxItemBytes)
+        {
+            throw new ArgumentException(
+                $"The item has {payload.Length} bytes; the queue \"{_store.Stored.Name}\" takes at most "
+                + $"{QueueLimits.MaxItemBytes}. Store it in a dictionary, and enqueue its key.",
+                nameof(item));
+        }
+
+        string chosen = id ?? ItemIds.Next();
+        var record = new QueueRecord(Encode(chosen), due?.UtcTicks ?? _store.Now, 0, "", payload);
+        return _scope.RunAsync(
+            async tx =>
+            {
+                await _store.Stored.OpenBlindAsync(tx, cancellationToken).ConfigureAwait(false);
+                if (id is not null)
+                {
+                    await _store.RemoveAsync(tx, record.Id, cancellationToken).ConfigureAwait(false);
+                }
+
+                _store.Put(tx, record);
+                _store.Count(tx, "enqueued");
+                return chosen;
+            },
+            cancellationToken);
+    }
+
+    /// <summary>Removes an item, even a claimed one, and returns whether it existed.</summary>
+    public ValueTask<bool> CancelAsync(string id, CancellationToken cancellationToken = default)
+    {
+        byte[] key = Encode(id);
+        return _scope.RunAsync(tx => _store.RemoveAsync(tx, key, cancellationToken), cancellationToken);
+    }
+
+    /// <summary>Reads an item without claiming it; null if it is not in the queue.</summary>
+    public ValueTask<QueueItem<T>?> PeekAsync(string id, CancellationToken cancellationToken = default)
+    {
+        byte[] key = Encode(id);
+        return _scope.ReadAsync(
+            async tx => await _store.FindAsync(tx, key, cancellationToken).ConfigureAwait(false) is { } itemKey
+                && await tx.GetAsync(itemKey, cancellationToken).ConfigureAwait(false) is { } found
+                    ? ItemOf(key, found)
+                    : null,
+            cancellationToken);
+    }
+
+    /// <summary>Counts the items, whether due, delayed or claimed. The time grows with the queue.</summary>
+    public ValueTask<long> CountAsync(CancellationToken cancellationToken = default) => _scope.ReadAsync(
+        async tx =>
+        {
+            await _store.Stored.OpenAsync(tx, null, cancellationToken).ConfigureAwait(false);
+            return await tx.CountAsync(KeyRange.Of(_store.Keys.Entries), cancellationToken).ConfigureAwait(false);
+        },
+        cancellationToken);
+
+    /// <summary>Claims items as they become due, until it is cancelled. It waits through outages.</summary>
+    /// <param name="claimFor">How long the consumer may take for an item before it is delivered again.</param>
+    /// <param name="prefetch">
+    /// The most items to claim at once, 1 to 64. Those that wait for half of their claim, or until the consumer
+    /// leaves, are given back without counting the attempt.
+    /// </param>
+    /// <param name="cancellationToken">Ends the enumeration.</param>
+    /// <exception cref="InvalidOperationException">The handle belongs to a transaction.</exception>
+    public IAsyncEnumerable<Delivery<T>> ReceiveAsync(
+        TimeSpan claimFor, int prefetch = 32, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfEqual(QueueLimits.ValidDelay(claimFor, nameof(claimFor)), TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThan(prefetch, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(prefetch, QueueLimits.MaxBatchItems);
+        return _scope.Standalone is not null
+            ? ReceiveAllAsync(claimFor, prefetch, cancellationToken)
+            : throw new InvalidOperationException("Receive outside the transaction, and acknowledge inside it.");
+    }
+
+    /// <summary>Removes a delivered item. In a transaction, that commits with its other writes.</summary>
+    /// <exception cref="DeliveryLostException">The delivery no longer holds its item.</exception>
+    public async ValueTask AckAsync(Delivery<T> delivery, CancellationToken cancellationToken = default)
+    {
+        if (_acknowledgements is null)
+        {
+            await SettleAsync(delivery, tx => _store.Count(tx, "acknowledged"), cancellationToken)
+                .ConfigureAwait(false);
+        }
+        else if (await _acknowledgements.SubmitAsync(ClaimOf(delivery), cancellationToken).ConfigureAwait(false))
+        {
+            CollectionMetrics.Item(_store.Stored.Name, "acknowledged");
+        }
+        else
+        {
+            throw Lost(delivery);
+        }
+    }
+
+    /// <summary>Moves the end of a claim to a delay from now: to go on working, or to try again later.</summary>
+    /// <returns>The delivery to use from now on; the given one is lost.</returns>
+    /// <exception cref="DeliveryLostException">The delivery no longer holds its item.</exception>
+    public async ValueTask<Delivery<T>> DeferAsync(
+        Delivery<T> delivery, TimeSpan delay, CancellationToken cancellationToken = default)
+    {
+        long until = _store.Now + QueueLimits.ValidDelay(delay, nameof(delay)).Ticks;
+        Claim claim = ClaimOf(delivery);
+        claim = claim with { Record = claim.Record with { Due = until }, Until = until };
+        await SettleAsync(
+            delivery, tx => claim = claim with { Receipt = _store.Put(tx, claim.Record) }, cancellationToken)
+            .ConfigureAwait(false);
+        return new Delivery<T>(_store.Stored, _codec, claim);
+    }
+
+    /// <summary>Reports a failed attempt. The item is due again after the backoff, or becomes a dead letter.</summary>
+    /// <param name="delivery">The delivery.</param>
+    /// <param name="error">Why it failed; the first 1,024 characters are stored with the item.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="DeliveryLostException">The delivery no longer holds its item.</exception>
+    public async ValueTask RetryAsync(
+        Delivery<T> delivery, string? error = null, CancellationToken cancellationToken = default)
+    {
+        string text = error?[..Math.Min(error.Length, QueueLimits.MaxErrorChars)] ?? "";
+        QueueRecord record = ClaimOf(delivery).Record with { Due = _store.Now, Error = text };
+        await SettleAsync(delivery, Reschedule, cancellationToken).ConfigureAwait(false);
+
+        void Reschedule(Transaction tx)
+        {
+            if (record.Attempts < _store.Retries.MaxAttempts)
+            {
+                _store.Put(tx, record with { Due = record.Due + _store.Retries.TicksAfter(record.Attempts) });
+                _store.Count(tx, "retried");
+            }
+            else
+            {
+                tx.Put(_store.DeadLetterKey(record.Id), record.ToBytes());
+                _store.Count(tx, "dead");
+            }
+        }
+    }
+
+    /// <summary>Reads the items that used up their attempts, by id. They stay until requeued or discarded.</summary>
+    public IAsyncEnumerable<QueueItem<T>> DeadLettersAsync(CancellationToken cancellationToken = default) =>
+        _scope.ScanAsync<QueueItem<T>>(
+            async (tx, token) =>
+            {
+                await _store.Stored.OpenAsync(tx, null, token).ConfigureAwait(false);
+                var cursor = new RangeCursor(tx, KeyRange.Of(_store.Keys.DeadLetters));
+                return async () => await cursor.NextAsync(token).ConfigureAwait(false) is { } next
+                    ? (true, ItemOf(next.Key[_store.Keys.DeadLetters.Length..].ToArray(), next))
+                    : default;
+            },
+            null,
+            cancellationToken);
+
+    /// <summary>Moves a dead letter back into the queue, due now and with no attempts.</summary>
+    /// <returns>False if there is no such dead letter, or if the queue has a newer item with its id.</returns>
+    public ValueTask<bool> RequeueAsync(string id, CancellationToken cancellationToken = default) =>
+        RemoveDeadLetterAsync(Encode(id), requeues: true, cancellationToken);
+
+    /// <summary>Deletes a dead letter, and returns whether it existed.</summary>
+    public ValueTask<bool> DiscardAsync(string id, CancellationToken cancellationToken = default) =>
+        RemoveDeadLetterAsync(Encode(id), requeues: false, cancellationToken);
+
+    private static byte[] Encode(string id)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(id.Length, QueueLimits.MaxIdChars);
+        return KeyEncoding.Encode(id);
+    }
+
+    private async IAsyncEnumerable<Delivery<T>> ReceiveAllAsync(
+        TimeSpan claimFor, int prefetch, [EnumeratorCancellation] CancellationToken token)
+    {
+        Claimer claimer = Join();
+        Queue<Claim> waiting = [];
+        try
+        {
+            for (int wanted = prefetch; ;)
+            {
+                waiting = new Queue<Claim>(await claimer.TakeAsync(claimFor, wanted, token).ConfigureAwait(false));
+                int handled = 0;
+                do
+                {
+                    token.ThrowIfCancellationRequested();
+                    handled++;
+                    yield return new Delivery<T>(_store.Stored, _codec, waiting.Dequeue());
+                }
+                while (waiting.TryPeek(out Claim? next) && next.Until - _store.Now > claimFor.Ticks / 2);
+
+                // A consumer that was too slow for its items takes fewer next time.
+                wanted = waiting.Count > 0 ? handled : Math.Min(prefetch, wanted + 1);
+                await _store.ReleaseAsync(waiting).ConfigureAwait(false);
+                waiting.Clear();
+            }
+        }
+        finally
+        {
+            Leave(claimer);
+            await _store.ReleaseAsync(waiting).ConfigureAwait(false);
+        }
+    }
+
+    private Claimer Join()
+    {
+        lock (_claiming)
+        {
+            _claimer = _claimer is { Consumers: > 0, HasFailed: false } ? _claimer : new Claimer(_store);
+            _claimer.Consumers++;
+            return _claimer;
+        }
+    }
+
+    private void Leave(Claimer claimer)
+    {
+        bool isLast;
+        lock (_claiming)
+        {
+            isLast = --claimer.Consumers == 0;
+        }
+
+        if (isLast)
+        {
+            claimer.Dispose();
+        }
+    }
+
+    // Removes a delivery's item, and lets the caller write what replaces it.
+    private ValueTask<bool> SettleAsync(Delivery<T> delivery, Action<Transaction> then, CancellationToken token) =>
+        _scope.RunAsync(
+            async tx =>
+            {
+                if (!await _store.RemoveAsync(tx, ClaimOf(delivery), token).ConfigureAwait(false))
+                {
+                    throw Lost(delivery);
+                }
+
+                then(tx);
+                return true;
+            },
+            token);
+
+    private ValueTask<bool> RemoveDeadLetterAsync(byte[] id, bool requeues, CancellationToken token) => _scope.RunAsync(
+        async tx =>
+        {
+            byte[] key = _store.DeadLetterKey(id);
+            await _store.Stored.OpenAsync(tx, id, token).ConfigureAwait(false);
+            if (await tx.GetAsync(key, token).ConfigureAwait(false) is not { } dead
+                || (requeues && await _store.FindAsync(tx, id, token).ConfigureAwait(false) is not null))
+            {
+                return false;
+            }
+
+            if (requeues)
+            {
+                var record = QueueRecord.Parse(_store.Stored.Name, id, dead.Value);
+                _store.Put(tx, record with { Due = _store.Now, Attempts = 0 });
+            }
+
+            tx.Delete(key);
+            return true;
+        },
+        token);
+
+    private QueueItem<T> ItemOf(byte[] id, KeyValue stored) =>
+        new(_store.Stored, _codec, QueueRecord.Parse(_store.Stored.Name, id, stored.Value));
+
+    private Claim ClaimOf(Delivery<T> delivery)
+    {
+        ArgumentNullException.ThrowIfNull(delivery);
+        return delivery.Queue == _store.Stored.Name
+            ? delivery.Claim
+            : throw new ArgumentException($"The delivery is from the queue \"{delivery.Queue}\".", nameof(delivery));
+    }
+
+    private DeliveryLostException Lost(Delivery<T> delivery)
+    {
+        CollectionMetrics.Item(_store.Stored.Name, "lost");
+        return new DeliveryLostException(_store.Stored.Name, KeyEncoding.Describe(delivery.Claim.Record.Id));
+    }
+}

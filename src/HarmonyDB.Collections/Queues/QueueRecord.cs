@@ -1,0 +1,90 @@
+using System.Buffers.Binary;
+using System.Text;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Collections;
+
+/// <summary>An item of a queue, or a dead letter, with its encoding in docs/format.md.</summary>
+/// <param name="Id">The encoded id.</param>
+/// <param name="Due">UTC ticks: when it can be claimed, or when it became a dead letter.</param>
+/// <param name="Attempts">How often it was claimed.</param>
+/// <param name="Error">Why its last reported attempt failed; empty if none did.</param>
+/// <param name="Payload">The encoded item.</param>
+internal sealed record QueueRecord(byte[] Id, long Due, int Attempts, string Error, ReadOnlyMemory<byte> Payload)
+{
+    /// <summary>The length of the due time in an item's key.</summary>
+    public const int DueKeyBytes = 9;
+
+    private const int AttemptsOffset = 8;
+    private const int ErrorLengthOffset = 12;
+    private const int HeaderBytes = 14;
+
+    public DateTimeOffset DueTime => new(Due, TimeSpan.Zero);
+
+    /// <summary>Decodes the value of an item or a dead letter.</summary>
+    public static QueueRecord Parse(string queue, byte[] id, ReadOnlyMemory<byte> value)
+    {
+        try
+        {
+            ReadOnlySpan<byte> header = value.Span[..HeaderBytes];
+            int errorBytes = BinaryPrimitives.ReadUInt16BigEndian(header[ErrorLengthOffset..]);
+            return new QueueRecord(
+                id,
+                new DateTime(BinaryPrimitives.ReadInt64BigEndian(header), DateTimeKind.Utc).Ticks,
+                checked((int)BinaryPrimitives.ReadUInt32BigEndian(header[AttemptsOffset..])),
+                Encoding.UTF8.GetString(value.Span.Slice(HeaderBytes, errorBytes)),
+                value[(HeaderBytes + errorBytes)..]);
+        }
+        catch (Exception e) when (e is ArgumentOutOfRangeException or OverflowException)
+        {
+            throw new CollectionDecodeException(
+                queue, KeyEncoding.Describe(id), new FormatException("They are not an item of a queue.", e));
+        }
+    }
+
+    /// <summary>Decodes a key under <see cref="CollectionKeys.Due"/>.</summary>
+    public static QueueRecord ParseItem(string queue, CollectionKeys keys, KeyValue item) =>
+        Parse(queue, item.Key[Math.Min(item.Key.Length, keys.Due.Length + DueKeyBytes)..].ToArray(), item.Value);
+
+    /// <summary>The due time in the key of an item; 0 if the key has none.</summary>
+    public static long DueOf(CollectionKeys keys, ReadOnlySpan<byte> key) =>
+        key.Length < keys.Due.Length + DueKeyBytes
+            ? 0
+            : BinaryPrimitives.ReadInt64BigEndian(key[(keys.Due.Length + 1)..]) ^ long.MinValue;
+
+    /// <summary>The first key of the items that are due at a time.</summary>
+    public static byte[] DueKey(CollectionKeys keys, long due) =>
+        [.. keys.Due, .. KeyEncoding.Encode(new DateTime(due, DateTimeKind.Utc))];
+
+    /// <summary>The key of the item that a receipt belongs to.</summary>
+    public static byte[] ItemKey(string queue, CollectionKeys keys, byte[] id, ReadOnlySpan<byte> receipt) =>
+        receipt.Length > DueKeyBytes
+            ? [.. keys.Due, .. receipt[..DueKeyBytes], .. id]
+            : throw new CollectionDecodeException(
+                queue, KeyEncoding.Describe(id), new FormatException("They are not the receipt of an item."));
+
+    public byte[] Key(CollectionKeys keys) => [.. DueKey(keys, Due), .. Id];
+
+    /// <summary>The value under an item's id: its due time, and a random number that is new with each change.</summary>
+    public byte[] NewReceipt() =>
+        [.. KeyEncoding.Encode(DueTime), .. KeyEncoding.Encode(Random.Shared.NextInt64())];
+
+    public byte[] ToBytes()
+    {
+        int errorBytes = Encoding.UTF8.GetByteCount(Error);
+        byte[] value = new byte[HeaderBytes + errorBytes + Payload.Length];
+        BinaryPrimitives.WriteInt64BigEndian(value, Due);
+        BinaryPrimitives.WriteInt32BigEndian(value.AsSpan(AttemptsOffset), Attempts);
+        BinaryPrimitives.WriteUInt16BigEndian(value.AsSpan(ErrorLengthOffset), (ushort)errorBytes);
+        Encoding.UTF8.GetBytes(Error, value.AsSpan(HeaderBytes));
+        Payload.Span.CopyTo(value.AsSpan(HeaderBytes + errorBytes));
+        return value;
+    }
+}
+
+/// <summary>A consumer's hold on an item.</summary>
+/// <param name="Record">The item as the claim stored it.</param>
+/// <param name="Receipt">The value under the item's id for as long as the claim holds.</param>
+/// <param name="WasDue">UTC ticks: the item's due time before the claim.</param>
+/// <param name="Until">UTC ticks: when the claim runs out.</param>
+internal sealed record Claim(QueueRecord Record, byte[] Receipt, long WasDue, long Until);

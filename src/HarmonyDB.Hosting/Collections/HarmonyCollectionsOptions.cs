@@ -1,0 +1,19 @@
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>The collections of one database.</summary>
+public sealed class HarmonyCollectionsOptions
+{
+    /// <summary>
+    /// The <see cref="HarmonyDbOptions.Name"/> of the database, which is also the key of the service. Null, the
+    /// default, is the unnamed database.
+    /// </summary>
+    public string? Database { get; set; }
+
+    /// <summary>The indexes that this program maintains. Those of several calls are combined.</summary>
+    public IReadOnlyList<IndexDefinition> Indexes { get; set; } = [];
+
+    /// <summary>The timeout of transactions and the clock of queues; null leaves them as they are.</summary>
+    public CollectionOptions? Options { get; set; }
+}

@@ -1,0 +1,76 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Hosting;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>The collections and reminders that were added to one ActorSystem, for each database.</summary>
+internal sealed class HostedCollections : Setup
+{
+    private readonly List<HarmonyCollectionsOptions> _added = [];
+    private readonly List<HarmonyRemindersOptions> _reminders = [];
+    private readonly ConcurrentDictionary<string, HarmonyCollections> _open = new();
+    private readonly ConcurrentDictionary<string, HarmonyReminders> _openReminders = new();
+
+    /// <summary>Adds the collections of a database to a builder.</summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="options">The options.</param>
+    /// <param name="user">The call that needs them, for messages.</param>
+    public static HostedCollections Add(
+        AkkaConfigurationBuilder builder, HarmonyCollectionsOptions options, string user)
+    {
+        HostedDatabases.Of(builder).Require(options.Database, user);
+        HostedDatabases.Of(builder).Compaction.Request(options.Database, user);
+        if (builder.Setups.OfType<HostedCollections>().FirstOrDefault() is not { } hosted)
+        {
+            hosted = new HostedCollections();
+            builder.AddSetup(hosted);
+        }
+
+        hosted._added.Add(options);
+        return hosted;
+    }
+
+    /// <exception cref="InvalidOperationException">The database has no collections.</exception>
+    public static HarmonyCollections Collections(ActorSystem system, string? database) =>
+        Of(system) is { } hosted && hosted._added.FindAll(added => added.Database == database) is [_, ..] calls
+            ? hosted._open.GetOrAdd(database ?? "", _ => new HarmonyCollections(
+                DatabaseRegistry.Open(system, database, null).Database,
+                Merged(calls),
+                [.. calls.SelectMany(call => call.Indexes)]))
+            : throw Missing("WithHarmonyCollections", database);
+
+    /// <exception cref="InvalidOperationException">The database has no reminders.</exception>
+    public static HarmonyReminders Reminders(ActorSystem system, string? database) =>
+        Of(system) is { } hosted && hosted._reminders.Find(added => added.Database == database) is { } options
+            ? hosted._openReminders.GetOrAdd(database ?? "", _ => new HarmonyReminders(
+                (ExtendedActorSystem)system,
+                Collections(system, database),
+                options,
+                Merged(hosted._added.FindAll(added => added.Database == database)).TimeProvider))
+            : throw Missing("WithHarmonyReminders", database);
+
+    /// <exception cref="InvalidOperationException">The database has reminders already.</exception>
+    public void Add(HarmonyRemindersOptions options)
+    {
+        if (_reminders.Exists(added => added.Database == options.Database))
+        {
+            throw new InvalidOperationException(
+                $"WithHarmonyReminders was called twice for {HostedDatabases.Describe(options.Database)}. Add all "
+                + "targets in one call.");
+        }
+
+        _reminders.Add(options);
+    }
+
+    private static HostedCollections? Of(ActorSystem system) =>
+        system.Settings.Setup.Get<HostedCollections>() is { HasValue: true } setup ? setup.Value : null;
+
+    private static CollectionOptions Merged(List<HarmonyCollectionsOptions> calls) =>
+        calls.FindLast(call => call.Options is not null)?.Options ?? new CollectionOptions();
+
+    private static InvalidOperationException Missing(string call, string? database) =>
+        new($"The host did not call {call} for {HostedDatabases.Describe(database)}. Add it after WithHarmonyDb.");
+}

@@ -1,0 +1,160 @@
+using Akka.Actor;
+using Akka.Serialization;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Hosting;
+
+/// <summary>Durable timers for actors. They survive the restart of all nodes, and fire at least once.</summary>
+/// <remarks>
+/// The receiver gets the message by <c>Ask</c>, and must reply when it is done. Without a reply, or with a
+/// <see cref="Status.Failure"/>, the message is sent again with backoff. Safe for use from any thread.
+/// </remarks>
+public sealed class HarmonyReminders
+{
+    private readonly ExtendedActorSystem _system;
+    private readonly HarmonyCollections _collections;
+    private readonly Dictionary<Type, (ReminderTarget Target, QueueDefinition<StoredReminder> Queue)> _targets;
+
+    internal HarmonyReminders(
+        ExtendedActorSystem system, HarmonyCollections collections, HarmonyRemindersOptions options, TimeProvider time)
+    {
+        _system = system;
+        _collections = collections;
+        _targets = options.Targets.ToDictionary(target => target.Key, target => (target, options.QueueOf(target)));
+        Time = time;
+    }
+
+    internal TimeProvider Time { get; }
+
+    /// <summary>The reminders of an actor that was added with <see cref="HarmonyRemindersOptions.AddActor"/>.</summary>
+    /// <typeparam name="TKey">The actor's key in the registry.</typeparam>
+    /// <exception cref="InvalidOperationException">The key was not added as an actor.</exception>
+    public ActorReminders ForActor<TKey>() => For(typeof(TKey), null);
+
+    /// <summary>The reminders of an entity, whose region was added with <c>AddShardRegion</c>.</summary>
+    /// <typeparam name="TKey">The region's key in the registry.</typeparam>
+    /// <param name="entityId">The entity.</param>
+    /// <exception cref="InvalidOperationException">The key was not added as a shard region.</exception>
+    public ActorReminders ForEntity<TKey>(string entityId)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(entityId);
+        return For(typeof(TKey), entityId);
+    }
+
+    private ActorReminders For(Type key, string? entityId) =>
+        _targets.TryGetValue(key, out var added) && added.Target.IsRegion == (entityId is not null)
+            ? new ActorReminders(_system, _collections, added.Queue, entityId, Time)
+            : throw new InvalidOperationException(
+                $"{key} is not such a target of reminders. In WithHarmonyReminders, call "
+                + $"{(entityId is null ? "AddActor" : "AddShardRegion")}<{key.Name}>(name).");
+}
+
+/// <summary>A reminder that is waiting or being delivered.</summary>
+/// <param name="Message">Its message.</param>
+/// <param name="Due">When its current occurrence is scheduled.</param>
+/// <param name="Period">The time between occurrences; null if it fires once.</param>
+/// <param name="Attempts">How often the delivery of this occurrence has begun.</param>
+public sealed record Reminder(object Message, DateTimeOffset Due, TimeSpan? Period, int Attempts);
+
+/// <summary>The reminders of one actor or entity, each with a name. Safe for use from any thread.</summary>
+/// <remarks>Calls are durable when they return, and fail as those of <see cref="HarmonyCollections"/> do.</remarks>
+public sealed class ActorReminders
+{
+    private readonly ExtendedActorSystem _system;
+    private readonly ICollectionScope _scope;
+    private readonly QueueDefinition<StoredReminder> _queue;
+    private readonly string? _entityId;
+    private readonly TimeProvider _time;
+
+    internal ActorReminders(
+        ExtendedActorSystem system,
+        ICollectionScope scope,
+        QueueDefinition<StoredReminder> queue,
+        string? entityId,
+        TimeProvider time)
+    {
+        _system = system;
+        _scope = scope;
+        _queue = queue;
+        _entityId = entityId;
+        _time = time;
+    }
+
+    /// <summary>The same reminders in a transaction, so that they change together with its collections.</summary>
+    public ActorReminders In(ICollectionScope transaction)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        return new ActorReminders(_system, transaction, _queue, _entityId, _time);
+    }
+
+    /// <summary>Schedules a reminder, in place of any with this name.</summary>
+    /// <param name="name">Its name. With the entity's id it may have about 1,000 characters.</param>
+    /// <param name="message">The message; at most about 47 KiB in its Akka.NET serializer's format.</param>
+    /// <param name="due">When it fires first. A time in the past fires at once.</param>
+    /// <param name="period">
+    /// The time between occurrences, 1 ms to 100 years; null fires once. Missed occurrences fire once in all.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task ScheduleAsync(
+        string name,
+        object message,
+        DateTimeOffset due,
+        TimeSpan? period = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(message);
+        if (period is { } every)
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(every, TimeSpan.FromMilliseconds(1), nameof(period));
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(every, TimeSpan.FromDays(36_500), nameof(period));
+        }
+
+        Serializer serializer = _system.Serialization.FindSerializerFor(message);
+        var reminder = new StoredReminder(
+            _entityId,
+            due,
+            period,
+            serializer.Identifier,
+            Serialization.ManifestFor(serializer, message),
+            _system.Serialization.Serialize(message));
+        await _scope.Open(_queue).EnqueueAsync(reminder, due, IdOf(name), cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Schedules a reminder after a delay, in place of any with this name.</summary>
+    /// <param name="name">Its name.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="delay">The time from now until it fires first.</param>
+    /// <param name="period">The time between occurrences; null fires once.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public Task ScheduleAsync(
+        string name,
+        object message,
+        TimeSpan delay,
+        TimeSpan? period = null,
+        CancellationToken cancellationToken = default) =>
+        ScheduleAsync(name, message, _time.GetUtcNow() + delay, period, cancellationToken);
+
+    /// <summary>Cancels a reminder, and returns whether it existed. A message on its way may still arrive.</summary>
+    public Task<bool> CancelAsync(string name, CancellationToken cancellationToken = default) =>
+        _scope.Open(_queue).CancelAsync(IdOf(name), cancellationToken).AsTask();
+
+    /// <summary>Reads a reminder; null if there is none with this name.</summary>
+    public async Task<Reminder?> GetAsync(string name, CancellationToken cancellationToken = default)
+    {
+        if (await _scope.Open(_queue).PeekAsync(IdOf(name), cancellationToken).ConfigureAwait(false) is not { } found)
+        {
+            return null;
+        }
+
+        StoredReminder stored = found.Item;
+        object message = _system.Serialization.Deserialize(stored.Message, stored.Serializer, stored.Manifest);
+        return new Reminder(message, stored.Due, stored.Period, found.Attempts);
+    }
+
+    // The first '/' ends the entity's id, so any in it is escaped.
+    private string IdOf(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return _entityId is null ? name : $"{_entityId.Replace("%", "%25").Replace("/", "%2F")}/{name}";
+    }
+}
