@@ -1,15 +1,20 @@
 using HarmonyDB.Client;
+using HarmonyDB.Replication;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace HarmonyDB.Hosting;
 
-/// <summary>Healthy: this node can serve a linearizable read. Degraded: only what it has applied. Unhealthy: it has stopped.</summary>
+/// <summary>
+/// Makes a linearizable read, and reports what the node's <see cref="Readiness"/> says for its outcome. A node that has
+/// stopped is Unhealthy.
+/// </summary>
 internal sealed class HarmonyDbHealthCheck : IHealthCheck
 {
     private static readonly byte[] AnyKey = "health"u8.ToArray();
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1.5);
 
     private readonly IHarmonyDb _database;
+    private readonly HarmonyDb? _member;
     private readonly Func<string?> _shortage;
 
     /// <summary>Creates the check.</summary>
@@ -18,8 +23,11 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
     public HarmonyDbHealthCheck(IHarmonyDb database, Func<string?> shortage)
     {
         _database = database.WithTimeout(Timeout);
+        _member = database as HarmonyDb;
         _shortage = shortage;
     }
+
+    private Readiness Readiness => _member?.Readiness ?? Readiness.Plain;
 
     /// <inheritdoc/>
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
@@ -27,7 +35,8 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         try
         {
             await _database.GetAsync(AnyKey, cancellationToken: cancellationToken).ConfigureAwait(false);
-            return HealthCheckResult.Healthy();
+            HealthVerdict report = Readiness.IfReadable;
+            return new HealthCheckResult(StatusOf(report.Level), report.Text);
         }
         catch (NodeStoppedException stopped)
         {
@@ -35,7 +44,19 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
         }
         catch (HarmonyException failure)
         {
-            return HealthCheckResult.Degraded(_shortage() ?? failure.Message, failure);
+            HealthVerdict report = Readiness.IfNotReadable;
+
+            // An overloaded node is not behind, and taking it out of service would overload the others.
+            return failure is TooManyRequestsException && Readiness.IfReadable.Level != HealthLevel.Unhealthy
+                ? HealthCheckResult.Degraded(failure.Message, failure)
+                : new HealthCheckResult(StatusOf(report.Level), report.Text ?? _shortage() ?? failure.Message, failure);
         }
     }
+
+    private static HealthStatus StatusOf(HealthLevel level) => level switch
+    {
+        HealthLevel.Healthy => HealthStatus.Healthy,
+        HealthLevel.Degraded => HealthStatus.Degraded,
+        _ => HealthStatus.Unhealthy,
+    };
 }

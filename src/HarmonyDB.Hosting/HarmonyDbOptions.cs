@@ -33,9 +33,16 @@ public sealed class HarmonyDbOptions
 
     /// <summary>
     /// <c>cluster.expected-members</c>: how many nodes with the role vote; 1, 3, 5 or 7. A new cluster waits until as
-    /// many are up. Default: 3.
+    /// many are up. The number of voters falls once all nodes have a lower value. Default: 3.
     /// </summary>
     public int? ExpectedMembers { get; set; }
+
+    /// <summary>
+    /// Whether nodes with empty data directories may start a new, empty database. Set it to false once production has
+    /// its database: lost volumes or wrong seed nodes then stop a rollout, instead of serving no data. False sets
+    /// <c>cluster.join = on</c>, and needs Akka.Cluster or <see cref="Members"/>. Default: true.
+    /// </summary>
+    public bool AllowBootstrap { get; set; } = true;
 
     /// <summary>
     /// Further settings, as HOCON relative to the database's section, such as <c>limits.request-timeout = 10s</c>.
@@ -61,6 +68,7 @@ public sealed class HarmonyDbOptions
             {(DataDirectory is null ? "" : $"data-dir = {Quote(DataDirectory)}")}
             {(Role is null ? "" : $"cluster.role = {Quote(Role)}")}
             {(ExpectedMembers is null ? "" : $"cluster.expected-members = {ExpectedMembers}")}
+            {(AllowBootstrap ? "" : "cluster.join = on")}
             {(Members.Count == 0 ? "" : $"cluster.members = [{string.Join(", ", members)}]")}
             """;
         Config section = HarmonyConfig.Parse(options).WithFallback(HarmonyConfig.Parse(Hocon ?? ""));

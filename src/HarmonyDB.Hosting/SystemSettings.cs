@@ -32,6 +32,9 @@ internal sealed class SystemSettings(AkkaConfigurationBuilder builder)
             _resolverRole = new SettingsReader(given).Text($"{cluster}.role") is [_, ..] role ? role : "harmony";
             string quoted = HarmonyDbOptions.Quote(_resolverRole);
             Append($"{Resolver} {{ keep-majority.role = {quoted}, lease-majority.role = {quoted} }}");
+
+            // Not remembered: the provider gives way to one that the application appends.
+            builder.AddHocon(HarmonyConfig.Parse(DowningDefaults.For(database)), HoconAddMode.Append);
         }
     }
 

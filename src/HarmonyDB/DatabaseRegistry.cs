@@ -52,7 +52,8 @@ internal sealed class DatabaseRegistry(ExtendedActorSystem system) : IExtension
         var setup = DatabaseSetup.From(system, database);
         (IHarmonyDb started, Func<long, ResponseHeader> header) =
             setup.WhyDataless is null ? StartMember(setup, loggers) : StartDataless(setup, loggers);
-        var shortage = new MemberShortage(system, setup, () => header(0).ClusterId != 0);
+        var shortage = new MemberShortage(
+            system, setup, () => header(0).ClusterId != 0 || started is HarmonyDb { Readiness.KnowsDatabase: true });
         ILoggerFactory factory = NodeLogging.Register(system, loggers).Factory;
         shortage.Remind(new NodeLog(factory.CreateLogger(DatabaseScope.CategoryOf(database)), database));
         return new OpenDatabase(started, setup.Settings, factory, shortage);

@@ -54,6 +54,7 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
             () => node.ServingIncarnation)
         {
             Metrics = NodeMetrics.For(node.Settings.DatabaseName),
+            WhenReleased = cancellationToken => node.Incarnation.ReleasedAsync(options.Timeout, cancellationToken),
         };
         _writes = new DatabaseWrites(node.Gateway, node.Settings, options, node.Header);
         _alarms = new AlarmAdministration(node, options with { UsesSession = false });
@@ -88,6 +89,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
 
     /// <summary>Users, roles and logins.</summary>
     internal NodeAuth Auth => _node.Auth;
+
+    /// <summary>What the node's health check reports.</summary>
+    internal Readiness Readiness => _node.View.Readiness;
 
     /// <inheritdoc/>
     StreamTransport IMemberDatabase.StreamTransport => new(

@@ -1,8 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
+using Akka.Cluster;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Hosting.SBR;
+using Akka.Coordination;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
 using HarmonyDB.Client;
@@ -100,6 +102,62 @@ public sealed class WithHarmonyDbTests : IAsyncLifetime
 
         Task<IHost> StartAsync(int node, string role) => _hosts.StartAsync(
             akka => InCluster(akka, ports[node], ports[0], role).WithHarmonyDb(_hosts.In($"{node}")));
+    }
+
+    [Theory(Timeout = Timeout)]
+    [InlineData("", "lease-majority", false)]
+    [InlineData("split-brain-resolver.active-strategy = keep-oldest", "keep-oldest", true)]
+    [InlineData("downing-provider-class = \"\"", "keep-majority", false)]
+    public async Task Resolver_KeepsTheQuorumByDefault_AndAnAppendedStrategyStaysInForce(
+        string appended, string strategy, bool warns)
+    {
+        int port = FreePorts.Take(1)[0];
+        IHost host = await _hosts.StartAsync(akka => InCluster(akka, port, port, "harmony")
+            .WithHarmonyDb(_hosts.In("a", db => db.ExpectedMembers = 1))
+            .AddHocon($"akka.cluster {{ {appended} }}", HoconAddMode.Append));
+        await Database(host).PutAsync(Key, Key);
+
+        var config = host.Services.GetRequiredService<ActorSystem>().Settings.Config;
+        Assert.Equal(strategy, config.GetString("akka.cluster.split-brain-resolver.active-strategy"));
+        Assert.Equal(warns, _hosts.Log.Events.Any(e => e.Text.Contains("which nodes vote", StringComparison.Ordinal)));
+    }
+
+    [Fact(Timeout = Timeout)]
+    public async Task LocalNode_GetsRemoting_KeepsItsData_AndTheResolverFindsItsQuorum()
+    {
+        IHost local = await _hosts.StartAsync(akka => akka.WithHarmonyDb(_hosts.In("a")));
+        await Database(local).PutAsync(Key, Key);
+        await local.StopAsync();
+
+        IHost host = await _hosts.StartAsync(akka => akka
+            .WithRemoting("127.0.0.1", 0)
+            .WithClustering(new() { Roles = ["harmony"] })
+            .WithHarmonyDb(_hosts.In("a", db => db.AllowBootstrap = false)));
+        ActorSystem system = host.Services.GetRequiredService<ActorSystem>();
+        var cluster = Cluster.Get(system);
+        Lease lease = LeaseProvider.Get(system).GetLease("test", "akka.coordination.lease.harmony-quorum", "test");
+        Assert.Equal(HealthStatus.Unhealthy, (await HealthAsync(host)).Status);
+        Assert.False(await lease.Acquire());
+
+        cluster.Join(cluster.SelfAddress);
+
+        Assert.NotNull(await Database(host).GetAsync(Key, ReadConsistency.Serializable));
+        await Poll.UntilAsync("it is healthy at its new address", async () =>
+            (await HealthAsync(host)).Status == HealthStatus.Healthy
+            && (await Database(host).StatusAsync()).Members[0].RaftAddress == $"127.0.0.1:{cluster.SelfAddress.Port}");
+        Assert.True(await lease.Acquire());
+    }
+
+    [Fact(Timeout = Timeout)]
+    public async Task BootstrapIsForbidden_TheNodeIsUnhealthy_AndSaysWhy()
+    {
+        int port = FreePorts.Take(1)[0];
+        IHost host = await _hosts.StartAsync(akka => InCluster(akka, port, port, "harmony")
+            .WithHarmonyDb(_hosts.In("a", db => (db.ExpectedMembers, db.AllowBootstrap) = (1, false))));
+
+        await Poll.UntilAsync("the health check says so", async () =>
+            await HealthAsync(host) is { Status: HealthStatus.Unhealthy, Description: { } text }
+            && text.Contains("AllowBootstrap = false", StringComparison.Ordinal));
     }
 
     [Fact(Timeout = Timeout)]

@@ -8,7 +8,8 @@ if (args is ["--help" or "-h" or "help", ..])
 
 try
 {
-    return new SimulationRun(RunOptions.Parse(args), Console.Out).Run();
+    var options = RunOptions.Parse(args);
+    return options.IsLifecycle ? LifecycleRun.Run(options, Console.Out) : new SimulationRun(options, Console.Out).Run();
 }
 catch (FormatException exception)
 {

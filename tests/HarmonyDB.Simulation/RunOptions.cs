@@ -16,6 +16,7 @@ internal sealed record RunOptions
           --jobs N           threads, each with seeds of its own (as many as processors)
           --canary NAME      runs with a deliberate defect and expects it to be found
           --streams          adds a command for the event streams to every batch
+          --lifecycle        a random operator deploys nodes whose members come from Akka.Cluster
           --trace            prints all events of a seed that fails, or of the last one
         """;
 
@@ -43,6 +44,9 @@ internal sealed record RunOptions
     /// <summary>Whether the seeds also write to the event streams.</summary>
     public bool HasStreams { get; init; }
 
+    /// <summary>Whether the seeds are those of the <see cref="RandomOperator"/>.</summary>
+    public bool IsLifecycle { get; init; }
+
     /// <summary>Takes the command line apart.</summary>
     /// <exception cref="FormatException">It asks for something that there is not.</exception>
     public static RunOptions Parse(IReadOnlyList<string> arguments)
@@ -51,9 +55,11 @@ internal sealed record RunOptions
         for (int i = 0; i < arguments.Count; i++)
         {
             string name = arguments[i];
-            if (name is "--trace" or "--streams")
+            if (name is "--trace" or "--streams" or "--lifecycle")
             {
-                options = name == "--trace" ? options with { Traces = true } : options with { HasStreams = true };
+                options = name == "--trace" ? options with { Traces = true }
+                    : name == "--streams" ? options with { HasStreams = true }
+                    : options with { IsLifecycle = true };
                 continue;
             }
 

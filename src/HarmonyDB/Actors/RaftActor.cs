@@ -70,7 +70,6 @@ internal sealed class RaftActor : ReceiveActor
         TimeSpan enteredAt = _settings.Clock();
         _onExit = _ => _log.Metrics.Bootstrapped(_settings.Clock() - enteredAt);
 
-        On<ListMembers>(list => _replica.ListMembers(list.Members, list.Joins));
         AcceptHandshakeTimeAndLog();
 
         RejectReads();
@@ -85,7 +84,6 @@ internal sealed class RaftActor : ReceiveActor
         On<AskReadIndex>(ReadIndex);
         AcceptMemberEvents();
 
-        Ignore<ListMembers>();
         RejectLeaderWork();
     }
 
@@ -100,7 +98,6 @@ internal sealed class RaftActor : ReceiveActor
 
         // A leader sends the chunk again after its heartbeat has ended the campaign.
         Ignore<SnapshotChunk>();
-        Ignore<ListMembers>();
         RejectReads();
         RejectLeaderWork();
     }
@@ -135,7 +132,6 @@ internal sealed class RaftActor : ReceiveActor
         On<SnapshotAnswer>(FromPeer);
 
         Ignore<SnapshotChunk>();
-        Ignore<ListMembers>();
     }
 
     // Raft's own messages, and the reports of work that an earlier role may have started.
@@ -156,6 +152,7 @@ internal sealed class RaftActor : ReceiveActor
     {
         On<LogAppended>(appended => _replica.Appended(appended.Number));
         On<ClockTick>(_ => Tick());
+        On<ClusterSeen>(seen => _replica.SeeCluster(seen.View));
         On<Hello>(FromPeer);
         On<HelloResponse>(FromPeer);
         On<IdentitySaved>(saved => _replica.IdentitySaved(saved.Identity));
@@ -300,6 +297,9 @@ internal sealed class RaftActor : ReceiveActor
                 break;
             case StopEffect stop:
                 Context.Parent.Tell(new StopNode(stop.Reason));
+                break;
+            case RejoinEffect rejoin:
+                Context.Parent.Tell(new PartFailed("It joins as a new member", new RejoinException(rejoin.Reason)));
                 break;
         }
     }

@@ -53,7 +53,9 @@ public static class HarmonyConfig
     public static Config ForRemoting(Config config)
     {
         ArgumentNullException.ThrowIfNull(config);
-        return config.WithFallback(Parse(RemotingDefaults.ForAnySystem(config))).WithFallback(Akka);
+        bool followsCluster = new SettingsReader(config).Switch("harmony.cluster.members-from-akka-cluster");
+        string downing = followsCluster ? DowningDefaults.For(null) : "";
+        return config.WithFallback(Parse($"{RemotingDefaults.ForAnySystem(config)}\n{downing}")).WithFallback(Akka);
     }
 
     /// <summary>

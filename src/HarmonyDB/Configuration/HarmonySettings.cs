@@ -227,11 +227,10 @@ public sealed partial record HarmonySettings
         RetainLogBytes = LogRetainBytes,
         RetainLogForFollowersBytes = LogRetainForFollowersBytes,
         AutoUpgrade = AutoUpgrade,
-        Joins = Joins || Discovery.IsOn,
-        FindsMembers = Discovery.IsOn,
+        Joins = Joins,
+        Discovery = Discovery.IsOn ? new DiscoveryOptions(Discovery.ExpectedMembers, Discovery.ReplaceAfter) : null,
         SnapshotPinTimeout = SnapshotPinTimeout,
         RejoinTimeout = RecoveryQuorumTimeout,
-        ReplacesEmptiedAfter = Discovery.IsOn ? Discovery.ReplaceAfter : TimeSpan.MaxValue,
         AnswersByLease = Raft.LeaseReads == LeaseReadMode.On,
     };
 

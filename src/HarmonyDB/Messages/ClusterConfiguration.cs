@@ -24,10 +24,18 @@ internal sealed class ClusterConfiguration
     /// Creates the first configuration of a cluster: all founders vote, are numbered from 1 in the listed order, and
     /// start at the newest cluster version that all of them support.
     /// </summary>
-    public static ClusterConfiguration Initial(ulong clusterId, IReadOnlyList<NodeIdentity> members)
+    /// <param name="clusterId">The new cluster's id.</param>
+    /// <param name="members">The founders.</param>
+    /// <param name="createdAt">The time of day in milliseconds of Unix time; 0 if unknown.</param>
+    public static ClusterConfiguration Initial(ulong clusterId, IReadOnlyList<NodeIdentity> members, long createdAt = 0)
     {
         var message = new ClusterConfigurationMessage { ClusterId = clusterId, NextMemberId = (ulong)members.Count + 1 };
         message.ClusterVersion = ClusterVersion.ToWire(members.Min(m => m.SupportedVersion));
+        if (createdAt != 0 && message.ClusterVersion >= ClusterVersion.V3)
+        {
+            message.Lineage = new Lineage(createdAt).ToWire();
+        }
+
         for (int i = 0; i < members.Count; i++)
         {
             NodeIdentity member = members[i];
@@ -80,6 +88,9 @@ internal sealed class ClusterConfiguration
 
     /// <summary>The cluster version.</summary>
     public int Version => ClusterVersion.FromWire(_message.ClusterVersion);
+
+    /// <summary>Where the database comes from.</summary>
+    public Lineage Lineage => Lineage.FromWire(_message.Lineage);
 
     /// <summary>The cluster.</summary>
     public ulong ClusterId => _message.ClusterId;
@@ -144,6 +155,19 @@ internal sealed class ClusterConfiguration
         member.IsLearner = false;
         member.WantsVote = false;
     });
+
+    /// <summary>The same with a voter as a learner.</summary>
+    public ClusterConfiguration WithoutVote(MemberId id) => With(id, member => member.IsLearner = true);
+
+    /// <summary>The same with a member on another node, whose name it takes.</summary>
+    public ClusterConfiguration WithNode(MemberId id, string name, string raftAddress) => With(id, member =>
+    {
+        member.Name = name;
+        member.RaftAddress = raftAddress;
+    });
+
+    /// <summary>The same with another lineage.</summary>
+    public ClusterConfiguration WithLineage(Lineage lineage) => With(message => message.Lineage = lineage.ToWire());
 
     /// <summary>The same with a member at another address. Learner or voter, it stays what it is (R10).</summary>
     public ClusterConfiguration WithAddress(MemberId id, string raftAddress) => With(id, member => member.RaftAddress = raftAddress);

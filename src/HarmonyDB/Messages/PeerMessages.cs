@@ -17,7 +17,11 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
 }
 
 /// <summary>Who a node is, told to a listed peer.</summary>
-internal sealed record Hello(NodeIdentity Sender, IReadOnlyList<string> Listed) : IPeerMessage;
+internal sealed record Hello(NodeIdentity Sender, IReadOnlyList<string> Listed) : IPeerMessage
+{
+    /// <summary>The sender's report for the census of its Akka.Cluster; null in other Hello messages.</summary>
+    public NodeReport? Report { get; init; }
+}
 
 /// <summary>Answer to a <see cref="Hello"/>: who the other is, and what follows from it.</summary>
 internal sealed record HelloResponse(NodeIdentity Sender, ClusterConfiguration? Configuration, string Refusal)

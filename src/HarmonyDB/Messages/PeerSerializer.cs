@@ -142,6 +142,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         ReplacesMemberId = greeting.Sender.Replaces.MemberId,
         SupportedVersion = ClusterVersion.ToWire(greeting.Sender.SupportedVersion),
         HoldsVersion = greeting.Sender.HoldsVersion,
+        Report = greeting.Report?.ToWire(),
     };
 
     private static Hello FromWire(HelloMessage wire) => new(
@@ -151,7 +152,10 @@ public sealed class PeerSerializer : SerializerWithStringManifest
             SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
             HoldsVersion = wire.HoldsVersion,
         },
-        [.. wire.Listed]);
+        [.. wire.Listed])
+    {
+        Report = NodeReport.FromWire(wire.Report),
+    };
 
     private static HelloResponseMessage ToWire(HelloResponse answer) => new()
     {

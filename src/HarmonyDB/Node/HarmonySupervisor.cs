@@ -79,9 +79,9 @@ internal sealed class HarmonySupervisor : ReceiveActor
         }
 
         IActorRef watch = Context.Watch(Context.ActorOf(_parts.Watch(parts.Storage), "watch"));
-        if (_parts.Cluster?.Invoke(parts.Members, raft) is { } cluster)
+        if (_parts.Cluster?.Invoke(raft) is { } cluster)
         {
-            Context.Watch(Context.ActorOf(cluster, "cluster"));
+            Context.Watch(Context.ActorOf(cluster, ClusterMembershipActor.Name));
         }
 
         _parts.Started(parts, watch);
@@ -203,6 +203,6 @@ internal sealed record NodeParts(
     /// <summary>Closes the data folder and opens it again, once all parts have stopped; gives how to make the next ones.</summary>
     public Func<Exception, Task<NodeParts>> Rebuild { get; init; } = Task.FromException<NodeParts>;
 
-    /// <summary>What lets the members follow Akka.Cluster, given MembershipActor and RaftActor; null when they are configured or told.</summary>
-    public Func<IActorRef, IActorRef, Props>? Cluster { get; init; }
+    /// <summary>Makes ClusterMembershipActor, given RaftActor; null if the members are listed.</summary>
+    public Func<IActorRef, Props>? Cluster { get; init; }
 }

@@ -32,6 +32,7 @@ internal sealed class LocalNode
     private readonly ActorPaths _paths;
     private readonly NodeLog _log;
     private readonly NodeGauges _gauges;
+    private readonly GracefulLeave _leave;
     private IActorRef _supervisor = ActorRefs.Nobody;
     private NodeIncarnation _incarnation;
     private ReplicaView _view;
@@ -56,8 +57,9 @@ internal sealed class LocalNode
             Admit = command => DeleteAdmission.Check(this, command),
         };
         _incarnation = new NodeIncarnation(Settings.Limits.PendingRequestsMaximum);
-        _incarnation.Opened(files, LacksData(Settings, files, restore));
+        _leave = new GracefulLeave(this);
         _view = ViewOf(restore);
+        _incarnation.Opened(files, LacksData(Settings, files, restore), _view.IsHeld);
         _gauges = new NodeGauges(
             settings.Name, () => View, () => Incarnation.OpenFiles, () => Gateway.FailedWrites, log.Metrics);
         _gauges.ReportQuota(settings.Store.QuotaBytes);
@@ -127,6 +129,11 @@ internal sealed class LocalNode
             Props supervisor = Props.Create(() => new HarmonySupervisor(node.Parts(node.Incarnation, restore)));
             node._supervisor = system.ActorOf(supervisor.WithMailbox(NodeDispatchers.Mailbox), node._paths.RootName);
             node.CatchUp(node.Incarnation);
+            if (settings.Discovery.IsOn)
+            {
+                node._leave.Follow(system, node._supervisor);
+            }
+
             if (settings.Backup is { } backup)
             {
                 node._backups = new BackupScheduler(node, backup, log).RunAsync();
@@ -161,7 +168,7 @@ internal sealed class LocalNode
         {
             if (!Completion.IsCompleted)
             {
-                await HandOverAsync().ConfigureAwait(false);
+                await _leave.RunAsync().ConfigureAwait(false);
                 Incarnation.Stop();
                 if (!await _supervisor.GracefulStop(timeout, new StopParts()).WaitAsync(timeout).ConfigureAwait(false) && !Completion.IsCompleted)
                 {
@@ -183,28 +190,6 @@ internal sealed class LocalNode
         }
     }
 
-    private async Task HandOverAsync()
-    {
-        if (!View.IsLeader || View.Configuration is not { } configuration || configuration.Members.Count(m => !m.IsLearner) < 2)
-        {
-            return;
-        }
-
-        TimeSpan patience = 2 * Settings.Raft.ElectionTimeoutMaximum;
-        try
-        {
-            NodeIncarnation incarnation = Incarnation;
-            NodeActors actors = await incarnation.ActorsAsync(patience, CancellationToken.None).ConfigureAwait(false);
-            await actors.Parts.Members
-                .Ask<ChangeAnswer>(new SubmitTransfer(MemberId.None, patience), 2 * patience, incarnation.Ended)
-                .ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is AskTimeoutException or OperationCanceledException or Client.HarmonyException)
-        {
-            // It stops all the same: the others elect a leader once they miss this one.
-        }
-    }
-
     /// <summary>What nodes without data need to know of this member.</summary>
     public MemberState Describe()
     {
@@ -218,7 +203,7 @@ internal sealed class LocalNode
             LeaderAddress = view.LeaderAddress ?? "",
             IsServing = !view.Identity.IsBlank && incarnation.IsServing
                 && !incarnation.Stopping.IsCancellationRequested,
-            MemberAddresses = { view.Configuration?.Members.Select(member => member.RaftAddress) ?? [] },
+            MemberAddresses = { view.Configuration?.Members.Select(m => view.AddressOf(m.Id)).OfType<string>() ?? [] },
         };
     }
 
@@ -309,14 +294,16 @@ internal sealed class LocalNode
     public Task ConfirmReadAsync(ReadConsistency consistency, TimeSpan timeout, CancellationToken cancellationToken)
     {
         ThrowIfStopped();
-        return MayReadNow(consistency) ? Task.CompletedTask : ReadIndexAsync(timeout, cancellationToken);
+        return MayReadNow(consistency) ? Task.CompletedTask
+            : consistency == ReadConsistency.Serializable ? Incarnation.ReleasedAsync(timeout, cancellationToken)
+            : ReadIndexAsync(timeout, cancellationToken);
     }
 
     /// <summary>Whether a read may begin now without a question to anyone.</summary>
     /// <param name="consistency">What the read may be.</param>
     public bool MayReadNow(ReadConsistency consistency) => consistency switch
     {
-        ReadConsistency.Serializable => true,
+        ReadConsistency.Serializable => !Incarnation.IsHeld,
         ReadConsistency.Lease => HoldsLease(),
         _ => Settings.Raft.LeaseReads == LeaseReadMode.On && HoldsLease(),
     };
@@ -345,6 +332,11 @@ internal sealed class LocalNode
         }
 
         Volatile.Write(ref _view, view);
+        if (!view.IsHeld)
+        {
+            incarnation.Release();
+        }
+
         if (view.Leader != before.Leader || (view.Term != before.Term && !view.Leader.IsNone))
         {
             LeaderChanged?.Invoke();
@@ -393,7 +385,7 @@ internal sealed class LocalNode
         NodeFiles files = incarnation.Files;
         files.AuthObserver = Auth;
         RaftSettings raft = Settings.Raft;
-        ReplicaOptions options = Settings.ToReplicaOptions();
+        ReplicaOptions options = Settings.ToReplicaOptions() with { Epoch = TimeProvider.System.GetUtcNow() - Clock() };
         var random = new SeededRandomSource(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(8)));
         var tick = TimeSpan.FromMilliseconds(1);
 
@@ -447,9 +439,17 @@ internal sealed class LocalNode
             Stopping = incarnation.Stop,
             RebuildBlocker = RebuildBlocker,
             Rebuild = RebuildAsync,
-            Cluster = !Settings.Discovery.IsOn ? null : (members, raftActor) => ClusterMembershipActor.Props(new ClusterMembershipSettings(
-                Settings.Discovery, Settings.Self.RaftAddress, Settings.Joins, Settings.Limits.RequestTimeout, members, raftActor, () => View, Clock)),
+            Cluster = !Settings.Discovery.IsOn ? null : raftActor => ClusterMembershipActor.Props(
+                Settings.Discovery.Role,
+                raftActor,
+                nodes => new ClusterView(nodes, UsedBytes(files), _leave.IsLeaving)),
         };
+    }
+
+    private static long UsedBytes(NodeFiles files)
+    {
+        StoreStatistics store = files.ReadStatistics();
+        return store.UsedPageCount * store.PageSizeBytes;
     }
 
     private static (LogIndex Applied, IReadOnlyList<(long Id, LeaseRecord Record)> Leases) ReadLeases(NodeFiles files)
@@ -488,8 +488,14 @@ internal sealed class LocalNode
         }
     }
 
-    private static ReplicaView ViewOf(ReplicaRestore restore) => new(
-        restore.Identity, null, restore.HardState.Term, MemberId.None, restore.LastIndex, restore.HardState.Commit, restore.Applied, restore.Configuration);
+    private ReplicaView ViewOf(ReplicaRestore restore) => new(
+        restore.Identity, null, restore.HardState.Term, MemberId.None, restore.LastIndex, restore.HardState.Commit,
+        restore.Applied, restore.Configuration)
+    {
+        IsHeld = Settings.ToReplicaOptions().Holds(restore),
+        Readiness = Settings.Discovery.IsOn ? Readiness.Starting : Readiness.Plain,
+        Routes = Settings.Discovery.IsOn ? new Dictionary<MemberId, string>() : null,
+    };
 
     // A store that has not caught up, or without content: it was damaged, never made durable, or is that of a member that has just come, as each may be that Akka.Cluster brings
     // together. The log may have it all, but does not say how much is committed.
@@ -499,20 +505,24 @@ internal sealed class LocalNode
     // A state unlike the others' is made anew from the log, or theirs: nothing else of the node is at fault. A second time soon after, something is.
     private string? RebuildBlocker(Exception failure)
     {
-        if (Settings.RefetchInterval is not { } interval || !StateDivergedException.IsCauseOf(failure))
+        if (failure is not RejoinException)
         {
-            return "";
+            if (Settings.RefetchInterval is not { } interval || !StateDivergedException.IsCauseOf(failure))
+            {
+                return "";
+            }
+
+            TimeSpan now = Clock();
+            if (_begunAnewAt is { } before && now - before < interval)
+            {
+                return $" The same happened {(now - before).TotalMinutes:F0} minutes ago, and the store was rebuilt "
+                    + "then. Check this machine's memory and disk before you restart the node "
+                    + "(harmony.recovery.refetch-interval).";
+            }
+
+            (_begunAnewAt, _divergence) = (now, failure);
         }
 
-        TimeSpan now = Clock();
-        if (_begunAnewAt is { } before && now - before < interval)
-        {
-            return $" The same happened {(now - before).TotalMinutes:F0} minutes ago, and the store was rebuilt then. "
-                + "Check this machine's memory and disk before you restart the node "
-                + "(harmony.recovery.refetch-interval).";
-        }
-
-        (_begunAnewAt, _divergence) = (now, failure);
         Gateway.Suspend();
         _ending = _incarnation;
         _ending.Succeed();
@@ -534,7 +544,7 @@ internal sealed class LocalNode
         ended.NoteFailure(failure);
 
         // All parts have stopped: watchers were told of no later entry.
-        ulong servesFrom = Math.Max(_ending.ServesFrom, ended.Keyspace.AppliedIndex);
+        ulong servesFrom = failure is RejoinException ? 0 : Math.Max(_ending.ServesFrom, ended.Keyspace.AppliedIndex);
         Gateway.Requeue();
         ended.Dispose();
         _ending.End(new Client.NodeStoppedException("The node has restarted in-process."));
@@ -548,7 +558,7 @@ internal sealed class LocalNode
 
         (NodeFiles files, ReplicaRestore restore) = Open(Settings, _log, PeerProblem);
         Volatile.Write(ref _view, ViewOf(restore));
-        _incarnation.Opened(files, LacksData(Settings, files, restore), servesFrom);
+        _incarnation.Opened(files, LacksData(Settings, files, restore), View.IsHeld, servesFrom);
         CatchUp(_incarnation);
         return Parts(_incarnation, restore);
     }

@@ -15,6 +15,7 @@ namespace HarmonyDB.Node;
 internal sealed class NodeIncarnation
 {
     private readonly TaskCompletionSource<NodeActors> _actors = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly AdmissionLimit _waiting;
 
     private readonly CancellationTokenSource _ended = new();
@@ -27,6 +28,7 @@ internal sealed class NodeIncarnation
     private IActorRef? _watch;
     private NodeFiles? _files;
     private bool _lacksData;
+    private volatile bool _isHeld;
     private bool _hasSuccessor;
 
     /// <summary>Creates it without actors.</summary>
@@ -74,8 +76,46 @@ internal sealed class NodeIncarnation
     /// <summary>Whether its store has yet to get all that there is, from the log or the other members: an answer would be that nothing is there.</summary>
     public bool LacksData => Volatile.Read(ref _lacksData);
 
+    /// <summary>Whether it has yet to compare its cluster id with other nodes'.</summary>
+    public bool IsHeld => _isHeld;
+
     /// <summary>Whether callers may read what it has applied.</summary>
-    public bool IsServing => !HasCorruptState && !LacksData;
+    public bool IsServing => !HasCorruptState && !LacksData && !IsHeld;
+
+    /// <summary>The comparison has passed.</summary>
+    public void Release()
+    {
+        if (_isHeld)
+        {
+            _isHeld = false;
+            _released.TrySetResult();
+        }
+    }
+
+    /// <summary>Waits while it <see cref="IsHeld"/>.</summary>
+    /// <exception cref="TooManyRequestsException">Too many callers are waiting.</exception>
+    /// <exception cref="RequestTimeoutException">It was not released in time.</exception>
+    public async Task ReleasedAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (!IsHeld)
+        {
+            return;
+        }
+
+        _waiting.Enter();
+        try
+        {
+            await _released.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw Held();
+        }
+        finally
+        {
+            _waiting.Leave();
+        }
+    }
 
     /// <summary>Its state was found wrong: callers get nothing of it any more.</summary>
     public void StopServing() => _foundCorrupt.Cancel();
@@ -86,9 +126,11 @@ internal sealed class NodeIncarnation
     /// <summary>The data folder is open.</summary>
     /// <param name="files">The folder.</param>
     /// <param name="lacksData">Whether callers may read only after <see cref="CaughtUp"/>.</param>
+    /// <param name="isHeld">Whether callers may read only after <see cref="Release"/>.</param>
     /// <param name="servesFrom">The entry that must be applied before callers may read: what they could see in an earlier life must not be gone. 0 in the first.</param>
-    public void Opened(NodeFiles files, bool lacksData, ulong servesFrom = 0)
+    public void Opened(NodeFiles files, bool lacksData, bool isHeld = false, ulong servesFrom = 0)
     {
+        _isHeld = isHeld;
         ServesFrom = servesFrom;
         Volatile.Write(ref _lacksData, lacksData);
         Volatile.Write(ref _files, files);
@@ -142,6 +184,7 @@ internal sealed class NodeIncarnation
         }
 
         _ended.Cancel();
+        _released.TrySetResult();
         OpenFiles?.StreamSignals.RaiseAll();
         lock (_untold)
         {
@@ -225,7 +268,7 @@ internal sealed class NodeIncarnation
     {
         if (!IsServing)
         {
-            throw WriteOutcomes.NotServing();
+            throw !IsHeld ? WriteOutcomes.NotServing() : Ended.IsCancellationRequested ? IsOver() : Held();
         }
     }
 
@@ -233,6 +276,10 @@ internal sealed class NodeIncarnation
     public HarmonyException IsOver(Exception? cause = null) => HasSuccessor || (_foundCorrupt.IsCancellationRequested && !_ended.IsCancellationRequested)
         ? WriteOutcomes.NotServing()
         : new NodeStoppedException("The node has stopped.", cause);
+
+    private static RequestTimeoutException Held() => new(
+        "This node has not compared its database with the other nodes' yet, and cannot serve requests before. "
+        + "Retry later or use another node.");
 }
 
 /// <summary>The actors that callers talk to.</summary>

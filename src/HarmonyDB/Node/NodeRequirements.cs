@@ -51,6 +51,11 @@ internal static class NodeRequirements
         var log = new NodeLog(
             factory.CreateLogger(DatabaseScope.CategoryOf(settings.DatabaseName)), settings.DatabaseName);
         Warn(system.Settings.Config, settings, log);
+        if (settings.Discovery.IsOn && DowningDefaults.Doubt(system) is { } doubt)
+        {
+            log.DoubtfulSetting(doubt);
+        }
+
         RetryGateGuard.Start(system, TimeProvider.System, log);
         return log;
     }

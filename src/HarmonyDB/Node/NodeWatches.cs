@@ -52,6 +52,9 @@ internal sealed class NodeWatches : IDisposable
     /// <summary>Counts the watches.</summary>
     public NodeMetrics Metrics { get; init; } = NodeMetrics.For(null);
 
+    /// <summary>Waits until a node that has just started may serve.</summary>
+    public Func<CancellationToken, Task> WhenReleased { get; init; } = _ => Task.CompletedTask;
+
     /// <summary>What waits in all buffers.</summary>
     public WatchBudget Budget { get; }
 
@@ -70,6 +73,7 @@ internal sealed class NodeWatches : IDisposable
 
     private async IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, WatchTarget target, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        await WhenReleased(cancellationToken).ConfigureAwait(false);
         var incarnation = _incarnation();
         using var end = CancellationTokenSource.CreateLinkedTokenSource(
             cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);

@@ -7,32 +7,56 @@ namespace HarmonyDB.Replication;
 // Greetings and their answers: how the cluster comes into being, and who belongs to it.
 internal sealed partial class Replica
 {
-    /// <summary>
-    /// Event: these are the nodes to be born with, or to ask to be taken in, as they were found. Means nothing once the folder belongs to a cluster, whose
-    /// configuration says who its members are.
-    /// </summary>
-    /// <param name="members">This node among them, in the order that all nodes agree on.</param>
-    /// <param name="joins">Whether there is a cluster already, and none is to be created.</param>
-    public void ListMembers(IReadOnlyList<NodeIdentity> members, bool joins)
+    private void TryCreateCluster()
     {
-        if (_node is null && _adopted is null)
+        NodeIdentity[]? founders = _discovery is null ? _bootstrap.FindFounders(_identity) : _discovery.FindFounders();
+
+        // One whose files were damaged was a member: an empty cluster in place of that one would forget everything.
+        if (founders is null || _identity.Replaces != default || _adopted is not null)
         {
-            ElectionSettings settings = ElectionSettings.From(_options.RaftOptions(new MemberId(1)));
-            _bootstrap = new Bootstrap(members, _options.BirthProbeInterval, _random, settings, joins, isPatient: true);
-            _rejoin?.Found(members);
-            TryCreateCluster();
+            return;
+        }
+
+        ulong clusterId;
+        do
+        {
+            clusterId = _random.NextUInt64();
+        }
+        while (clusterId == 0);
+
+        var created = ClusterConfiguration.Initial(clusterId, founders, _options.UnixMilliseconds(_now));
+        Adopt(new HelloResponse(_identity, created, ""));
+        _effects.Add(new NoticeEffect(NoticeKind.Membership, false, _discovery is null
+            ? $"All {founders.Length} listed members are uninitialized: bootstrapping cluster {clusterId:x16}."
+            : $"No node of the Akka.Cluster has a database: bootstrapping cluster {clusterId:x16} with "
+                + $"{string.Join(", ", founders.Select(founder => founder.RaftAddress))}."));
+    }
+
+    private void TakeHello(Hello hello)
+    {
+        _versions.Heard(hello.Sender, Configuration, _now);
+        CheckRestore(hello.Sender);
+        Answer(hello);
+        ClientUrlPublisher.Heard(hello.Sender, _node, Configuration);
+    }
+
+    private void CheckRestore(NodeIdentity peer)
+    {
+        if (_restoreCheck?.Heard(peer) is { } reason)
+        {
+            _effects.Add(new StopEffect(reason));
         }
     }
 
-    private void TryCreateCluster()
+    // With members from Akka.Cluster only a node of an earlier release reads it, and only about harmony.cluster.join.
+    private string Objection(Hello hello) =>
+        _discovery is null || _options.Joins ? _bootstrap.Objection(hello, _identity) : "";
+
+    private void Warn(string? text)
     {
-        // One whose files were damaged was a member: an empty cluster in place of that one would forget everything.
-        if (_identity.Replaces == default && _adopted is null && _bootstrap.TryCreate(_identity) is { } created)
+        if (text is not null)
         {
-            Adopt(new HelloResponse(_identity, created, ""));
-            _effects.Add(new NoticeEffect(NoticeKind.Membership, false,
-                $"All {created.Members.Count} listed members are uninitialized: bootstrapping cluster "
-                + $"{created.ClusterId:x16}."));
+            _effects.Add(new NoticeEffect(NoticeKind.Membership, true, text));
         }
     }
 
@@ -70,23 +94,30 @@ internal sealed partial class Replica
         {
             // As one that asks for votes is told (R5): one member's word is enough, and is remembered there.
             var removed = new MemberRemoved(_node.Id, sender, _node.Term, _node.ConfigurationIndex);
-            _effects.Add(new SendEffect(greeting.Sender.RaftAddress, Frame(removed)));
+            Emit(new SendEffect(greeting.Sender.RaftAddress, Frame(removed)));
         }
 
-        _effects.Add(_bootstrap.Answer(
-            greeting, _identity, _node is null ? null : Configuration, _node?.ConfigurationIndex ?? default, _node?.Role == Role.Leader, OtherLeader()));
+        HelloResponse response = _node is null
+            ? new HelloResponse(_identity, null, Objection(greeting))
+            : Admission.Respond(greeting.Sender, _identity, Configuration!, _node.Role == Role.Leader, OtherLeader());
+        Emit(new SendEffect(greeting.Sender.RaftAddress, response with
+        {
+            ConfigurationIndex = _node?.ConfigurationIndex ?? default,
+            Settings = _settings.Own,
+            GreetedBirthId = greeting.Sender.BirthId,
+            GreetedMemberId = greeting.Sender.MemberId,
+        }));
     }
 
     private string OtherLeader() => _node is { Role: not Role.Leader } node ? Configuration?.Find(node.Leader)?.RaftAddress ?? "" : "";
 
     private void TakeAnswer(HelloResponse answer)
     {
+        _versions.Heard(answer.Sender, Configuration, _now);
         _rejoin?.Heard(answer);
+        CheckRestore(answer.Sender);
         BootstrapVerdict verdict = _bootstrap.Take(answer, _identity, Configuration);
-        if (verdict.Warning is not null)
-        {
-            _effects.Add(new NoticeEffect(NoticeKind.Membership, true, verdict.Warning));
-        }
+        Warn(verdict.Warning);
 
         // A removal that is known is recorded first, and stops the node then.
         if (verdict.Stop is not null && !_removal.IsKnown)

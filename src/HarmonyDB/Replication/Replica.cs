@@ -18,7 +18,9 @@ internal sealed partial class Replica
 
     private readonly ReplicaOptions _options;
     private readonly IRandomSource _random;
-    private Bootstrap _bootstrap;
+    private readonly Bootstrap _bootstrap;
+    private readonly SettingsComparison _settings;
+    private readonly ClusterDiscovery? _discovery;
     private List<ReplicaEffect> _effects = [];
     private List<ReplicaEffect> _taken = [];
     private readonly PeerDirectory _peers = new();
@@ -37,6 +39,7 @@ internal sealed partial class Replica
 
     private NodeIdentity _identity;
     private RaftNode? _node;
+    private RestoreCheck? _restoreCheck;
     private readonly TimeSpan _lateAfter;
     private TimeSpan _now;
     private TimeSpan? _leaderHeardAt;
@@ -60,13 +63,10 @@ internal sealed partial class Replica
         _truncatedTo = restore.OlderDurable == LogIndex.Zero ? LogIndex.Zero : restore.OlderDurable.Next;
         RaftOptions raft = options.RaftOptions(new MemberId(1));
         _lateAfter = raft.HeartbeatInterval;
-        _bootstrap = new Bootstrap(
-            options.Members,
-            options.BirthProbeInterval,
-            random,
-            ElectionSettings.From(raft),
-            options.Joins,
-            options.FindsMembers);
+        _settings = new SettingsComparison(ElectionSettings.From(raft));
+        _bootstrap = new Bootstrap(options.Members, options.BirthProbeInterval, _settings, options.Joins);
+        _restoreCheck = RestoreCheck.IsNeeded(options, restore) ? new(_identity, options.Members, now) : null;
+        _discovery = options.Discovery is null ? null : new ClusterDiscovery(options, _identity, Emit, now);
         _writes = new WriteOrder(Emit);
         _clients = new ClientRequests(Emit);
         _sending = new SnapshotSending(Emit, Send, () => _identity.ClusterId, options.SnapshotPinTimeout, random);
@@ -76,7 +76,7 @@ internal sealed partial class Replica
         _monitor = new MemberMonitor(Emit, 3 * raft.ElectionTimeoutMaximum);
         _clientUrls = new ClientUrlPublisher(Emit);
         _removal = new Removal(Emit);
-        _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum, options.ReplacesEmptiedAfter);
+        _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum);
         if (!restore.Identity.IsBlank)
         {
             Begin(restore);
@@ -85,6 +85,8 @@ internal sealed partial class Replica
         {
             _rejoin = new RejoinWait(restore.Identity, options, restore.Damage, now);
         }
+
+        _discovery?.Step(State, now);
     }
 
     /// <summary>What it shows of itself.</summary>
@@ -97,6 +99,9 @@ internal sealed partial class Replica
         Peers = _node is { Role: Role.Leader } ? _peersShown : [],
         SupportedVersions = _versions.Supported,
         Progress = _monitor.Report(_node),
+        IsHeld = _node is not null && IsHeld,
+        Readiness = _discovery?.Readiness ?? Readiness.Plain,
+        Routes = _discovery?.Routes.Addresses,
     };
 
     /// <summary>When the next <see cref="Tick"/> has something to do; one that comes later is safe.</summary>
@@ -104,7 +109,10 @@ internal sealed partial class Replica
     {
         get
         {
-            TimeSpan next = Greets ? _bootstrap.NextDue(_identity, Configuration) : TimeSpan.MaxValue;
+            TimeSpan next = Greets
+                ? _bootstrap.NextDue(_identity, Configuration)
+                : _discovery?.NextStep ?? TimeSpan.MaxValue;
+            next = _restoreCheck?.EndsAt < next ? _restoreCheck.EndsAt : next;
             next = next < _sending.NextDeadline ? next : _sending.NextDeadline;
             if (_node is null && _rejoin is not null && _rejoin.NextDeadline < next)
             {
@@ -113,7 +121,7 @@ internal sealed partial class Replica
 
             TimeSpan handOver = _space.NextDeadline(_node);
             next = next < handOver ? next : handOver;
-            return _node is { } node && node.NextDeadline < next ? node.NextDeadline : next;
+            return _node is { } node && !IsHeld && node.NextDeadline < next ? node.NextDeadline : next;
         }
     }
 
@@ -136,10 +144,19 @@ internal sealed partial class Replica
         }
     }
 
-    private void Emit(ReplicaEffect effect) => _effects.Add(effect);
+    // Until it is released, a member neither campaigns nor votes, appends or applies.
+    private bool IsHeld => _restoreCheck is not null || _discovery is { IsHeld: true };
+
+    private void Emit(ReplicaEffect effect)
+    {
+        if (_discovery is null || effect is not SendEffect send || _discovery.Routes.MayContact(send.Address))
+        {
+            _effects.Add(effect);
+        }
+    }
 
     // Who follows a leader has nothing to ask; who does not may belong to another cluster, or have been removed, unless it knows that.
-    private bool Greets => _node is null || (_node.Leader.IsNone && !_removal.IsKnown);
+    private bool Greets => _discovery is null && (_node is null || (_node.Leader.IsNone && !_removal.IsKnown));
 
     /// <summary>Takes the effects gathered since the last call, in the order they must be carried out. The list is the caller's until the next call.</summary>
     public IReadOnlyList<ReplicaEffect> TakeEffects()
@@ -165,10 +182,13 @@ internal sealed partial class Replica
         if (Greets)
         {
             _effects.AddRange(_bootstrap.Due(_identity, Configuration, now));
-            if (_bootstrap.Remind(_identity, now) is { } reminder)
-            {
-                _effects.Add(new NoticeEffect(NoticeKind.Membership, true, reminder));
-            }
+            Warn(_bootstrap.Remind(_identity, now));
+        }
+
+        if (now >= _discovery?.NextStep)
+        {
+            _node?.SetTime(now);
+            Discover();
         }
 
         if (_node is null)
@@ -179,6 +199,13 @@ internal sealed partial class Replica
                 _effects.Add(new StopEffect(reason));
             }
 
+            return;
+        }
+
+        _restoreCheck = _restoreCheck?.HasPassed(now) == true ? null : _restoreCheck;
+        if (IsHeld)
+        {
+            Pump();
             return;
         }
 
@@ -198,15 +225,15 @@ internal sealed partial class Replica
 
         if (Configuration is { } configuration)
         {
-            MemberChanges.Locate(_node, configuration, _identity.RaftAddress);
+            if (_discovery is null)
+            {
+                MemberChanges.Locate(_node, configuration, _identity.RaftAddress);
+                Warn(_address.Remind(_node, configuration, _identity, now));
+            }
+
             MemberChanges.Promote(_node, configuration);
             _versions.Tick(_node, configuration, _identity, now);
             _clientUrls.Tick(_node, configuration, _identity, now);
-        }
-
-        if (_address.Remind(_node, Configuration, _identity, now) is { } problem)
-        {
-            _effects.Add(new NoticeEffect(NoticeKind.Membership, true, problem));
         }
 
         Pump();
@@ -221,25 +248,30 @@ internal sealed partial class Replica
         {
             case PeerFrame frame when _node is not null
                 && Admits(frame.ClusterId, frame.Message.From, frame.Message.To, from)
-                && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration):
+                && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration)
+                && (!IsHeld || IsReleasedBy(frame.Message)):
                 _node.Step(frame.Message);
                 _monitor.Heard(frame, _node, Configuration, _now);
                 _leaderHeardAt = frame.Message.From == _node.Leader ? _now : _leaderHeardAt;
                 break;
-            case SnapshotChunk chunk when _node is not null && !_writes.IsInstalling && Admits(chunk.ClusterId, chunk.From, chunk.To, from):
+            case SnapshotChunk chunk when _node is not null && !IsHeld && !_writes.IsInstalling
+                && Admits(chunk.ClusterId, chunk.From, chunk.To, from):
                 _receiving.Take(chunk, _node);
                 break;
             case SnapshotAnswer answer when _node is not null && Admits(answer.ClusterId, answer.From, answer.To, from):
                 _sending.Answered(answer, _node, _now);
                 break;
-            case Hello greeting:
-                _versions.Heard(greeting.Sender, Configuration, _now);
-                Answer(greeting);
-                ClientUrlPublisher.Heard(greeting.Sender, _node, Configuration);
+            case Hello hello when _discovery is not null:
+                DiscoverFrom(hello);
                 break;
-            case HelloResponse answer:
-                _versions.Heard(answer.Sender, Configuration, _now);
-                TakeAnswer(answer);
+            case HelloResponse response when _discovery is not null:
+                DiscoverFrom(response);
+                break;
+            case Hello hello:
+                TakeHello(hello);
+                break;
+            case HelloResponse response:
+                TakeAnswer(response);
                 break;
         }
 
@@ -325,7 +357,7 @@ internal sealed partial class Replica
     {
         if (_removal.IsKnown)
         {
-            _removal.Recorded(identity);
+            _removal.Recorded(identity, rejoins: _discovery is { HasServed: false }, _discovery is not null);
             return;
         }
 
@@ -342,7 +374,7 @@ internal sealed partial class Replica
         foreach (ClusterMember member in configuration.Members.Where(
             m => InitialMembership.Founds(adopted) && m.BirthId != _identity.BirthId))
         {
-            _effects.Add(new SendEffect(member.RaftAddress, new HelloResponse(_identity, configuration, "")));
+            Emit(new SendEffect(member.RaftAddress, new HelloResponse(_identity, configuration, "")));
         }
 
         Pump();
@@ -373,6 +405,12 @@ internal sealed partial class Replica
 
     private bool Admits(ulong clusterId, MemberId sender, MemberId receiver, string? address)
     {
+        if (address is not null && clusterId == _identity.ClusterId
+            && _discovery?.Routes.Accepts(sender, address, Configuration, _now) == false)
+        {
+            return false;
+        }
+
         bool admits = _peers.Admits(_identity, Configuration, clusterId, sender, receiver, address, out string? refusal);
         if (refusal is not null)
         {
@@ -390,7 +428,7 @@ internal sealed partial class Replica
             _space.Tick(_node, _now);
         }
 
-        while (_node is { HasReady: true })
+        while (_node is { HasReady: true } && !IsHeld)
         {
             // A leader that removed itself steps down as it takes this; what it committed until then is done.
             _changes.Settle(_node, Configuration);
@@ -467,10 +505,13 @@ internal sealed partial class Replica
         bool isVote = message is PeerFrame { Message: RequestVoteResponse or RequestPreVoteResponse };
         bool isToLeader = _node?.Leader == to || message is PeerFrame { Message: AppendEntriesResponse or HeartbeatResponse };
         bool isCertain = _node is null or { Role: Role.Leader } || (_node.ConfigurationIndex <= _node.Commit && (isVote || !isToLeader));
-        string? address = Configuration?.Find(to)?.RaftAddress is not { } named ? _peers.FindOutsider(to, Configuration) : isCertain ? named : _peers.Find(to) ?? named;
+        string? address = Configuration?.Find(to)?.RaftAddress is not { } named ? _peers.FindOutsider(to, Configuration)
+            : _discovery is not null ? _discovery.Routes.Addresses.GetValueOrDefault(to)
+            : isCertain ? named
+            : _peers.Find(to) ?? named;
         if (address is not null && !_versions.IsTooOld(to))
         {
-            _effects.Add(new SendEffect(address, message));
+            Emit(new SendEffect(address, message));
         }
     }
 
@@ -496,6 +537,10 @@ internal sealed partial class Replica
             {
                 _bootstrap.LeaderLost(_now);
             }
+        }
+        else
+        {
+            _discovery?.LeaderKnown(_now);
         }
 
         if (_node.Role == Role.Leader || _node.Leader != _announced.Leader)

@@ -122,10 +122,19 @@ internal enum NoticeKind
 
     /// <summary>A peer's messages are not taken.</summary>
     Refusal,
+
+    /// <summary>The leader has proposed a change that follows from Akka.Cluster.</summary>
+    Suggestion,
+
+    /// <summary>Another database is in the same Akka.Cluster.</summary>
+    Conflict,
 }
 
 /// <summary>Stop the node: it cannot take part.</summary>
 internal sealed record StopEffect(string Reason) : ReplicaEffect;
+
+/// <summary>Reopen the data directory, which is marked as removed: its files are set aside then.</summary>
+internal sealed record RejoinEffect(string Reason) : ReplicaEffect;
 
 /// <summary>What applying one entry gave.</summary>
 internal sealed record AppliedEntry(LogIndex Index, Term Term, IReadOnlyList<CommandResult> Results)

@@ -24,17 +24,24 @@ internal sealed record ReplicaOptions(IReadOnlyList<NodeIdentity> Members, TimeS
     /// <summary>Whether this node, while blank, joins a cluster that exists and never creates one.</summary>
     public bool Joins { get; init; }
 
-    /// <summary>Whether the members that a blank node is born with are found by others and told it (<see cref="Replica.ListMembers"/>), not configured.</summary>
-    public bool FindsMembers { get; init; }
+    /// <summary>Set if the members come from Akka.Cluster; <see cref="Members"/> then has only this node.</summary>
+    public DiscoveryOptions? Discovery { get; init; }
 
-    /// <summary>How long a member is silent, and a blank folder asks from its address, until that gets the member's place. By default it never does: an operator decides.</summary>
-    public TimeSpan ReplacesEmptiedAfter { get; init; } = TimeSpan.MaxValue;
+    /// <summary>The time of day at which the monotonic clock read zero. It dates a bootstrap.</summary>
+    public DateTimeOffset? Epoch { get; init; }
 
     /// <summary>How long a folder that asks for the place of a damaged member waits for the others to have a quorum without it; then the node stops.</summary>
     public TimeSpan RejoinTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>How long a snapshot on its way to a member may keep its state of the store while nothing more of it arrives there.</summary>
     public TimeSpan SnapshotPinTimeout { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>A reading of the monotonic clock in milliseconds of Unix time; 0 without an epoch.</summary>
+    public long UnixMilliseconds(TimeSpan now) => (Epoch + now)?.ToUnixTimeMilliseconds() ?? 0;
+
+    /// <summary>Whether a member compares its cluster id with other nodes' before it takes part in Raft.</summary>
+    public bool Holds(ReplicaRestore restore) =>
+        !restore.Identity.IsBlank && (Discovery is not null || RestoreCheck.IsNeeded(this, restore));
 }
 
 /// <summary>What was found in the data folder.</summary>

@@ -35,6 +35,19 @@ internal sealed record ReplicaView(
     public IReadOnlyDictionary<MemberId, int> SupportedVersions { get; init; } =
         ImmutableDictionary<MemberId, int>.Empty;
 
+    /// <summary>Whether the member stays out of Raft until it has compared its cluster id with other nodes'.</summary>
+    public bool IsHeld { get; init; }
+
+    /// <summary>What its health check reports.</summary>
+    public Readiness Readiness { get; init; } = Readiness.Plain;
+
+    /// <summary>Where the members are, if they come from Akka.Cluster; otherwise the configuration says.</summary>
+    public IReadOnlyDictionary<MemberId, string>? Routes { get; init; }
+
     /// <summary>Where the leader's remoting listens; null when none is known.</summary>
-    public string? LeaderAddress => Configuration?.Find(Leader)?.RaftAddress;
+    public string? LeaderAddress => AddressOf(Leader);
+
+    /// <summary>Where a member may be contacted; null if that is not known.</summary>
+    public string? AddressOf(MemberId member) =>
+        Routes is null ? Configuration?.Find(member)?.RaftAddress : Routes.GetValueOrDefault(member);
 }

@@ -59,6 +59,12 @@ internal sealed partial class NodeLog
             case NoticeKind.Contact:
                 MemberContact(level, notice.Text);
                 break;
+            case NoticeKind.Suggestion:
+                ChangeSuggested(notice.Text);
+                break;
+            case NoticeKind.Conflict:
+                OtherDatabase(notice.Text);
+                break;
             case NoticeKind.Refusal:
                 PeerRefused(notice.Text);
                 break;
@@ -124,14 +130,6 @@ internal sealed partial class NodeLog
     [LoggerMessage(EventId = 7, Level = LogLevel.Information, Message =
         "Membership change forwarded by {Peer}: {Change}")]
     public partial void ChangeForwarded(Address peer, MemberChange change);
-
-    /// <summary>The members follow Akka.Cluster: one change is made.</summary>
-    [LoggerMessage(EventId = 8, Level = LogLevel.Information, Message = "As Akka.Cluster suggested: {Change}")]
-    public partial void ChangeSuggested(MemberChange change);
-
-    /// <summary>A blank node heard from Akka.Cluster whom to be born with, or to join.</summary>
-    [LoggerMessage(EventId = 9, Level = LogLevel.Information, Message = "Without a cluster; {Intention} {Members}")]
-    public partial void MembersFound(string intention, string members);
 
     /// <summary>The cluster has not bootstrapped, because members are missing.</summary>
     [LoggerMessage(EventId = 42, Level = LogLevel.Warning, Message = "{Text}")]
@@ -258,6 +256,12 @@ internal sealed partial class NodeLog
 
     [LoggerMessage(EventId = 17, Level = LogLevel.Warning, Message = "{Text}")]
     private partial void PeerRefused(string text);
+
+    [LoggerMessage(EventId = 8, Level = LogLevel.Information, Message = "As Akka.Cluster suggested: {Change}")]
+    private partial void ChangeSuggested(string change);
+
+    [LoggerMessage(EventId = 43, Level = LogLevel.Error, Message = "{Text}")]
+    private partial void OtherDatabase(string text);
 
     private void Notice(RoleNotice notice)
     {

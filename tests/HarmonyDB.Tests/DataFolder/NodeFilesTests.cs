@@ -54,14 +54,15 @@ public sealed class NodeFilesTests
     }
 
     [Fact]
-    public void Open_FolderOfAClusterBornFromAList_WithMembersFromAkkaCluster_IsRefusedAndNoEmptyFolderAdvised()
+    public void Open_FolderOfAClusterBornFromAList_WithMembersFromAkkaCluster_OpensUnderAnyName()
     {
         using SimulatedDisk disk = Member();
         var settings = SettingsWith("harmony.cluster { members-from-akka-cluster = on, members = [{ name = n1, raft-address = \"127.0.0.1:4053\" }] }");
-        DataFolderException refusal = Assert.Throws<DataFolderException>(() => NodeFiles.Open(settings, disk, Guid.NewGuid));
-        Assert.Contains("harmony.cluster.members-from-akka-cluster = on", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("--name 127.0.0.1:4053", refusal.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain("harmony.data-dir", refusal.Message, StringComparison.Ordinal);
+
+        using NodeFiles files = NodeFiles.Open(settings, disk, Guid.NewGuid);
+
+        NodeIdentity identity = files.Restore(settings.Self).Identity;
+        Assert.Equal(("127.0.0.1:4053", 1ul), (identity.Name, identity.MemberId));
     }
 
     [Fact]

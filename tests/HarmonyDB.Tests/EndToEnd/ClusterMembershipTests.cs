@@ -1,7 +1,10 @@
+using System.Security.Cryptography;
 using Akka.Cluster;
 using Akka.Configuration;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Node;
 using HarmonyDB.Testing;
 using Xunit;
 
@@ -15,7 +18,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     private const int FirstRecordOffset = 4096 + 24;
 
     private readonly TemporaryFolder _folder = new();
-    private readonly IReadOnlyList<int> _ports = FreePorts.Take(4);
+    private readonly IReadOnlyList<int> _ports = FreePorts.Take(7);
     private readonly List<EmbeddedNode> _nodes = [];
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -29,13 +32,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Nodes_OfAnAkkaCluster_AreBornTogether_TakeALaterOneIn_AndPutItInThePlaceOfOneThatIsGone()
     {
-        foreach (int position in Enumerable.Range(0, 3))
-        {
-            _nodes.Add(await StartAsync(position));
-        }
-
-        await Poll.UntilAsync("the three voted", () => MembersAsync(_nodes[0], voters: 3, learners: 0));
-        await _nodes[0].PutAsync("before", "1");
+        await StartThreeAsync();
 
         _nodes.Add(await StartAsync(3));
         await Poll.UntilAsync("the fourth learns", () => MembersAsync(_nodes[3], voters: 3, learners: 1));
@@ -52,13 +49,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Node_ThatHasJustCome_SaysNeverThatNothingIsThere()
     {
-        foreach (int position in Enumerable.Range(0, 3))
-        {
-            _nodes.Add(await StartAsync(position));
-        }
-
-        await Poll.UntilAsync("the three voted", () => MembersAsync(_nodes[0], voters: 3, learners: 0));
-        await _nodes[0].PutAsync("before", "1");
+        await StartThreeAsync();
 
         EmbeddedNode late = await EmbeddedNode.StartAsync(ConfigurationFactory.ParseString("harmony.cluster.join = off").WithFallback(Configuration(3)));
         _nodes.Add(late);
@@ -68,13 +59,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task R9_Member_WhoseFolderWasEmptied_GetsItsPlaceAgainWithoutASpare()
     {
-        foreach (int position in Enumerable.Range(0, 3))
-        {
-            _nodes.Add(await StartAsync(position));
-        }
-
-        await Poll.UntilAsync("the three voted", () => MembersAsync(_nodes[0], voters: 3, learners: 0));
-        await _nodes[0].PutAsync("before", "1");
+        await StartThreeAsync();
         await _nodes[2].StopAsync();
         _nodes.RemoveAt(2);
         Directory.Delete(_folder.File("n2"), recursive: true);
@@ -89,13 +74,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task A7_SeedNodeThatRestarts_FoundsAnotherAkkaCluster_AndNoOtherDatabase()
     {
-        foreach (int position in Enumerable.Range(0, 3))
-        {
-            _nodes.Add(await StartAsync(position));
-        }
-
-        await Poll.UntilAsync("the three voted", () => MembersAsync(_nodes[0], voters: 3, learners: 0));
-        await _nodes[0].PutAsync("before", "1");
+        await StartThreeAsync();
         string born = await BelongingAsync(_nodes[0]);
 
         // It is the only seed node, so it finds nobody to join, and joins itself; the other two stay with each other.
@@ -119,13 +98,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task W4_LogIsDamaged_NodeOfAnAkkaClusterComesBackInItsOwnPlace()
     {
-        foreach (int position in Enumerable.Range(0, 3))
-        {
-            _nodes.Add(await StartAsync(position));
-        }
-
-        await Poll.UntilAsync("the three voted", () => MembersAsync(_nodes[0], voters: 3, learners: 0));
-        await _nodes[0].PutAsync("before", "1");
+        await StartThreeAsync();
         await _nodes[2].StopAsync();
         _nodes.RemoveAt(2);
         string segment = Directory.GetFiles(Path.Combine(_folder.File("n2"), "log"), "*.log").Order(StringComparer.Ordinal).First();
@@ -158,6 +131,94 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
             (await _nodes[3].Database.StatusAsync()).Members.Any(m => m.RaftAddress == spare && !m.IsLearner));
         await Poll.UntilAsync("the one without a database does not", async () =>
             (await _nodes[3].Database.StatusAsync()).Members.All(m => m.RaftAddress != $"127.0.0.1:{_ports[1]}" || m.IsLearner));
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task Directories_AllStartAtNewAddresses_AndACopyStops()
+    {
+        await StartThreeAsync();
+        await StopAllAsync();
+        Directory.CreateDirectory(_folder.File("n6"));
+        foreach (string file in Directory.GetFiles(_folder.File("n1"), "*", SearchOption.AllDirectories))
+        {
+            string copy = Path.Combine(_folder.File("n6"), Path.GetRelativePath(_folder.File("n1"), file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+
+        foreach (int position in Enumerable.Range(0, 3))
+        {
+            Directory.Move(_folder.File($"n{position}"), _folder.File($"n{position + 3}"));
+            _nodes.Add(await StartAsync(position + 3, seed: 3));
+        }
+
+        await Poll.UntilAsync("the cluster has learned the addresses", async () =>
+            (await _nodes[0].Database.StatusAsync()).Members.Select(m => m.RaftAddress).Order()
+                .SequenceEqual(_ports.Skip(3).Take(3).Select(port => $"127.0.0.1:{port}").Order()));
+        Assert.Equal("1", await _nodes[2].GetAsync("before"));
+
+        _nodes.Add(await StartAsync(6, seed: 3));
+        NodeStopReason stop = await _nodes[3].Database.Completion;
+        Assert.True(stop.Failed);
+        Assert.Contains("is a copy of that of member", stop.Reason, StringComparison.Ordinal);
+        await _nodes[1].PutAsync("after", "2");
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task RemovedDirectory_ComesBack_SetsItsFilesAsideAndRejoins()
+    {
+        await StartThreeAsync();
+        ulong id = (await _nodes[2].Database.StatusAsync()).Header.MemberId;
+        await _nodes[2].StopAsync();
+        await _nodes[0].Database.RemoveMemberAsync(id);
+
+        EmbeddedNode back = _nodes[2] = await StartAsync(2);
+
+        await Poll.UntilAsync("it votes again", async () => await MembersAsync(_nodes[0], voters: 3, learners: 0));
+        Assert.Equal("1", await back.GetAsync("before"));
+        Assert.True(File.Exists(Path.Combine(_folder.File("n2"), "quarantine", "1-removed-store.hdb")));
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task Backup_RestoredOnEveryNode_IsOneDatabase_AndItsSourceStopsWithItsFilesUntouched()
+    {
+        await StartThreeAsync();
+        await _nodes[0].SaveAsync(_folder.File("backup"));
+        await StopAllAsync();
+        foreach (int position in Enumerable.Range(3, 3))
+        {
+            SnapshotFile.Restore(_folder.File("backup"), _folder.File($"n{position}"));
+            _nodes.Add(await StartAsync(position, seed: 3));
+        }
+
+        await Poll.UntilAsync("three vote", async () =>
+        {
+            try
+            {
+                return (await Task.WhenAll(_nodes.Select(node => MembersAsync(node, 3, 0)))).All(votes => votes);
+            }
+            catch (RequestTimeoutException)
+            {
+                // A node is setting its files aside.
+                return false;
+            }
+        });
+        Assert.All(
+            await Task.WhenAll(_nodes.Select(node => node.GetAsync("before"))), value => Assert.Equal("1", value));
+
+        string[] before = Hashes(_folder.File("n1"));
+        _nodes.Add(await StartAsync(1, seed: 3));
+        NodeStopReason stop = await _nodes[3].Database.Completion;
+        Assert.Contains("Two databases are in one Akka.Cluster", stop.Reason, StringComparison.Ordinal);
+        Assert.Equal(before, Hashes(_folder.File("n1")));
+        await _nodes[0].PutAsync("after", "2");
+
+        static string[] Hashes(string directory) =>
+        [
+            .. Directory.GetFiles(Path.Combine(directory, "log")).Order(StringComparer.Ordinal)
+                .Concat([Path.Combine(directory, "identity"), Path.Combine(directory, "store.hdb")])
+                .Select(file => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))),
+        ];
     }
 
     [Fact]
@@ -207,9 +268,27 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         return status.Leader != 0 && status.Members.Count(m => !m.IsLearner) == voters && status.Members.Count(m => m.IsLearner) == learners;
     }
 
-    private Task<EmbeddedNode> StartAsync(int position) => EmbeddedNode.StartAsync(Configuration(position));
+    private async Task StartThreeAsync()
+    {
+        foreach (int position in Enumerable.Range(0, 3))
+        {
+            _nodes.Add(await StartAsync(position));
+        }
 
-    private Config Configuration(int position) => ConfigurationFactory.ParseString($$"""
+        await Poll.UntilAsync("the three voted", () => MembersAsync(_nodes[0], voters: 3, learners: 0));
+        await _nodes[0].PutAsync("before", "1");
+    }
+
+    private async Task StopAllAsync()
+    {
+        await Task.WhenAll(_nodes.Select(node => node.StopAsync()));
+        _nodes.Clear();
+    }
+
+    private Task<EmbeddedNode> StartAsync(int position, int seed = 0) =>
+        EmbeddedNode.StartAsync(Configuration(position, seed));
+
+    private Config Configuration(int position, int seed = 0) => ConfigurationFactory.ParseString($$"""
         harmony {
           name = n{{position}}
           data-dir = "{{_folder.File($"n{position}")}}"
@@ -230,7 +309,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
           cluster {
             roles = [harmony]
             downing-provider-class = ""
-            seed-nodes = ["akka.tcp://harmony@127.0.0.1:{{_ports[0]}}"]
+            seed-nodes = ["akka.tcp://harmony@127.0.0.1:{{_ports[seed]}}"]
             seed-node-timeout = 300ms
             retry-unsuccessful-join-after = 1s
             periodic-tasks-initial-delay = 100ms

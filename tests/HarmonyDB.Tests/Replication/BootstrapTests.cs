@@ -43,33 +43,6 @@ public sealed class BootstrapTests
     }
 
     [Fact]
-    public void Birth_MembersAreFoundNotListed_OneOfThemJoins_NothingIsCreated()
-    {
-        string[] names = ["n1", "n2", "n3"];
-        var cluster = new ReplicaCluster(names);
-        Assert.All(names, name => cluster[name].Replica.ListMembers(cluster[name].Members, joins: name == "n3"));
-        cluster.Run(AWhile);
-        Assert.All(names, name => Assert.Equal(0ul, cluster[name].Replica.View.Identity.ClusterId));
-
-        cluster.Run(TimeSpan.FromSeconds(10));
-        Assert.Contains("join = on", Assert.Single(Reminders(cluster["n3"])), StringComparison.Ordinal);
-        Assert.Empty(Reminders(cluster["n1"]));
-        cluster["n3"].Replica.ListMembers(cluster["n3"].Members, joins: false);
-        cluster.Run(AWhile);
-        Assert.NotEqual(MemberId.None, cluster["n3"].Replica.View.Leader);
-    }
-
-    [Fact]
-    public void Birth_MembersAreFoundNotListed_AllJoin_IsTold()
-    {
-        string[] names = ["n1", "n2", "n3"];
-        var cluster = new ReplicaCluster(names);
-        Assert.All(names, name => cluster[name].Replica.ListMembers(cluster[name].Members, joins: true));
-        cluster.Run(TimeSpan.FromSeconds(12));
-        Assert.All(names, name => Assert.Contains("join = on", Assert.Single(Reminders(cluster[name])), StringComparison.Ordinal));
-    }
-
-    [Fact]
     public void Birth_MemberIsSilent_IsToldAfterTenSecondsAndEveryMinuteUntilItAnswers()
     {
         var cluster = new ReplicaCluster("n1", "n2", "n3");
@@ -121,22 +94,6 @@ public sealed class BootstrapTests
             $"the leader at {leader}:4053 has not admitted it",
             Assert.Single(Reminders(cluster["n4"])),
             StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Join_MembersAreFoundNotListed_TellsWhatAMemberSaysAndNotWhatBlankOnesSay()
-    {
-        NodeIdentity self = Node("n1", Guid.NewGuid(), 0, 0);
-        var birth = new Bootstrap(
-            [self, Node("n2", default, 0, 0), Node("n3", default, 0, 0)], AWhile, new SeededRandomSource(1), ElectionSettings.From(TestSettings.Raft(new MemberId(1))), joins: false, isPatient: true);
-        void Refuse(NodeIdentity peer, string refusal) =>
-            birth.Take(new HelloResponse(peer, null, refusal) { GreetedBirthId = self.BirthId }, self, null);
-
-        Refuse(Node("n2", Guid.NewGuid(), 0, 0), "it founds none");
-        Assert.Null(birth.Remind(self, TimeSpan.Zero));
-        Assert.Null(birth.Remind(self, TimeSpan.FromSeconds(11)));
-        Refuse(Node("n3", Guid.NewGuid(), 0xC1, 3), "there is no place");
-        Assert.Contains("there is no place", birth.Remind(self, TimeSpan.FromSeconds(11)), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -206,7 +163,7 @@ public sealed class BootstrapTests
     {
         var own = new ElectionSettings(TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(500), CheckQuorum: true, LeaseReads: false);
         NodeIdentity[] members = [.. new[] { "n1", "n2" }.Select(n => new NodeIdentity(n, ReplicaCluster.Address(n), [], default, 0, 0))];
-        var birth = new Bootstrap(members, AWhile, new SeededRandomSource(1), own, joins: false);
+        var birth = new Bootstrap(members, AWhile, new SettingsComparison(own), joins: false);
         string? Take(ElectionSettings? settings) =>
             birth.Take(new HelloResponse(members[1], null, "") { Settings = settings }, members[0], null).Warning;
 
@@ -245,10 +202,12 @@ public sealed class BootstrapTests
         Assert.Null(NewBirth(joins: false).Take(refusal, blank with { BirthId = Guid.NewGuid() }, null).Stop);
         Assert.NotNull(NewBirth(joins: false).Take(Answer(configuration, member), member, null).Stop);
 
-        static HelloResponse Answer(ClusterConfiguration configuration, NodeIdentity greeter) => (HelloResponse)NewBirth(joins: false)
-            .Answer(
-                new Hello(greeter, []), Node("n1", configuration.Members[0].BirthId, 0xC1, 1), configuration,
-                new LogIndex(9), leads: true).Message;
+        static HelloResponse Answer(ClusterConfiguration configuration, NodeIdentity greeter) =>
+            Admission.Respond(greeter, Node("n1", Guid.NewGuid(), 0xC1, 1), configuration, true, "") with
+            {
+                GreetedBirthId = greeter.BirthId,
+                GreetedMemberId = greeter.MemberId,
+            };
     }
 
     [Fact]
@@ -256,8 +215,8 @@ public sealed class BootstrapTests
     {
         NodeIdentity first = Node("n1", Guid.NewGuid(), 0, 0);
         NodeIdentity second = Node("n2", Guid.NewGuid(), 0, 0);
-        var answer = (HelloResponse)NewBirth(joins: true)
-            .Answer(new Hello(second, ["another list"]), first, null, default, leads: false).Message;
+        string objection = NewBirth(joins: true).Objection(new Hello(second, ["another list"]), first);
+        var answer = new HelloResponse(first, null, objection) { GreetedBirthId = second.BirthId };
         Assert.Contains("does not bootstrap one", answer.Refusal, StringComparison.Ordinal);
 
         Assert.Null(NewBirth(joins: true).Take(answer, second, null).Stop);
@@ -289,8 +248,9 @@ public sealed class BootstrapTests
     }
 
     private static Bootstrap NewBirth(bool joins, params string[] alsoListed) =>
-        new([.. new[] { "n1", "n2" }.Concat(alsoListed).Select(name => Node(name, default, 0, 0))], TimeSpan.FromMilliseconds(100), new SeededRandomSource(1),
-            new ElectionSettings(TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(500), CheckQuorum: true, LeaseReads: false), joins);
+        new([.. new[] { "n1", "n2" }.Concat(alsoListed).Select(name => Node(name, default, 0, 0))],
+            TimeSpan.FromMilliseconds(100),
+            new SettingsComparison(ElectionSettings.From(TestSettings.Raft(new MemberId(1)))), joins);
 
     private static NodeIdentity Node(string name, Guid birthId, ulong clusterId, ulong memberId) =>
         new(name, $"127.0.0.1:40{name[1]}", [], birthId, clusterId, memberId);

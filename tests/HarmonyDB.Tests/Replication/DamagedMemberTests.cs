@@ -216,47 +216,6 @@ public sealed class DamagedMemberTests
     }
 
     [Fact]
-    public void W4_MembersAreFoundNotListed_OneThatIsAloneWithAnotherDamagedOneWaitsForThoseThatAreNotThereYet()
-    {
-        ReplicaCluster cluster = Born();
-        string[] damaged = [.. new[] { "n1", "n2", "n3" }.Where(n => n != cluster.Leader.Name)];
-        string intact = cluster.Leader.Name;
-        cluster.Down.Add(intact);
-        foreach (string name in damaged)
-        {
-            cluster.Damage(name, birth: 500 + name[1]);
-            cluster[name].Replica.ListMembers([.. cluster[name].Members.Where(m => m.Name != intact)], joins: true);
-        }
-
-        cluster.Run(TimeSpan.FromSeconds(30));
-        Assert.All(damaged, n => Assert.Empty(cluster[n].StopReasons));
-
-        cluster.Run(TimeSpan.FromSeconds(280));
-        Assert.All(damaged, n => Assert.Contains("lost its files, too", cluster[n].StopReasons.First(), StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public void R9_EmptiedMember_MembersAreFoundNotListed_SaysWhoRefusesItAndGetsItsPlaceAfterAWhile()
-    {
-        var cluster = new ReplicaCluster(options => options, 0, ["n1", "n2", "n3"], replacesEmptiedAfter: TimeSpan.FromSeconds(20));
-        cluster.Run(Settled);
-        string emptied = Follower(cluster);
-        ulong old = cluster[emptied].Replica.View.Identity.MemberId;
-
-        cluster.Wipe(emptied, birth: 500);
-        cluster[emptied].Replica.ListMembers(cluster[emptied].Members, joins: false);
-        cluster.Run(TimeSpan.FromSeconds(19));
-        Assert.True(cluster[emptied].Replica.View.Identity.IsBlank);
-        Assert.Empty(cluster[emptied].StopReasons);
-        Assert.Contains(
-            $"harmony member remove {old}; harmony member add {emptied}:4053", Assert.Single(cluster[emptied].Told.OfType<NoticeEffect>(), n => n.IsWarning).Text, StringComparison.Ordinal);
-
-        cluster.Run(TimeSpan.FromSeconds(5));
-        Assert.Equal(4ul, cluster[emptied].Replica.View.Identity.MemberId);
-        Assert.Equal([false, false, false], cluster.Leader.Replica.View.Configuration!.Members.Select(m => m.IsLearner));
-    }
-
-    [Fact]
     public void W4_DamagedMember_WasRemovedMeanwhile_IsRefusedAndStops()
     {
         ReplicaCluster cluster = Born();

@@ -5,141 +5,111 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Replication;
 
-/// <summary>What a leader makes of who is there: one safe change at a time.</summary>
+/// <summary>The changes that a leader plans. Member 1 leads, and members from 4 on are learners.</summary>
 public sealed class MemberPlannerTests
 {
-    private const string Leader = "a:1";
-    private static readonly string[] Founders = [Leader, "b:1", "c:1"];
-    private readonly MemberPlanner _planner = new(expected: 3, membersMaximum: 6);
-    private readonly Dictionary<ulong, ulong> _match = [];
+    private readonly Dictionary<ulong, MemberPresence> _presence = [];
+    private readonly HashSet<ulong> _lagging = [];
 
     [Fact]
-    public void Next_AllAreThere_Nothing() => Assert.Null(Next(Cluster(), Founders));
+    public void AllArePresent_NothingChanges() => Assert.Empty(Plan(Cluster(5)));
 
-    [Fact]
-    public void Next_NodeCame_ItLearns_AndVotesOnlyIfAVoterIsMissing()
+    [Theory]
+    [InlineData((int)MemberPresence.Departed)]
+    [InlineData((int)MemberPresence.Gone)]
+    public void VoterIsAway_ASpareThatHasCaughtUpTakesOver_AndWithoutOneItStaysAVoter(int presence)
     {
-        Assert.Equal(new AddMember("d:1", IsLearner: true), Next(Cluster(), [.. Founders, "d:1"]));
-        Assert.Equal(new AddMember("d:1", IsLearner: false), Next(Cluster().Without(new MemberId(3)), [Leader, "b:1", "d:1"]));
+        _presence[3] = (MemberPresence)presence;
+        _lagging.Add(4);
+
+        Assert.Empty(Plan(Cluster(3)));
+        Assert.Empty(Plan(Cluster(4)));
+        ClusterConfiguration target = Assert.Single(Plan(Cluster(5))).Target;
+        Assert.Equal([1ul, 2ul, 5ul], Voters(target));
+        Assert.Equal(5, target.Members.Count);
     }
 
     [Fact]
-    public void Next_VoterIsGoneWithoutReplacement_ItStays() => Assert.Null(Next(Cluster(), [Leader, "b:1"], "c:1"));
-
-    [Fact]
-    public void Next_VoterIsMissedNotForLong_ItStays() => Assert.Null(Next(WithSpare(isBound: true), [Leader, "b:1", "d:1"]));
-
-    [Fact]
-    public void Next_VoterIsGoneAndASpareIsThere_TheSpareTakesItsPlaceInOneChange()
+    public void VoterIsSilentInTheAkkaCluster_ItKeepsItsVote()
     {
-        ClusterConfiguration configuration = WithSpare(isBound: true);
-        string[] there = [Leader, "b:1", "d:1"];
+        _presence[3] = MemberPresence.Silent;
 
-        Assert.Equal(new ReplaceMember(new MemberId(3), new MemberId(4)), Next(configuration, there, "c:1"));
-        configuration = configuration.WithVoter(new MemberId(4));
-        Assert.Equal(new RemoveMember(new MemberId(3)), Next(configuration, there, "c:1"));
-        Assert.Null(Next(configuration.Without(new MemberId(3)), there, "c:1"));
+        Assert.Empty(Plan(Cluster(4)));
     }
 
     [Fact]
-    public void Next_SpareHasNoFolderYet_NobodyIsPromoted() => Assert.Null(Next(WithSpare(isBound: false), [Leader, "b:1", "d:1"], "c:1"));
-
-    [Fact]
-    public void Next_HostOfARemovedMemberLivesOn_TheSpareIsPromotedAllTheSame()
+    public void LeaderAndAnotherVoterLeave_TheLeaderGoesLast()
     {
-        ClusterConfiguration configuration = WithSpare(isBound: true).Without(new MemberId(3));
-        string[] there = [.. Founders, "d:1"];
-        Assert.Equal(new PromoteMember(new MemberId(4)), Next(configuration, there));
+        _presence[1] = _presence[2] = MemberPresence.Departed;
 
-        // It was asked to be a member again before there was a spare, and has no folder to be one with.
-        configuration = Cluster().Without(new MemberId(3)).WithLearner("c:1", wantsVote: true);
-        Assert.Equal(new AddMember("d:1", IsLearner: true), Next(configuration, there));
-        configuration = Bound(configuration.WithLearner("d:1", wantsVote: false));
-        Assert.Equal(new PromoteMember(new MemberId(5)), Next(configuration, there));
-        Assert.Equal(new RemoveMember(new MemberId(4)), Next(configuration, [Leader, "b:1", "d:1"], "c:1"));
+        Assert.Equal([2ul, 1ul], Plan(Cluster(5)).Select(change => change.LosesVote.Value));
     }
 
     [Fact]
-    public void Next_OneOfTwoSparesCannotCatchUp_TheOtherTakesTheVotersPlace()
+    public void FewerVotersAreWanted_AnAbsentOneIsDemotedFirst()
     {
-        (_match[4], _match[5]) = (10, 900);
-        ClusterConfiguration configuration = Bound(WithSpare(isBound: true).WithLearner("e:1", wantsVote: false));
-        Assert.Equal(new ReplaceMember(new MemberId(3), new MemberId(5)), Next(configuration, [Leader, "b:1", "d:1", "e:1"], "c:1"));
+        _presence[2] = MemberPresence.Silent;
+
+        Assert.Equal([1ul, 3ul], Voters(Assert.Single(Plan(Cluster(3), wanted: 1)).Target));
     }
 
     [Fact]
-    public void Next_SpareCannotCatchUpWhereAVoterIsMissing_WhicheverHasMostIsToVote()
+    public void ClusterIsFull_ADepartedLearnerMakesRoomForANewcomer()
     {
-        (_match[2], _match[4]) = (9000, 10);
-        ClusterConfiguration configuration = WithSpare(isBound: true).Without(new MemberId(3));
-        Assert.Equal(new AddMember("e:1", IsLearner: true), Next(configuration, [Leader, "b:1", "d:1", "e:1"]));
-        Assert.Equal(new PromoteMember(new MemberId(4)), Next(configuration, [Leader, "b:1", "d:1"]));
-        _match[5] = 8990;
-        Assert.Equal(new PromoteMember(new MemberId(5)), Next(Bound(configuration.WithLearner("e:1", wantsVote: false)), [Leader, "b:1", "d:1", "e:1"]));
-        _match[4] = 8990;
-        Assert.Equal(new PromoteMember(new MemberId(4)), Next(configuration, [Leader, "b:1", "d:1", "e:1"]));
+        ClusterConfiguration full = Cluster(MemberChanges.MembersMaximum);
+        Assert.Empty(Plan(full, newcomer: Node(99)));
+
+        _presence[7] = MemberPresence.Departed;
+
+        Assert.Empty(Plan(full));
+        Assert.True(Assert.Single(Plan(full, newcomer: Node(99))).Target.WasRemoved(new MemberId(7)));
     }
 
     [Fact]
-    public void Next_AddressInOtherLetters_IsNoStranger() => Assert.Null(Next(WithSpare(isBound: true), [.. Founders, "D:1"]));
-
-    [Fact]
-    public void Next_SpareIsGone_ItLeaves() => Assert.Equal(new RemoveMember(new MemberId(4)), Next(WithSpare(isBound: true), Founders, "d:1"));
-
-    [Fact]
-    public void Next_LeaderItselfIsNotSeen_ItStays() => Assert.Null(Next(WithSpare(isBound: true), ["b:1", "c:1", "d:1"], Leader));
-
-    [Fact]
-    public void Next_AsManyMembersAsThereCanBe_NobodyIsAdded()
+    public void NodesComeAndGoAtRandom_TheNumberOfVotersStays()
     {
-        ClusterConfiguration full = Cluster().WithLearner("d:1", wantsVote: false).WithLearner("e:1", wantsVote: false).WithLearner("f:1", wantsVote: false);
-
-        Assert.Null(Next(full, [.. Founders, "d:1", "e:1", "f:1", "g:1"]));
-    }
-
-    [Fact]
-    public void Next_AnyNodesComeAndGo_VotersAreNeverFewerThanExpected()
-    {
-        for (int seed = 0; seed < 200; seed++)
+        for (int seed = 0; seed < 50; seed++)
         {
             var random = new Random(seed);
-            ClusterConfiguration configuration = Cluster();
+            ClusterConfiguration configuration = Cluster(3);
             for (int step = 0; step < 100; step++)
             {
-                string[] all = [Leader, "b:1", "c:1", "d:1", "e:1", "f:1", "g:1"];
-                string[] there = [.. all.Where(a => a == Leader || random.Next(4) > 0)];
-                configuration = Apply(configuration, _planner.Next(configuration, Leader, there, m => Presence(there, random.Next(2) == 0, m), _ => 0));
-                int voters = configuration.Members.Count(m => !m.IsLearner);
-                Assert.True(voters == 3 && configuration.Members.Count <= 6 && configuration.Find(new MemberId(1)) is not null, $"seed {seed}: {voters} voters");
+                foreach (ClusterMember member in configuration.Members)
+                {
+                    _presence[member.Id.Value] = (MemberPresence)Math.Max(0, random.Next(-6, 4));
+                }
+
+                PlannedChange[] plan = Plan(configuration, newcomer: random.Next(2) == 0 ? Node(100 + step) : null);
+                configuration = plan.Length == 0 ? configuration : plan[random.Next(plan.Length)].Target;
+                Assert.True(Voters(configuration).Length == 3, $"seed {seed}");
+                Assert.InRange(configuration.Members.Count, 3, MemberChanges.MembersMaximum);
             }
         }
     }
 
-    private static ClusterConfiguration Apply(ClusterConfiguration configuration, MemberChange? change) => change switch
-    {
-        AddMember add => Bound(configuration.WithLearner(add.RaftAddress, wantsVote: !add.IsLearner)),
-        PromoteMember promote => configuration.WithVoter(promote.Member),
-        RemoveMember remove => configuration.Without(remove.Member),
-        ReplaceMember replace => configuration.WithVoter(replace.Successor).Without(replace.Member),
-        _ => configuration,
-    };
+    private static NodeIdentity Node(int number) =>
+        new($"n{number}", $"n{number}:1", [], new Guid(number, 0, 0, new byte[8]), 0, 0);
 
-    private static ClusterConfiguration Cluster() => ClusterConfiguration.Initial(7, [.. Founders.Select(Identity)]);
+    private static ulong[] Voters(ClusterConfiguration configuration) =>
+        [.. configuration.Members.Where(member => !member.IsLearner).Select(member => member.Id.Value)];
 
-    private static ClusterConfiguration WithSpare(bool isBound)
+    private static ClusterConfiguration Cluster(int members) => Enumerable.Range(4, members - 3).Aggregate(
+        ClusterConfiguration.Initial(7, [.. Enumerable.Range(1, members).Select(Node)]),
+        (configuration, learner) => configuration.WithoutVote(new MemberId((ulong)learner)));
+
+    private PlannedChange[] Plan(ClusterConfiguration current, int wanted = 3, NodeIdentity? newcomer = null)
     {
-        ClusterConfiguration configuration = Cluster().WithLearner("d:1", wantsVote: false);
-        return isBound ? Bound(configuration) : configuration;
+        PlannedMember[] members =
+        [
+            .. from member in current.Members
+               let presence = _presence.GetValueOrDefault(member.Id.Value)
+               select new PlannedMember(member, presence)
+               {
+                   IsSpare = member.IsLearner && presence == MemberPresence.Present
+                       && !_lagging.Contains(member.Id.Value),
+               },
+        ];
+        NodeIdentity[] newcomers = newcomer is null ? [] : [newcomer];
+        return [.. MemberPlanner.Plan(current, new MemberId(1), members, newcomers, (wanted, wanted))];
     }
-
-    private static ClusterConfiguration Bound(ClusterConfiguration configuration) =>
-        configuration.WithBinding(configuration.Members[^1].Id, Identity(configuration.Members[^1].RaftAddress));
-
-    private static NodeIdentity Identity(string address) => new(address, address, [], Guid.NewGuid(), 0, 0);
-
-    private MemberChange? Next(ClusterConfiguration configuration, string[] there, params string[] gone) =>
-        _planner.Next(configuration, Leader, there, m => Presence(there, gone.Contains(m.RaftAddress), m), m => _match.GetValueOrDefault(m.Id.Value));
-
-    private static MemberPresence Presence(string[] there, bool isGone, ClusterMember member) =>
-        there.Contains(member.RaftAddress) ? MemberPresence.There : isGone ? MemberPresence.Gone : MemberPresence.Missed;
 }

@@ -13,7 +13,6 @@ internal sealed class ReplicaCluster
     private readonly long _retainForFollowersBytes;
     private readonly TimeSpan _snapshotPinTimeout;
     private readonly bool _answersByLease;
-    private readonly TimeSpan _replacesEmptiedAfter;
     private TimeSpan _now;
     private ulong _lastChange;
 
@@ -27,9 +26,10 @@ internal sealed class ReplicaCluster
     {
     }
 
-    public ReplicaCluster(Func<RaftOptions, RaftOptions> configure, long retainForFollowersBytes, string[] names, TimeSpan? snapshotPinTimeout = null, bool answersByLease = true, TimeSpan? replacesEmptiedAfter = null)
+    public ReplicaCluster(
+        Func<RaftOptions, RaftOptions> configure, long retainForFollowersBytes, string[] names,
+        TimeSpan? snapshotPinTimeout = null, bool answersByLease = true)
     {
-        _replacesEmptiedAfter = replacesEmptiedAfter ?? TimeSpan.MaxValue;
         _answersByLease = answersByLease;
         _snapshotPinTimeout = snapshotPinTimeout ?? TimeSpan.FromMinutes(10);
         _configure = configure;
@@ -260,7 +260,6 @@ internal sealed class ReplicaCluster
                 RetainLogForFollowersBytes = cluster._retainForFollowersBytes,
                 SnapshotPinTimeout = cluster._snapshotPinTimeout,
                 AnswersByLease = cluster._answersByLease,
-                ReplacesEmptiedAfter = cluster._replacesEmptiedAfter,
             };
             Replica = new Replica(
                 options, restore ?? new ReplicaRestore(identity, null, default, default, new LogIndex(1), default, [], default) { Damage = damage },

@@ -52,11 +52,8 @@ internal sealed class StoreSwapped : INoSerializationVerificationNeeded
 /// <summary>From LogActor and StorageActor: the disk is full for this part of the node, or is not any more.</summary>
 internal sealed record DiskSpaceChanged(DiskPart Part, bool IsFull) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// From ClusterMembershipActor to RaftActor: whom a blank node is to be born with, or to ask to be taken in.
-/// </summary>
-internal sealed record ListMembers(IReadOnlyList<NodeIdentity> Members, bool Joins)
-    : INoSerializationVerificationNeeded;
+/// <summary>From ClusterMembershipActor: Akka.Cluster's view of the nodes.</summary>
+internal sealed record ClusterSeen(ClusterView View) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// From MembershipActor to RaftActor: change the members. Answered with <see cref="AnswerChangeEffect"/>.

@@ -5,6 +5,9 @@ namespace HarmonyDB.Actors;
 /// <summary>To the supervisor: something that no actor owns has failed for good.</summary>
 internal sealed record PartFailed(string Reason, Exception Failure) : INoSerializationVerificationNeeded;
 
+/// <summary>The failure of a <see cref="PartFailed"/> whose data directory is to be set aside and reopened.</summary>
+internal sealed class RejoinException(string reason) : Exception(reason);
+
 /// <summary>To the supervisor: the node cannot go on.</summary>
 internal sealed record StopNode(string Reason) : INoSerializationVerificationNeeded;
 

@@ -17,7 +17,8 @@ internal static class FolderChecks
     /// <summary>Refuses the folder of a member that was removed: the others have forgotten what it promised, and must not be bound by it again (R5, R9).</summary>
     public static void RefuseRemoved(FolderIdentity identity, HarmonySettings settings)
     {
-        if (identity.IsRemoved)
+        // With members from Akka.Cluster the files are set aside instead.
+        if (identity.IsRemoved && !settings.Discovery.IsOn)
         {
             throw new DataFolderException(
                 $"'{settings.DataDirectory}' belongs to member {identity.MemberId:x}, which was removed from cluster "
@@ -27,18 +28,15 @@ internal static class FolderChecks
         }
     }
 
-    /// <summary>Refuses the folder of a node with another name. An empty folder is no remedy where the name is wrong: enough of those found a new, empty cluster.</summary>
+    /// <summary>Rejects another node's directory. With members from Akka.Cluster a node has no lasting name.</summary>
     public static void RefuseOtherName(FolderIdentity identity, HarmonySettings settings)
     {
-        if (identity.Name != settings.Name)
+        if (identity.Name != settings.Name && !settings.Discovery.IsOn)
         {
-            throw new DataFolderException($"'{settings.DataDirectory}' belongs to the node \"{identity.Name}\", but " + (settings.Discovery.IsOn
-                ? "with harmony.cluster.members-from-akka-cluster = on this node's name is its raft-address, "
-                    + $"\"{settings.Name}\". Turn that off if the cluster was bootstrapped without it, or set "
-                    + "raft-address back. Do not use an empty directory instead: enough of those bootstrap a new, "
-                    + $"empty cluster. To restore a snapshot for this node, use --name {settings.Name}."
-                : $"harmony.name is \"{settings.Name}\". Each node needs its own directory: set harmony.data-dir, or "
-                    + "harmony.name back if it was changed."));
+            throw new DataFolderException(
+                $"'{settings.DataDirectory}' belongs to the node \"{identity.Name}\", but harmony.name is "
+                + $"\"{settings.Name}\". Each node needs its own directory: set harmony.data-dir, or harmony.name back "
+                + "if it was changed.");
         }
     }
 

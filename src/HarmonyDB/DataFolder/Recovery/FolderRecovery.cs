@@ -52,6 +52,14 @@ internal sealed class FolderRecovery
             identity = Quarantine.TakeFolder(_disk, Folder, identity, _newBirthId, finding: null);
         }
 
+        if (identity.IsRemoved)
+        {
+            _tell($"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} is no member any more. Its files "
+                + $"are set aside in '{Path.Combine(Folder, "quarantine")}', and this node joins as a new member. "
+                + "They can be deleted once it has caught up.");
+            identity = Quarantine.TakeRemoved(_disk, Folder, identity, _newBirthId);
+        }
+
         SegmentedLog log;
         try
         {

@@ -59,9 +59,15 @@ internal sealed class NewCluster
     public void Found(Store store, SegmentedLog log, int clusterVersion)
     {
         var keyspace = new KeyspaceStateMachine(store);
+        ulong index = keyspace.AppliedIndex + 1;
+        Lineage source = keyspace.Configuration is { Index: > 0 } old
+            ? ClusterConfiguration.Parse(old.Payload).Lineage
+            : default;
+        ClusterConfiguration configuration =
+            _configuration.WithVersion(clusterVersion).WithLineage(source.Restored(index, keyspace.StateHash.Value));
         using (ApplyBatch batch = keyspace.BeginApply())
         {
-            batch.ApplyConfiguration(keyspace.AppliedIndex + 1, _configuration.WithVersion(clusterVersion).ToPayload());
+            batch.ApplyConfiguration(index, configuration.ToPayload());
             batch.RaiseRevision(_options.BumpRevision, _options.MarkCompacted);
             batch.BeginCluster(_configuration.ClusterId);
             batch.Commit();

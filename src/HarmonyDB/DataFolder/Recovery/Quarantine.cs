@@ -19,6 +19,7 @@ internal static class Quarantine
     private const string DirectoryName = "quarantine";
     private const string StoreMark = "store.damaged";
     private const string FolderMark = "rejoin.pending";
+    private const string RemovedTag = "removed-";
     private const string FindingName = "damage.txt";
     private const int FindingBytesMaximum = 64 << 10;
 
@@ -69,14 +70,14 @@ internal static class Quarantine
 
     /// <summary>Sets the store aside.</summary>
     /// <returns>Where it is now; null if it was gone already.</returns>
-    public static string? TakeStore(Disk disk, string directory)
+    public static string? TakeStore(Disk disk, string directory, string tag = "")
     {
         string path = NodeFiles.StorePath(directory);
         string? taken = null;
         if (disk.FileExists(path))
         {
             string folder = Create(disk, directory);
-            taken = NewPath(disk, folder, "store.hdb");
+            taken = NewPath(disk, folder, tag + "store.hdb");
             disk.Rename(path, taken);
             disk.FlushDirectory(folder);
             disk.FlushDirectory(directory);
@@ -95,8 +96,10 @@ internal static class Quarantine
     /// <param name="identity">Who the folder is: a member, or one that has begun this already.</param>
     /// <param name="newBirthId">Makes the new folder's birth id.</param>
     /// <param name="finding">What is damaged; null when it is only gone on with, and was written down before.</param>
+    /// <param name="tag">Goes before the name of each file.</param>
     /// <returns>The new identity.</returns>
-    public static FolderIdentity TakeFolder(Disk disk, string directory, FolderIdentity identity, Func<Guid> newBirthId, string? finding)
+    public static FolderIdentity TakeFolder(
+        Disk disk, string directory, FolderIdentity identity, Func<Guid> newBirthId, string? finding, string tag = "")
     {
         string folder = Create(disk, directory);
         if (finding is not null)
@@ -107,7 +110,7 @@ internal static class Quarantine
         Mark(disk, directory, FolderMark);
         if (identity.ClusterId != 0)
         {
-            IdentityFile.WriteTo(disk, NewPath(disk, folder, "identity"), identity);
+            IdentityFile.WriteTo(disk, NewPath(disk, folder, tag + "identity"), identity);
             disk.FlushDirectory(folder);
             identity = new FolderIdentity(identity.Name, newBirthId(), 0, 0) { Replaces = (identity.ClusterId, identity.MemberId) };
             IdentityFile.Write(disk, directory, identity);
@@ -118,17 +121,34 @@ internal static class Quarantine
         {
             foreach (string name in disk.ListFiles(log))
             {
-                disk.Rename(Path.Combine(log, name), NewPath(disk, folder, name));
+                disk.Rename(Path.Combine(log, name), NewPath(disk, folder, tag + name));
             }
 
             disk.FlushDirectory(folder);
             disk.FlushDirectory(log);
         }
 
-        TakeStore(disk, directory);
+        TakeStore(disk, directory, tag);
         IncomingSnapshot.DiscardAll(disk, directory);
         Unmark(disk, directory, FolderMark);
         return identity;
+    }
+
+    /// <summary>
+    /// Sets the files of a removed member aside. They replace those of an earlier removal, so that scaling in and out
+    /// does not fill the disk.
+    /// </summary>
+    /// <returns>The new identity.</returns>
+    public static FolderIdentity TakeRemoved(
+        Disk disk, string directory, FolderIdentity identity, Func<Guid> newBirthId)
+    {
+        string folder = Create(disk, directory);
+        foreach (string name in disk.ListFiles(folder).Where(n => n.Contains(RemovedTag, StringComparison.Ordinal)))
+        {
+            disk.Delete(Path.Combine(folder, name));
+        }
+
+        return TakeFolder(disk, directory, identity, newBirthId, finding: null, RemovedTag);
     }
 
     /// <summary>What was found damaged when the folder was last set aside, and where its files are now.</summary>

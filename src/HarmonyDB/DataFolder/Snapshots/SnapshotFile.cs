@@ -95,6 +95,18 @@ public static class SnapshotFile
     /// Creates the data directory of a member of a new cluster from a snapshot: of its only voter, or of one of those
     /// in <see cref="NewClusterOptions.InitialCluster"/>.
     /// </summary>
+    /// <summary>
+    /// Restores a snapshot for an application that embeds the database: a single local node, or one whose members come
+    /// from Akka.Cluster. The directory then starts at any address, and the other nodes join it.
+    /// </summary>
+    /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"/>
+    /// <param name="path">The snapshot.</param>
+    /// <param name="dataDirectory">The directory, which must be empty or not exist.</param>
+    /// <param name="cancellationToken">Ends it, like a failure.</param>
+    public static RestoredMember Restore(
+        string path, string dataDirectory, CancellationToken cancellationToken = default) =>
+        Restore(path, dataDirectory, "local", "localhost:4053", [], cancellationToken);
+
     /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"/>
     /// <param name="path">The snapshot.</param>
     /// <param name="dataDirectory">The directory, which must be empty or not exist.</param>

@@ -1,5 +1,4 @@
 using HarmonyDB.Messages;
-using HarmonyDB.Raft;
 
 namespace HarmonyDB.Replication;
 
@@ -18,14 +17,11 @@ internal sealed class Bootstrap
 
     private readonly IReadOnlyList<string> _listed;
     private readonly IReadOnlyList<NodeIdentity> _members;
-    private readonly IRandomSource _random;
-    private readonly ElectionSettings _settings;
-    private readonly Dictionary<string, string> _differences = [];
+    private readonly SettingsComparison _settings;
     private readonly TimeSpan _interval;
     private readonly bool _joins;
-    private readonly bool _isPatient;
     private readonly Dictionary<string, NodeIdentity> _blank = [];
-    private readonly Dictionary<string, (string Address, string Text, bool IsMember)> _refusals = [];
+    private readonly Dictionary<string, (string Address, string Text)> _refusals = [];
     private readonly HashSet<string> _answered = [];
 
     // By the name of who says so.
@@ -37,22 +33,15 @@ internal sealed class Bootstrap
     /// <summary>Creates it.</summary>
     /// <param name="members">The configured list; birth, cluster and member ids in it are ignored.</param>
     /// <param name="interval">How often a blank node greets.</param>
-    /// <param name="random">Source of cluster ids.</param>
     /// <param name="settings">This node's share of what all should have alike.</param>
     /// <param name="joins">Whether this node joins a cluster that exists, and has no part in the birth of one.</param>
-    /// <param name="isPatient">
-    /// Whether refusals do not end a blank node: the list was found, not configured, and differs while nodes come, and the leader may not know yet of one that waits.
-    /// </param>
-    public Bootstrap(
-        IReadOnlyList<NodeIdentity> members, TimeSpan interval, IRandomSource random, ElectionSettings settings, bool joins, bool isPatient = false)
+    public Bootstrap(IReadOnlyList<NodeIdentity> members, TimeSpan interval, SettingsComparison settings, bool joins)
     {
-        _isPatient = isPatient;
         _settings = settings;
         _members = members;
         _joins = joins;
         _listed = [.. members.Select(m => $"{m.Name}@{m.RaftAddress}")];
         _interval = interval;
-        _random = random;
     }
 
     /// <summary>
@@ -81,31 +70,18 @@ internal sealed class Bootstrap
     }
 
     /// <summary>
-    /// What an operator should know of a node that has been without a cluster for a while, and then every minute: whose answer it lacks, or, if its list of members was found, who
-    /// refuses it. Null when there is nothing to say.
+    /// Names the members that have not responded, once the node has been uninitialized for a while and then every
+    /// minute. Null when there is nothing to report.
     /// </summary>
     public string? Remind(NodeIdentity self, TimeSpan now)
     {
         _nextReminder ??= now + FirstReminderAfter;
-        bool isAmongBlank = _isPatient && _joins && !_knowsCluster && self.Replaces == default && _members.Count > 1
-            && _members.All(m => m.Name == self.Name || _blank.ContainsKey(m.Name));
-        if (!self.IsBlank || now < _nextReminder || (_isPatient && !isAmongBlank && !_refusals.Values.Any(r => r.IsMember)))
+        if (!self.IsBlank || now < _nextReminder)
         {
             return null;
         }
 
         _nextReminder = now + ReminderInterval;
-        if (isAmongBlank)
-        {
-            return "This node is waiting to join its cluster, but all other running nodes are uninitialized too. To "
-                + "bootstrap the cluster now, none of them may have harmony.cluster.join = on.";
-        }
-
-        if (_isPatient)
-        {
-            return $"This node is waiting to join its cluster. {_refusals.Values.First(r => r.IsMember).Text}";
-        }
-
         string[] leaders = [.. _leaderAddresses.Values.Where(address => !_refusals.Values.Any(r => IsSame(r.Address, address))).Distinct()];
         if (leaders.Length > 0 && self.Replaces == default)
         {
@@ -159,91 +135,19 @@ internal sealed class Bootstrap
         _nextGreeting = now + _interval;
     }
 
-    /// <summary>The configuration this node creates now, if it is the first listed and all others said they are blank.</summary>
-    public ClusterConfiguration? TryCreate(NodeIdentity self)
-    {
-        bool mine = !_joins && self.IsBlank && _members[0].Name == self.Name && _refusals.Count == 0
-            && _members.All(m => m.Name == self.Name || _blank.ContainsKey(m.Name));
-        if (!mine)
-        {
-            return null;
-        }
+    /// <summary>The founders, if this node is listed first and all others said that they are uninitialized.</summary>
+    public NodeIdentity[]? FindFounders(NodeIdentity self) =>
+        !_joins && self.IsBlank && _members[0].Name == self.Name && _refusals.Count == 0
+        && _members.All(m => m.Name == self.Name || _blank.ContainsKey(m.Name))
+            ? [.. _members.Select(m => m.Name == self.Name ? self : _blank[m.Name])]
+            : null;
 
-        ulong clusterId;
-        do
-        {
-            clusterId = _random.NextUInt64();
-        }
-        while (clusterId == 0);
-        return ClusterConfiguration.Initial(clusterId, [.. _members.Select(m => m.Name == self.Name ? self : _blank[m.Name])]);
-    }
-
-    /// <summary>Answers a greeting. A configuration without the greeter's folder is no welcome: it may only look.</summary>
-    /// <param name="greeting">What the other said.</param>
-    /// <param name="self">Who this node is.</param>
-    /// <param name="configuration">The committed configuration; null while blank.</param>
-    /// <param name="configurationIndex">Where it stands in the log.</param>
-    /// <param name="leads">Whether this node leads. Only then it knows of every place that there is for a blank folder, and may say that there is none.</param>
-    /// <param name="leaderAddress">
-    /// Where another that leads listens; empty when none is known. Only it can take a folder in, and the list of a node that joins may name none that ever leads: its
-    /// members may have been replaced since. Such a node is told, and greets the leader itself; a greeting passed on could arrive when another folder is there (R9).
-    /// </param>
-    public SendEffect Answer(
-        Hello greeting, NodeIdentity self, ClusterConfiguration? configuration, LogIndex configurationIndex, bool leads,
-        string leaderAddress = "")
-    {
-        NodeIdentity sender = greeting.Sender;
-        ClusterConfiguration? welcome = null;
-        string refusal = "";
-        bool needsLeader = false;
-        int requiredVersion = 0;
-        if (configuration is null)
-        {
-            if (sender.IsBlank && _joins)
-            {
-                refusal = $"{self.Name} joins an existing cluster (harmony.cluster.join = on), and does not bootstrap "
-                    + "one";
-            }
-            else if (sender.IsBlank && !greeting.Listed.SequenceEqual(_listed))
-            {
-                refusal = $"its harmony.cluster.members is [{string.Join(", ", greeting.Listed)}], that of {self.Name} is [{string.Join(", ", _listed)}]; make them equal";
-            }
-        }
-        else if (MemberVersions.Rejection(sender, configuration) is { } tooOld)
-        {
-            (refusal, requiredVersion) = (tooOld, configuration.Version);
-        }
-        else if (sender.IsBlank)
-        {
-            // The leader binds the folder to the member that was added for it, or puts it in the place of the one that it was. Until then the latter must be able to tell whether there
-            // can be a leader without it.
-            needsLeader = configuration.Find(sender.BirthId) is null;
-            welcome = needsLeader && MemberChanges.FindReplaced(sender, configuration) is null ? null : configuration;
-            refusal = leads && welcome is null && configuration.Members.All(m => m.IsBound || !m.IsAt(sender.RaftAddress)) ? WithoutPlace(sender, configuration) : "";
-        }
-        else if (sender.ClusterId != configuration.ClusterId)
-        {
-            refusal = $"its data directory belongs to cluster {sender.ClusterId:x16}, but {self.Name} belongs to "
-                + $"cluster {configuration.ClusterId:x16}; correct its harmony.data-dir or its member list";
-        }
-        // Who has still to catch up may know a member only as it was before its folder was bound.
-        else if (configuration.WasRemoved(new MemberId(sender.MemberId))
-            || (configuration.Find(new MemberId(sender.MemberId)) is { IsBound: true } member && member.BirthId != sender.BirthId))
-        {
-            refusal = $"cluster {configuration.ClusterId:x16} has no member {sender.MemberId:x} with its data "
-                + "directory; it was removed or replaced";
-        }
-
-        return new SendEffect(sender.RaftAddress, new HelloResponse(self, welcome, refusal)
-        {
-            ConfigurationIndex = configurationIndex,
-            Settings = _settings,
-            GreetedBirthId = sender.BirthId,
-            GreetedMemberId = sender.MemberId,
-            LeaderAddress = needsLeader ? leaderAddress : "",
-            RequiredVersion = requiredVersion,
-        });
-    }
+    /// <summary>Why this uninitialized node will not bootstrap with the sender; empty if it may.</summary>
+    public string Objection(Hello hello, NodeIdentity self) => !hello.Sender.IsBlank ? ""
+        : _joins ? $"{self.Name} joins an existing cluster (harmony.cluster.join = on), and does not bootstrap one"
+        : hello.Listed.SequenceEqual(_listed) ? ""
+        : $"its harmony.cluster.members is [{string.Join(", ", hello.Listed)}], that of {self.Name} is "
+            + $"[{string.Join(", ", _listed)}]; make them equal";
 
     /// <summary>
     /// Takes an answer in. Refusals of a majority of those who can answer are a verdict: one misled peer must not stop a healthy node. Whoever names a leader that refuses counts as well.
@@ -275,11 +179,6 @@ internal sealed class Bootstrap
         if (answer.Refusal.Length > 0 && peer.IsBlank && (_joins || !self.IsBlank || self.Replaces != default))
         {
             // Only members say who is none; lists have to be equal only where a cluster is to be born.
-            if (_joins && peer.Replaces == default)
-            {
-                _blank[peer.Name] = peer;
-            }
-
             return new BootstrapVerdict(false, null, null);
         }
 
@@ -289,17 +188,15 @@ internal sealed class Bootstrap
         if (answer.Refusal.Length > 0)
         {
             string text = $"{peer.Name} refuses this node: {answer.Refusal}.";
-            bool news = !_refusals.TryGetValue(peer.Name, out (string Address, string Text, bool IsMember) before) || before.Text != text;
-            _refusals[peer.Name] = (peer.RaftAddress, text, !peer.IsBlank);
+            bool news = _refusals.GetValueOrDefault(peer.Name).Text != text;
+            _refusals[peer.Name] = (peer.RaftAddress, text);
             _leaderAddresses.Remove(peer.Name);
-            bool waits = _isPatient && self.IsBlank;
-            return new BootstrapVerdict(
-                false, news && !waits ? text : null, !waits && others.Count(IsRefusedBy) >= quorum ? text : null);
+            return new BootstrapVerdict(false, news ? text : null, others.Count(IsRefusedBy) >= quorum ? text : null);
         }
 
         _refusals.Remove(peer.Name);
         Note(answer, self);
-        string? warning = Compare(answer);
+        string? warning = _settings.Compare(answer);
         if (!self.IsBlank)
         {
             return new BootstrapVerdict(false, warning, null);
@@ -334,30 +231,6 @@ internal sealed class Bootstrap
         || (_leaderAddresses.TryGetValue(name, out string? leader) && _refusals.Values.Any(r => IsSame(r.Address, leader)));
 
     private static bool IsSame(string address, string other) => string.Equals(address, other, StringComparison.OrdinalIgnoreCase);
-
-    private static string WithoutPlace(NodeIdentity sender, ClusterConfiguration configuration)
-    {
-        string remove = configuration.Members.FirstOrDefault(m => m.IsAt(sender.RaftAddress)) is { } lost ? $"harmony member remove {lost.Id}; " : "";
-        return $"its data directory is new to cluster {configuration.ClusterId:x16}, which has no member at "
-            + $"{sender.RaftAddress} that is waiting to join; put the lost directory back, or run: {remove}harmony "
-            + $"member add {sender.RaftAddress}. An empty directory cannot vote in place of a lost one";
-    }
-
-    // Told once for each peer and difference: a peer that is changed and started again is news.
-    private string? Compare(HelloResponse answer)
-    {
-        string? differences = answer.Settings is null ? null : _settings.Differences(answer.Settings);
-        if (differences is null)
-        {
-            _differences.Remove(answer.Sender.Name);
-            return null;
-        }
-
-        bool isNews = !_differences.TryGetValue(answer.Sender.Name, out string? before) || before != differences;
-        _differences[answer.Sender.Name] = differences;
-        return isNews ? $"{answer.Sender.Name} has different settings from this node: {differences}. They should match "
-            + "on all members; with lease reads they must." : null;
-    }
 
     // Of those of Others, without making a list of them: this is asked after every event.
     private bool AnyIsSilent(NodeIdentity self, ClusterConfiguration? configuration)

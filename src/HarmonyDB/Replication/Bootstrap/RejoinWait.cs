@@ -48,9 +48,9 @@ internal sealed class RejoinWait
     public TimeSpan NextDeadline => _hopelessSince is { } since && since + _certainAfter < _endsAt ? since + _certainAfter : _endsAt;
 
     /// <summary>These nodes are there to be asked, as far as was found out: the members that are not may have everything.</summary>
-    public void Found(IReadOnlyList<NodeIdentity> members)
+    public void Found(IReadOnlyList<string> names)
     {
-        _listed = [.. members.Select(m => m.Name).Where(n => n != _self.Name)];
+        _listed = [.. names.Where(n => n != _self.Name)];
         _listIsWhole = false;
     }
 

@@ -14,10 +14,6 @@ internal sealed class MemberChanges
 
     private readonly Action<ReplicaEffect> _emit;
     private readonly TimeSpan _activityTimeout;
-    private readonly TimeSpan _replacesEmptiedAfter;
-
-    // Blank folders at the addresses of members, and since when they ask.
-    private readonly Dictionary<MemberId, (Guid Folder, TimeSpan Since)> _emptied = [];
     private readonly SortedDictionary<LogIndex, (ulong ChangeId, MemberId Member)> _pending = [];
     private readonly List<(ulong ChangeId, MemberId Target)> _transfers = [];
 
@@ -27,10 +23,8 @@ internal sealed class MemberChanges
     /// <summary>Creates it without changes.</summary>
     /// <param name="emit">Takes effects.</param>
     /// <param name="activityTimeout">How lately a peer must have been heard from to count as being there.</param>
-    /// <param name="replacesEmptiedAfter">As <see cref="ReplicaOptions.ReplacesEmptiedAfter"/>.</param>
-    public MemberChanges(Action<ReplicaEffect> emit, TimeSpan activityTimeout, TimeSpan replacesEmptiedAfter)
+    public MemberChanges(Action<ReplicaEffect> emit, TimeSpan activityTimeout)
     {
-        _replacesEmptiedAfter = replacesEmptiedAfter;
         _emit = emit;
         _activityTimeout = activityTimeout;
     }
@@ -122,8 +116,7 @@ internal sealed class MemberChanges
 
     /// <summary>
     /// Puts a folder whose files were damaged in the place of the member that it was: as a new member that learns first, so that it neither votes nor counts
-    /// before it has everything (R9). In one change; refused while the others have no quorum without it. The same for a blank folder that has asked from a member's address, and the
-    /// member been silent, for <see cref="ReplicaOptions.ReplacesEmptiedAfter"/>.
+    /// before it has everything (R9). In one change; refused while the others have no quorum without it.
     /// </summary>
     /// <remarks>
     /// The old member leaves at once, not when the new one votes as in <see cref="ReplaceMember"/>: it never answers again, and a voter that is not there makes no quorum
@@ -132,7 +125,8 @@ internal sealed class MemberChanges
     public void Replace(NodeIdentity folder, RaftNode node, ClusterConfiguration current, TimeSpan now)
     {
         // While a joint configuration is in force, the one that it is may be leaving already.
-        if (node.Role != Role.Leader || current.IsJoint || (FindReplaced(folder, current) ?? FindEmptied(folder, node, current, now)) is not { } lost || lost.Id == node.Id
+        if (node.Role != Role.Leader || current.IsJoint || FindReplaced(folder, current) is not { } lost
+            || lost.Id == node.Id
             || (!lost.IsLearner && ProblemWithout(lost.Id, current, node, now) is not null))
         {
             return;
@@ -144,26 +138,25 @@ internal sealed class MemberChanges
         // Refused while another change is under way; the folder asks again.
         if (node.ProposeConfiguration(target.ToPayload()).Status == ProposeStatus.Accepted)
         {
-            string fate = folder.Replaces == default ? "lost" : "corrupt";
             _emit(new NoticeEffect(
-                NoticeKind.Membership, true, $"The files of member {lost.Id} ({lost.Name}) were {fate}: it is removed, "
-                    + $"and its node rejoins as member {target.Members[^1].Id}."));
+                NoticeKind.Membership, true, $"The files of member {lost.Id} ({lost.Name}) were corrupt: it is "
+                    + $"removed, and its node rejoins as member {target.Members[^1].Id}."));
         }
     }
 
-    private ClusterMember? FindEmptied(NodeIdentity folder, RaftNode node, ClusterConfiguration current, TimeSpan now)
+    /// <summary>Proposes the first of the planner's changes that leaves a quorum, and that Raft accepts.</summary>
+    public void Suggest(IEnumerable<PlannedChange> plan, RaftNode node, ClusterConfiguration current, TimeSpan now)
     {
-        if (folder.Replaces != default || current.Members.FirstOrDefault(m => m.IsBound && m.IsAt(folder.RaftAddress)) is not { } member)
+        foreach (PlannedChange change in plan)
         {
-            return null;
+            bool isSafe = change.LosesVote.IsNone
+                || ProblemWithout(change.LosesVote, current, node, now, change.GainsVote) is null;
+            if (isSafe && node.ProposeConfiguration(change.Target.ToPayload()).Status == ProposeStatus.Accepted)
+            {
+                _emit(new NoticeEffect(NoticeKind.Suggestion, false, change.Description));
+                return;
+            }
         }
-
-        if (!_emptied.TryGetValue(member.Id, out (Guid Folder, TimeSpan Since) emptied) || emptied.Folder != folder.BirthId)
-        {
-            _emptied[member.Id] = emptied = (folder.BirthId, now);
-        }
-
-        return now - emptied.Since >= _replacesEmptiedAfter && node.Peers.All(p => p.Member != member.Id || now - p.HeardAt >= _replacesEmptiedAfter) ? member : null;
     }
 
     /// <summary>
@@ -247,7 +240,6 @@ internal sealed class MemberChanges
         }
 
         _pending.Clear();
-        _emptied.Clear();
     }
 
     private static ChangeOutcome Refusal(ProposeStatus status) => status switch

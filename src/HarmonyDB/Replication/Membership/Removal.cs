@@ -11,6 +11,7 @@ internal sealed class Removal
 {
     private readonly Action<ReplicaEffect> _emit;
     private bool _wasTold;
+    private string? _retirement;
 
     /// <summary>Creates it for a member that knows nothing of the kind.</summary>
     /// <param name="emit">Takes effects.</param>
@@ -24,6 +25,20 @@ internal sealed class Removal
 
     /// <summary>Takes what the core says of it.</summary>
     public void Take(Ready ready) => _wasTold |= ready.WasRemoved;
+
+    /// <summary>Another member's committed configuration says so.</summary>
+    public void Notified() => _wasTold = true;
+
+    /// <summary>The data directory is of no use for another reason, and is recorded as removed too.</summary>
+    public void Retire(NodeIdentity self, string reason)
+    {
+        if (!IsKnown)
+        {
+            IsKnown = true;
+            _retirement = reason;
+            _emit(new SaveIdentityEffect(self, IsRemoved: true));
+        }
+    }
 
     /// <summary>Something happened: has the removal recorded once it is known. One that was stopped before it was recorded finds it in its log again.</summary>
     /// <param name="node">The core.</param>
@@ -39,8 +54,16 @@ internal sealed class Removal
         }
     }
 
-    /// <summary>It is recorded: the node stops.</summary>
-    public void Recorded(NodeIdentity self) => _emit(new StopEffect(
-        $"Member {self.MemberId:x} was removed from cluster {self.ClusterId:x16}. To add this machine again, empty its "
-            + "data directory and add it as a new member."));
+    /// <summary>It is recorded: the node stops, or sets its files aside and joins as a new member.</summary>
+    /// <param name="self">Who this node is.</param>
+    /// <param name="rejoins">Whether it came back after its removal, and its members come from Akka.Cluster.</param>
+    /// <param name="followsCluster">Whether its members come from Akka.Cluster.</param>
+    public void Recorded(NodeIdentity self, bool rejoins, bool followsCluster)
+    {
+        string reason = _retirement ?? $"Member {self.MemberId:x} was removed from cluster {self.ClusterId:x16}.";
+        string remedy = followsCluster
+            ? "If this node is started again, it joins as a new member."
+            : "To add this machine again, empty its data directory and add it as a new member.";
+        _emit(rejoins ? new RejoinEffect(reason) : new StopEffect($"{reason} {remedy}"));
+    }
 }

@@ -1,0 +1,108 @@
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+
+namespace HarmonyDB.Replication;
+
+/// <summary>What a leader should change about the members, most urgent first. Pure.</summary>
+/// <remarks>
+/// A voter loses its vote only to a spare, or because fewer voters are wanted. It stays a member then, so it needs no
+/// snapshot if it returns. Missing nodes never lower the number of voters: that is how both sides of a partition would
+/// come to count as whole. The leader rejects a change that would leave too few voters that respond.
+/// </remarks>
+internal static class MemberPlanner
+{
+    /// <summary>The changes that are due. The leader proposes the first that it can.</summary>
+    /// <param name="current">The configuration in force, which is committed and not joint.</param>
+    /// <param name="leader">This member.</param>
+    /// <param name="members">What is known of each member.</param>
+    /// <param name="newcomers">The uninitialized nodes that are Up and no members, oldest first.</param>
+    /// <param name="wanted">The fewest and the most voters to have.</param>
+    public static IEnumerable<PlannedChange> Plan(
+        ClusterConfiguration current,
+        MemberId leader,
+        IReadOnlyList<PlannedMember> members,
+        IReadOnlyList<NodeIdentity> newcomers,
+        (int Min, int Max) wanted)
+    {
+        if (members.Where(m => m.MovedTo is not null).ToArray() is [_, ..] moved)
+        {
+            yield return new PlannedChange(
+                moved.Aggregate(current, (target, m) => target.WithNode(m.Id, m.MovedTo!.Name, m.MovedTo.Address)),
+                string.Join(", ", moved.Select(m => $"{m} has moved to {m.MovedTo!.Address}")));
+        }
+
+        // The leader comes last, since it leads no more once it has given its vote away.
+        PlannedMember[] voters =
+            [.. members.Where(m => !m.Member.IsLearner).OrderByDescending(m => (m.Id != leader, m.Presence))];
+        PlannedMember? spare = members.FirstOrDefault(m => m.IsSpare);
+        foreach (PlannedMember voter in voters.Where(m => spare is not null && m.Presence >= MemberPresence.Departed))
+        {
+            yield return new PlannedChange(
+                current.WithVoter(spare!.Id).WithoutVote(voter.Id), $"{spare} takes over the vote of {voter}")
+            {
+                LosesVote = voter.Id,
+                GainsVote = spare.Id,
+            };
+        }
+
+        int promised = members.Count(
+            m => m is { Member: { WantsVote: true, IsBound: true }, Presence: MemberPresence.Present });
+        if (spare is not null && voters.Length + promised < wanted.Min)
+        {
+            yield return new PlannedChange(current.WithVoter(spare.Id), $"{spare} becomes a voter");
+        }
+
+        if (voters.Length > wanted.Max)
+        {
+            PlannedMember surplus = voters.OrderByDescending(m => (m.Presence, m.Id != leader, m.Id.Value)).First();
+            yield return new PlannedChange(
+                current.WithoutVote(surplus.Id), $"{surplus} becomes a spare, since {wanted.Max} voters are expected")
+            {
+                LosesVote = surplus.Id,
+            };
+        }
+
+        bool isFull = members.Count >= MemberChanges.MembersMaximum;
+        MemberPresence removedFrom = isFull && newcomers.Count > 0 ? MemberPresence.Departed : MemberPresence.Gone;
+        foreach (PlannedMember learner in members.Where(m => m.Member.IsLearner && m.Presence >= removedFrom))
+        {
+            yield return new PlannedChange(current.Without(learner.Id), $"{learner} is removed");
+        }
+
+        if (!isFull && newcomers is [var newcomer, ..])
+        {
+            ClusterConfiguration target = current.WithLearner(newcomer.RaftAddress, wantsVote: false);
+            MemberId id = target.Members[^1].Id;
+            yield return new PlannedChange(
+                target.WithBinding(id, newcomer), $"{newcomer.RaftAddress} joins as member {id}");
+        }
+    }
+}
+
+/// <summary>What the planner knows of a member.</summary>
+/// <param name="Member">The member.</param>
+/// <param name="Presence">Whether it is there.</param>
+internal sealed record PlannedMember(ClusterMember Member, MemberPresence Presence)
+{
+    public MemberId Id => Member.Id;
+
+    /// <summary>Whether it is a learner that has caught up, on a node that is Up and stays.</summary>
+    public bool IsSpare { get; init; }
+
+    /// <summary>The node that runs it, if the configuration has another address.</summary>
+    public ClusterNode? MovedTo { get; init; }
+
+    public override string ToString() => $"member {Id} ({Member.RaftAddress})";
+}
+
+/// <summary>A configuration to propose.</summary>
+/// <param name="Target">The configuration.</param>
+/// <param name="Description">What changes, for the log.</param>
+internal sealed record PlannedChange(ClusterConfiguration Target, string Description)
+{
+    /// <summary>The voter that becomes a learner, if any.</summary>
+    public MemberId LosesVote { get; init; }
+
+    /// <summary>The learner that takes its place, if any.</summary>
+    public MemberId GainsVote { get; init; }
+}
