@@ -4,7 +4,6 @@ using Akka.Configuration;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.DataFolder;
-using HarmonyDB.Node;
 using HarmonyDB.Testing;
 using Xunit;
 
