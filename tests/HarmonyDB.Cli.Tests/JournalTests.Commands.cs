@@ -114,9 +114,21 @@ public sealed partial class JournalTests
         (string file, string data) =
             (Path.Combine(cluster.Root.FullName, "backup"), Path.Combine(cluster.Root.FullName, "restored"));
         string address = $"127.0.0.1:{FreePorts.Take(1)[0]}";
-        Assert.Equal(0, (await cluster.RunAsync("snapshot", "save", file)).ExitCode);
-        Assert.Equal(0, (await cluster.RunAsync(
-            "snapshot", "restore", file, "--data-dir", data, "--name", "r", "--raft-address", address)).ExitCode);
+        CommandRun[] runs =
+        [
+            await cluster.RunAsync("snapshot", "save", file),
+            await cluster.RunAsync(
+                "snapshot", "restore", file, "--data-dir", data, "--name", "r", "--raft-address", address),
+        ];
+        Assert.All(
+            runs, run => Assert.Matches(@"[1-9][\d,]* events and [1-9]\d* snapshots? of \d+ streams", run.Output));
+        Assert.Matches(
+            "\"totalEvents\": ?\"?[1-9]", (await cluster.RunAsync("snapshot", "status", file, "-w", "json")).Output);
+        Assert.Contains("harmony journal export", (await cluster.RunAsync("export")).Error, StringComparison.Ordinal);
+        if (!OperatingSystem.IsWindows())
+        {
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
+        }
 
         string store = Path.Combine(data, "store.hdb");
         CommandRun check = await cluster.RunAsync("store", "check", store);

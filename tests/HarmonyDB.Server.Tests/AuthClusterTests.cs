@@ -3,6 +3,7 @@ using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Etcd;
 using Xunit;
 using static HarmonyDB.Server.Tests.AuthNode;
+using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Tests;
 
@@ -53,6 +54,70 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
         finally
         {
             await second.DisposeAsync();
+        }
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task ServersOwnReads_NeedNoPermissionOfTheCaller()
+    {
+        var node = new AuthNode();
+        await node.InitializeAsync();
+        try
+        {
+            EtcdClient user = node.Connect(await node.AddUserAsync());
+
+            Assert.Single((await user.MemberListAsync(new() { Linearizable = true })).Members);
+            HealthCheckResponse health = await node.Connect(null).CallAsync(
+                "/grpc.health.v1.Health/Check", new HealthCheckRequest(), HealthCheckResponse.Parser,
+                isWrite: false, needsLeader: false, default);
+            Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, health.Status);
+
+            // What the server of a node without data uses, without the gate in front of it.
+            using Akka.Actor.ActorSystem system = DatalessClientTests.Start(node.RaftAddress);
+            Db.IHarmonyDb own = HarmonyDb.Connect(system);
+            Db.IHarmonyDb served = Services.AccessControl.For(own, new(), null).Database;
+            var put = new Db.PutRequest("k"u8.ToArray(), default);
+            await own.PutAsync(put);
+            await Assert.ThrowsAsync<Db.AuthException>(() => served.PutAsync(put));
+            await Assert.ThrowsAsync<Db.AuthException>(() => served.RangeAsync(new(put.Key)));
+            await Assert.ThrowsAsync<Db.AuthException>(() => served.SnapshotAsync().FirstAsync().AsTask());
+            await Assert.ThrowsAsync<Db.AuthException>(() => served.AddMemberAsync(new("127.0.0.1:1")));
+        }
+        finally
+        {
+            await node.DisposeAsync();
+        }
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task MemberWithoutAQuorum_ShowsItselfAndItsSnapshotToRootAlone()
+    {
+        var node = new AuthNode();
+        var second = new AuthNode { Joins = node };
+        await node.InitializeAsync();
+        try
+        {
+            string user = await node.AddUserAsync();
+            await node.Root.MemberAddAsync(new() { PeerURLs = { $"http://{second.RaftAddress}" } });
+            await second.StartAsync();
+            await UntilAsync(async () => (await node.Database.StatusAsync()).Members.All(member => !member.IsLearner));
+            await second.StopAsync();
+            await UntilAsync(async () => (await node.Database.StatusAsync()).Leader == 0);
+
+            EtcdClient root = node.Connect("root");
+            Assert.Equal(0ul, (await root.StatusAsync(node.Url)).Leader);
+            Assert.Equal(2, (await root.MemberListAsync(new())).Members.Count);
+            Assert.NotEmpty(await root.SnapshotAsync(node.Url).ToListAsync());
+            await Assert.ThrowsAsync<EtcdException>(
+                () => node.Connect("root", password: "wrong").StatusAsync(node.Url));
+            var denied = await Assert.ThrowsAsync<EtcdException>(
+                () => node.Connect(user).SnapshotAsync(node.Url).ToListAsync().AsTask());
+            Assert.Equal("etcdserver: permission denied", denied.Detail);
+        }
+        finally
+        {
+            await second.DisposeAsync();
+            await node.DisposeAsync();
         }
     }
 

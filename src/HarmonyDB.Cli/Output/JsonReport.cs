@@ -87,6 +87,9 @@ internal static class JsonReport
         Number(json, "revision", content.Revision);
         Number(json, "totalKey", content.Keys);
         Number(json, "totalSize", content.FileBytes);
+        Number(json, "totalStreams", content.Streams);
+        Number(json, "totalEvents", content.Events);
+        Number(json, "totalStreamSnapshots", content.StreamSnapshots);
         if (content.Etcd is { } etcd)
         {
             json.WriteStartObject("etcd");

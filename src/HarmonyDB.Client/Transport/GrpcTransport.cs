@@ -48,7 +48,8 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         var login = path == EtcdMethods.Authenticate ? null : Login;
         for (var retries = 0; ; retries++)
         {
-            var ticket = login is null ? null : await login.GetAsync(this, endpoint, deadline).ConfigureAwait(false);
+            var ticket = login is null ? null
+                : await login.GetAsync(this, endpoint, deadline, needsLeader).ConfigureAwait(false);
             var outgoing = new OutgoingMessage(request);
 
             // The library needs a wall-clock time for the grpc-timeout header. The token is monotonic.
@@ -133,7 +134,7 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         async Task<LoginSession.Ticket> TicketAsync(CancellationToken token)
         {
             using var deadline = new CallDeadline(timeout, token);
-            return await Login!.GetAsync(this, endpoint, deadline).ConfigureAwait(false);
+            return await Login!.GetAsync(this, endpoint, deadline, needsLeader).ConfigureAwait(false);
         }
 
         async Task<AsyncDuplexStreamingCall<OutgoingMessage, TResponse>> BeginAsync(CancellationToken token)

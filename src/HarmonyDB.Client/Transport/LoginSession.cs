@@ -14,15 +14,18 @@ internal sealed class LoginSession(UserCredentials credentials)
     private readonly Dictionary<Uri, Task> _inFlight = [];
     private Ticket? _current;
 
-    /// <summary>The current login, or a new one on this node.</summary>
+    /// <summary>The current login, or a new one on this node, which needs a leader only if its call does.</summary>
     /// <exception cref="EtcdException">The login failed. The call that needs it has not been sent.</exception>
-    public ValueTask<Ticket> GetAsync(GrpcTransport transport, Uri endpoint, CallDeadline deadline) =>
-        Volatile.Read(ref _current) is { } current ? new(current) : new(LogInAsync(transport, endpoint, deadline));
+    public ValueTask<Ticket> GetAsync(GrpcTransport transport, Uri endpoint, CallDeadline deadline, bool needsLeader) =>
+        Volatile.Read(ref _current) is { } current
+            ? new(current)
+            : new(LogInAsync(transport, endpoint, deadline, needsLeader));
 
     /// <summary>Drops a login that a node rejected, unless there is a newer one already.</summary>
     public void Reject(Ticket? ticket) => Interlocked.CompareExchange(ref _current, null, ticket);
 
-    private async Task<Ticket> LogInAsync(GrpcTransport transport, Uri endpoint, CallDeadline deadline)
+    private async Task<Ticket> LogInAsync(
+        GrpcTransport transport, Uri endpoint, CallDeadline deadline, bool needsLeader)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         while (true)
@@ -53,7 +56,8 @@ internal sealed class LoginSession(UserCredentials credentials)
 
         try
         {
-            var ticket = new Ticket(await AuthenticateAsync(transport, endpoint, deadline).ConfigureAwait(false));
+            var ticket = new Ticket(
+                await AuthenticateAsync(transport, endpoint, deadline, needsLeader).ConfigureAwait(false));
             Volatile.Write(ref _current, ticket);
             return ticket;
         }
@@ -68,14 +72,15 @@ internal sealed class LoginSession(UserCredentials credentials)
         }
     }
 
-    private async Task<string?> AuthenticateAsync(GrpcTransport transport, Uri endpoint, CallDeadline deadline)
+    private async Task<string?> AuthenticateAsync(
+        GrpcTransport transport, Uri endpoint, CallDeadline deadline, bool needsLeader)
     {
         try
         {
             var request = new AuthenticateRequest { Name = credentials.Name, Password = credentials.Password };
             AuthenticateResponse response = await transport.CallAsync(
                 endpoint, EtcdMethods.Authenticate, request, AuthenticateResponse.Parser, isWrite: false, deadline,
-                needsLeader: true).ConfigureAwait(false);
+                needsLeader).ConfigureAwait(false);
             return response.Token;
         }
         catch (EtcdException failure) when (failure.Detail == EtcdErrors.AuthNotEnabled.Message)

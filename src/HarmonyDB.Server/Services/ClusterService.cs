@@ -10,10 +10,14 @@ internal sealed class ClusterService
     private static readonly byte[] BarrierKey = [0];
 
     private readonly Db.IHarmonyDb _database;
+    private readonly Db.IHarmonyDb _trusted;
+    private readonly Func<bool> _confirmLogin;
     private readonly string _peerScheme;
 
-    public ClusterService(Db.IHarmonyDb database, string peerScheme)
+    public ClusterService(Db.IHarmonyDb database, Db.IHarmonyDb trusted, Func<bool> confirmLogin, string peerScheme)
     {
+        _trusted = trusted;
+        _confirmLogin = confirmLogin;
         _database = database;
         _peerScheme = peerScheme;
     }
@@ -23,12 +27,13 @@ internal sealed class ClusterService
         if (request.Linearizable)
         {
             // After a linearizable read this node has applied every configuration that was committed when the request came.
-            await _database.RangeAsync(new Db.RangeRequest(BarrierKey) { CountOnly = true }, cancellationToken);
+            await _trusted.RangeAsync(new Db.RangeRequest(BarrierKey) { CountOnly = true }, cancellationToken);
         }
 
         var status = await _database.StatusAsync(cancellationToken);
         var response = new MemberListResponse { Header = WithoutRevision(status.Header) };
-        foreach (var member in status.Members)
+        bool showsOthers = _confirmLogin();
+        foreach (var member in status.Members.Where(member => showsOthers || member.Id == status.Header.MemberId))
         {
             response.Members.Add(ToWire(member));
         }

@@ -28,6 +28,9 @@ internal static class EtcdApi
         ServerTlsSettings? tls = null)
     {
         var access = AccessControl.For(database, auth ?? new ServerAuthSettings(), tls);
+
+        // The server's own reads are not the caller's, and need none of its permissions.
+        IHarmonyDb trusted = database;
         database = access.Database;
 
         // The node repeats what is written to the queue when a leader falls. All else is its caller's to repeat: an unlock that comes late would take the lock from whoever has it by then.
@@ -42,7 +45,7 @@ internal static class EtcdApi
         var kv = new KvService(database, answers, sendTimeout);
         var lease = new LeaseService(database);
         var watch = new WatchService(database, sendTimeout, maxWatches);
-        var cluster = new ClusterService(database, peerScheme);
+        var cluster = new ClusterService(database, trusted, access.ConfirmLogin, peerScheme);
         var maintenance = new MaintenanceService(database, sendTimeout, quotaBytes);
         return new RpcMethodTable(
             [
@@ -52,7 +55,7 @@ internal static class EtcdApi
                 .. Journal.JournalReflection.Descriptor.Services,
             ],
             [
-                .. new HealthService(database).Methods,
+                .. new HealthService(trusted).Methods,
                 new ReadMethod<Etcd.RangeRequest, RangeResponse>(
                     EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvPieces.Of),
                 new ServerStreamingMethod<Etcd.RangeRequest, RangeStreamResponse>(RangeStream, Etcd.RangeRequest.Parser, kv.RangeStreamAsync),

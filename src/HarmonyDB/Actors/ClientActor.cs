@@ -26,6 +26,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private readonly Func<string, ICanTell> _peerLocator;
     private readonly Func<bool> _wasFoundCorrupt;
     private readonly Func<int> _clusterVersion;
+    private readonly Func<ReadOnlyMemory<byte>, bool> _fits;
     private readonly PendingWrites _writes;
     private readonly PendingReads _reads;
     private readonly SlowOperations _slow;
@@ -44,14 +45,17 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     /// <param name="peerLocator">Finds the ClientActor at a peer's remoting address.</param>
     /// <param name="wasFoundCorrupt">Whether this node's state was found wrong: then other nodes get no answers that come of it.</param>
     /// <param name="clusterVersion">The cluster version at the end of this node's log.</param>
+    /// <param name="fits">Whether this node, as the leader, has room for the deletes of a batch.</param>
     public ClientActor(
         HarmonySettings settings,
         Func<ulong> clusterId,
         Func<TimeSpan> clock,
         Func<string, ICanTell> peerLocator,
         Func<bool> wasFoundCorrupt,
-        Func<int> clusterVersion)
+        Func<int> clusterVersion,
+        Func<ReadOnlyMemory<byte>, bool> fits)
     {
+        _fits = fits;
         _clusterVersion = clusterVersion;
         _limits = settings.Limits;
         _clusterId = clusterId;
@@ -110,12 +114,15 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Func<TimeSpan> clock,
         Func<string, ICanTell> peerLocator,
         Func<bool>? wasFoundCorrupt = null,
-        Func<int>? clusterVersion = null)
+        Func<int>? clusterVersion = null,
+        Func<ReadOnlyMemory<byte>, bool>? fits = null)
     {
+        fits ??= _ => true;
         wasFoundCorrupt ??= () => false;
         clusterVersion ??= () => ClusterVersion.Newest;
         return Akka.Actor.Props
-            .Create(() => new ClientActor(settings, clusterId, clock, peerLocator, wasFoundCorrupt, clusterVersion))
+            .Create(() => new ClientActor(
+                settings, clusterId, clock, peerLocator, wasFoundCorrupt, clusterVersion, fits))
             .WithDispatcher(NodeDispatchers.Client);
     }
 
@@ -159,7 +166,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
             {
                 if (leader.IsSelf)
                 {
-                    _raft.Tell(new ProposeBatch(batchId, payload) { Place = new BatchPlace(Self, batchId, after) { IsOwn = true } });
+                    var place = new BatchPlace(Self, batchId, after) { IsOwn = true };
+                    Propose(new ProposeBatch(batchId, payload) { Place = place });
                 }
                 else
                 {
@@ -259,7 +267,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
 
         KeepTime();
-        _raft.Tell(new ProposeBatch(batchId, forwarded.Payload) { Place = new BatchPlace(Sender, forwarded.BatchId, forwarded.After) });
+        var place = new BatchPlace(Sender, forwarded.BatchId, forwarded.After);
+        Propose(new ProposeBatch(batchId, forwarded.Payload) { Place = place });
     }
 
     // What a leader decided counts in its own term only (R39): never forwarded, and RaftActor looks at the term again.
@@ -269,11 +278,24 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
             && _writes.TryTrack(Sender, own.BatchId, own.Payload.Length, _clock(), UntilAnswered, leader, out ulong batchId))
         {
             KeepTime();
-            _raft.Tell(new ProposeBatch(batchId, own.Payload) { OnlyIn = own.Term });
+            Propose(new ProposeBatch(batchId, own.Payload) { OnlyIn = own.Term });
         }
         else
         {
             Sender.Tell(new ForwardedBatchAnswer(own.BatchId, BatchOutcome.NotTaken, []));
+        }
+    }
+
+    // Every batch of a leader passes here, whichever node it comes from.
+    private void Propose(ProposeBatch batch)
+    {
+        if (_fits(batch.Payload))
+        {
+            _raft.Tell(batch);
+        }
+        else
+        {
+            Self.Tell(new AnswerBatchEffect(batch.BatchId, BatchOutcome.DiskFull, []));
         }
     }
 

@@ -54,7 +54,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         _compaction = new AutoCompaction(settings.Compaction);
         _sessions = new SessionExpiry(settings.SessionsExpireAfter);
         _streams = new StreamUpkeep(settings.UploadTimeout);
-        _space = new SpaceMonitor(settings.QuotaBytes);
+        _space = new SpaceMonitor(settings.QuotaBytes, settings.Compaction.Mode != CompactionMode.Off);
         _checkedAt = _scannedAt = settings.Clock();
 
         Receive<LeaderKnown>(leader =>
@@ -127,7 +127,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     {
         StoreSpace space = _settings.Space();
         (long keys, long changes) = HistorySize.Count(read);
-        if (_space.ShouldWarn(now, space, keys, changes))
+        if (_space.ShouldWarn(now, space, keys, changes, StreamTotals.Of(read).StoredBytes))
         {
             _log.HistoryFillsStore(space.UsedBytes >> 20, changes, keys);
         }

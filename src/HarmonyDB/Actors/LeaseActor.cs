@@ -246,9 +246,10 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     {
         if (_lessor.IsPromoted && answer.BatchId == _lastProposal)
         {
-            // While an alarm forbids it no lease ends; it is asked for again now and then.
+            // While an alarm or a full disk forbids it no lease ends; it is asked for again now and then.
             bool isUnknown = answer.Outcome == BatchOutcome.Unknown;
-            if (isUnknown || answer.Results.Any(r => r.Refusal == CommandRefusal.Corrupt))
+            if (isUnknown || answer.Outcome == BatchOutcome.DiskFull
+                || answer.Results.Any(r => r.Refusal == CommandRefusal.Corrupt))
             {
                 _lessor.PutOffEnds(Now + ForbiddenRetryInterval, mayStillEnd: isUnknown);
             }

@@ -17,13 +17,17 @@ internal sealed class SnapshotActor : ReceiveActor
     private readonly NodeFiles _files;
     private readonly IncomingSnapshot _incoming;
     private readonly Dictionary<ulong, SnapshotSource> _sources = [];
+    private readonly StoreEviction? _eviction;
+    private readonly long _started = TimeProvider.System.GetTimestamp();
     private IActorRef _raft = ActorRefs.Nobody;
 
     /// <summary>Creates the actor for an open data folder.</summary>
     /// <param name="files">The folder.</param>
     /// <param name="stopping">Cancelled when the actor is to stop, which it can only between two messages: ends a check.</param>
-    public SnapshotActor(NodeFiles files, CancellationToken stopping)
+    /// <param name="mayEvict">Whether the store may be given up for a snapshot that has no room beside it.</param>
+    public SnapshotActor(NodeFiles files, bool mayEvict, CancellationToken stopping)
     {
+        _eviction = mayEvict ? new StoreEviction() : null;
         _files = files;
         _incoming = files.CreateIncomingSnapshot();
         Receive<OpenSnapshotEffect>(open => Sender.Tell(new SnapshotOpened(open.TransferId, Open(open.TransferId))));
@@ -43,14 +47,22 @@ internal sealed class SnapshotActor : ReceiveActor
             }
         });
         Receive<WriteSnapshotEffect>(Write);
-        Receive<CheckSnapshotEffect>(check => Sender.Tell(new SnapshotChecked(_incoming.Check(check, stopping))));
+        Receive<CheckSnapshotEffect>(check =>
+        {
+            Sender.Tell(new SnapshotChecked(_incoming.Check(check, stopping)));
+            if (_incoming.CheckLackedSpace)
+            {
+                NoteLackOfSpace();
+            }
+        });
         Receive<DiscardSnapshotEffect>(_ => _incoming.Discard());
         Receive<Status.Failure>(failure => throw new InvalidOperationException("Reading the store for a snapshot failed.", failure.Cause));
     }
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
-    public static Props Props(NodeFiles files, CancellationToken stopping = default) =>
-        Akka.Actor.Props.Create(() => new SnapshotActor(files, stopping)).WithDispatcher(NodeDispatchers.Snapshots);
+    public static Props Props(NodeFiles files, bool mayEvict = false, CancellationToken stopping = default) =>
+        Akka.Actor.Props.Create(() => new SnapshotActor(files, mayEvict, stopping))
+            .WithDispatcher(NodeDispatchers.Snapshots);
 
     /// <inheritdoc/>
     protected override void PostStop()
@@ -99,6 +111,18 @@ internal sealed class SnapshotActor : ReceiveActor
         {
             _incoming.Discard();
             Sender.Tell(new SnapshotChecked(e.Message));
+            NoteLackOfSpace();
+        }
+    }
+
+    // A log that begins at entry 1 would only fill the store again.
+    private void NoteLackOfSpace()
+    {
+        TimeSpan now = TimeProvider.System.GetElapsedTime(_started);
+        if (_eviction?.IsDueAfterFailure(now, _files.Keyspace.AppliedIndex) == true && _files.Log.FirstIndex > 1)
+        {
+            Context.Parent.Tell(
+                new PartFailed("The disk has no room for the leader's snapshot", new StoreEvictionException()));
         }
     }
 }

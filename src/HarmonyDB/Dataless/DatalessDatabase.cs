@@ -10,12 +10,19 @@ namespace HarmonyDB.Dataless;
 /// member, so status, hashes, snapshots and defragmentation are that member's.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeout) : IHarmonyDb
+internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeout, bool isAnonymous = false)
+    : IHarmonyDb
 {
-    private readonly RemoteCaller _caller = node.Caller(requestTimeout);
+    private readonly RemoteCaller _caller = node.Caller(requestTimeout, isAnonymous);
 
-    private readonly DatabaseWrites _writes =
-        new(node.Gateway, node.Settings, new RequestOptions(requestTimeout, UsesSession: true), node.Header);
+    private readonly DatabaseWrites _writes = new(
+        node.Gateway,
+        node.Settings,
+        new RequestOptions(requestTimeout, UsesSession: true) { Caller = isAnonymous ? () => new Caller() : null },
+        node.Header);
+
+    /// <summary>The same node for network clients. The members reject its requests if authentication is on.</summary>
+    public DatalessDatabase Anonymous => new(node, requestTimeout, isAnonymous: true);
 
     /// <summary>Asks a member whether network clients must log in.</summary>
     public Task<bool> IsAuthEnabledAsync(CancellationToken cancellationToken) =>
@@ -82,7 +89,7 @@ internal sealed class DatalessDatabase(DatalessNode node, TimeSpan requestTimeou
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TimeSpan.FromDays(1));
-        return new DatalessDatabase(node, timeout);
+        return new DatalessDatabase(node, timeout, isAnonymous);
     }
 
     /// <inheritdoc/>

@@ -6,8 +6,10 @@ namespace HarmonyDB.Housekeeping;
 
 /// <summary>Decides when the store's size needs an alarm or a warning. Pure.</summary>
 /// <param name="quotaBytes">The quota of the store's file; 0 for none.</param>
-internal sealed class SpaceMonitor(long quotaBytes)
+/// <param name="compactsItself">Whether automatic compaction is on.</param>
+internal sealed class SpaceMonitor(long quotaBytes, bool compactsItself = true)
 {
+    private const long LargeHistoryBytes = 1L << 30;
     private const double WarningShare = 0.8;
 
     // The history has one entry for each key's current version as well.
@@ -24,11 +26,23 @@ internal sealed class SpaceMonitor(long quotaBytes)
             ? new AlarmCommand { MemberId = self, Kind = (int)AlarmKind.NoSpace }
             : null;
 
-    /// <summary>Whether to warn now that the store is running out of room and is mostly history.</summary>
-    public bool ShouldWarn(TimeSpan now, StoreSpace space, long keys, long changes)
+    /// <summary>
+    /// Whether to warn now that the store is mostly history, and is running out of room or grows without compaction.
+    /// </summary>
+    /// <param name="now">The monotonic clock.</param>
+    /// <param name="space">The store's size.</param>
+    /// <param name="keys">The number of keys.</param>
+    /// <param name="changes">The number of entries in the history.</param>
+    /// <param name="streamBytes">The size of events and their snapshots, which no compaction frees.</param>
+    public bool ShouldWarn(TimeSpan now, StoreSpace space, long keys, long changes, long streamBytes = 0)
     {
         long capacity = quotaBytes > 0 ? Math.Min(quotaBytes, space.CapacityBytes) : space.CapacityBytes;
-        if (now < _nextWarning || space.UsedBytes < WarningShare * capacity || changes <= DominantChangesPerKey * keys)
+        bool isShort = space.UsedBytes >= WarningShare * capacity;
+
+        // An estimate: it takes a key and a change to be equally large.
+        double historyBytes = (double)(space.UsedBytes - streamBytes) * changes / Math.Max(1, changes + keys);
+        bool isLarge = !compactsItself && historyBytes > Math.Max(LargeHistoryBytes, space.UsedBytes / 2);
+        if (now < _nextWarning || !(isShort || isLarge) || changes <= DominantChangesPerKey * keys)
         {
             return false;
         }

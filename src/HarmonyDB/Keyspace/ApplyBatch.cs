@@ -212,7 +212,10 @@ internal sealed class ApplyBatch : IDisposable
             _writer.WriteState();
             _transaction.Mark = _appliedIndex;
             _stateMachine.VisibleAuth = _auth.State;
-            _transaction.Commit(Durability.Deferred);
+
+            // After a crash, reads are served before the log is replayed, and must not get old permissions back.
+            bool changesRights = _auth.State.IsEnabled && !ReferenceEquals(_auth.State, _stateMachine.Auth);
+            _transaction.Commit(changesRights ? Durability.Flushed : Durability.Deferred);
             _stateMachine.Committed(_appliedIndex, _writer.State, _alarms.Alarms, _auth.State);
         }
 

@@ -6,7 +6,7 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// Rejects a delete that a full disk has no room for. A delete adds history before a compaction frees its space, and
+/// Finds the deletes that a full disk has no room for. A delete adds history before a compaction frees its space, and
 /// one that cannot be applied would block that compaction.
 /// </summary>
 internal static class DeleteAdmission
@@ -17,32 +17,45 @@ internal static class DeleteAdmission
     // Even where that much is not left, a delete may take this fraction of the rest.
     private const int SmallDeleteDivisor = 64;
 
-    /// <exception cref="DiskSpaceException">The command deletes more than fits.</exception>
-    public static void Check(LocalNode node, Command command)
+    /// <summary>Whether the leader has room for the deletes of an encoded <see cref="CommandBatch"/>.</summary>
+    public static bool Fits(LocalNode node, ReadOnlyMemory<byte> batch)
     {
-        if (!node.View.IsDiskFull || CommandSpace.AddsData(command) || node.Incarnation.OpenFiles is not { } files)
+        if (!node.View.IsDiskFull || node.Incarnation.OpenFiles is not { } files)
         {
-            return;
+            return true;
         }
 
-        bool fits = node.Read(read =>
+        // The replica rejects a batch that adds data.
+        IReadOnlyList<Command> commands = CommandBatch.Parser.ParseFrom(batch.Span).Commands;
+        if (commands.Any(CommandSpace.AddsData)
+            || !commands.Any(command => command.LeaseRevoke is not null || CommandSpace.Deletes(command).Any()))
         {
-            StoreSpace space = files.MeasureSpace();
-            long room = space.CapacityBytes - space.UsedBytes + files.Reserve.HeldBytes;
-            room = Math.Max(room / SmallDeleteDivisor, room - node.Settings.LogSegmentBytes - CompactionBytes);
-            room -= command.LeaseRevoke is { } revoke ? HistorySize.OfRevoke(read, revoke.Id, room) : 0;
-            foreach (DeleteRangeCommand delete in CommandSpace.Deletes(command))
-            {
-                room -= HistorySize.OfDelete(read, RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span), room);
-            }
+            return true;
+        }
 
-            return room >= 0;
-        });
-        if (!fits)
+        try
         {
-            throw new DiskSpaceException(
-                "The disk is full, and has no room for the history of this delete. Nothing was written. "
-                + "Compact first, or delete fewer keys at a time and compact in between.");
+            return node.Read(read =>
+            {
+                StoreSpace space = files.MeasureSpace();
+                long room = space.CapacityBytes - space.UsedBytes + files.Reserve.HeldBytes;
+                room = Math.Max(room / SmallDeleteDivisor, room - node.Settings.LogSegmentBytes - CompactionBytes);
+                foreach (Command command in commands)
+                {
+                    room -= command.LeaseRevoke is { } revoke ? HistorySize.OfRevoke(read, revoke.Id, room) : 0;
+                    foreach (DeleteRangeCommand delete in CommandSpace.Deletes(command))
+                    {
+                        room -= HistorySize.OfDelete(read, RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span), room);
+                    }
+                }
+
+                return room >= 0;
+            });
+        }
+        catch (HarmonyException)
+        {
+            // The store cannot be read now, so the size is unknown.
+            return false;
         }
     }
 }

@@ -52,10 +52,7 @@ internal sealed class LocalNode
         Loggers = loggers;
         Versions = new LocalVersionGate(this);
         Auth = new NodeAuth(this);
-        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions)
-        {
-            Admit = command => DeleteAdmission.Check(this, command),
-        };
+        Gateway = new RequestGateway(settings.Limits, TimeProvider.System, Versions);
         _incarnation = new NodeIncarnation(Settings.Limits.PendingRequestsMaximum);
         _leave = new GracefulLeave(this);
         _view = ViewOf(restore);
@@ -392,11 +389,12 @@ internal sealed class LocalNode
         return new NodeParts(
             Log: () => LogActor.Props(files, Settings.LogStallThreshold),
             Storage: () => StorageActor.Props(files, Settings.Store, Settings.LogStallThreshold),
-            Snapshots: () => SnapshotActor.Props(files, incarnation.Stopping),
+            Snapshots: () => SnapshotActor.Props(files, StoreEviction.IsAllowed(Settings), incarnation.Stopping),
             Members: () => MembershipActor.Props(() => View.Identity.ClusterId, Clock, _paths.Part("members")),
             Client: () => ClientActor.Props(Settings, () => View.Identity.ClusterId, Clock, _paths.Part("client"),
                 () => incarnation.FoundCorrupt.IsCancellationRequested,
-                () => View.Configuration?.Version ?? ClusterVersion.V1),
+                () => View.Configuration?.Version ?? ClusterVersion.V1,
+                batch => DeleteAdmission.Fits(this, batch)),
             Leases: client => LeaseActor.Props(
                 new LeaseActorSettings(
                     new LessorOptions(Settings.LeaseCheckpointInterval, raft.ElectionTimeoutMaximum),
@@ -505,7 +503,7 @@ internal sealed class LocalNode
     // A state unlike the others' is made anew from the log, or theirs: nothing else of the node is at fault. A second time soon after, something is.
     private string? RebuildBlocker(Exception failure)
     {
-        if (failure is not RejoinException)
+        if (failure is not (RejoinException or StoreEvictionException))
         {
             if (Settings.RefetchInterval is not { } interval || !StateDivergedException.IsCauseOf(failure))
             {
@@ -556,7 +554,9 @@ internal sealed class LocalNode
             throw device;
         }
 
-        (NodeFiles files, ReplicaRestore restore) = Open(Settings, _log, PeerProblem);
+        (NodeFiles files, ReplicaRestore restore) = failure is StoreEvictionException
+            ? StoreEviction.Run(new SystemDisk(), Settings.DataDirectory, () => Open(Settings, _log, PeerProblem))
+            : Open(Settings, _log, PeerProblem);
         Volatile.Write(ref _view, ViewOf(restore));
         _incarnation.Opened(files, LacksData(Settings, files, restore), View.IsHeld, servesFrom);
         CatchUp(_incarnation);

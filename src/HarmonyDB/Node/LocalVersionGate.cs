@@ -23,21 +23,17 @@ internal sealed class LocalVersionGate(LocalNode node) : IVersionGate
     ];
 
     /// <inheritdoc/>
-    public Task SettleAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        node.Incarnation.IsServing && node.View.Configuration?.Version <= KnownVersion
-            ? Task.CompletedTask
-            : node.ConfirmReadAsync(ReadConsistency.Linearizable, timeout, cancellationToken);
-
-    /// <inheritdoc/>
     public async Task RequireAsync(int version, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (KnownVersion < version)
+        if (KnownVersion >= version)
         {
-            // This node may lag behind the entry that raised the version.
-            await node.ConfirmReadAsync(ReadConsistency.Linearizable, timeout, cancellationToken).ConfigureAwait(false);
+            return;
         }
 
-        if (KnownVersion is var current && current < version)
+        // This node may lag behind the entry that raised the version. A store that is being rebuilt says nothing.
+        await node.ConfirmReadAsync(ReadConsistency.Linearizable, timeout, cancellationToken).ConfigureAwait(false);
+        int current = node.ServingIncarnation.Files.Keyspace.ClusterVersion;
+        if (current < version)
         {
             string remedy = MembersBelow(version, node.View) is { Length: > 0 } members
                 ? $"Upgrade these members: {string.Join(", ", members)}."

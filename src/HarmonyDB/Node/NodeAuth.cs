@@ -13,9 +13,30 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
 
     private readonly HashSet<Subscription> _subscriptions = [];
     private int _isNotifyQueued;
+    private volatile AuthState? _served;
 
-    /// <summary>The state that this member has applied. Empty while it has no data.</summary>
-    public AuthState State => node.Incarnation.OpenFiles?.Keyspace.VisibleAuth ?? AuthState.Empty;
+    /// <summary>
+    /// The state that this member has applied. While it rebuilds its store, the one that it served before; and empty
+    /// if it has never had data.
+    /// </summary>
+    public AuthState State
+    {
+        get
+        {
+            NodeIncarnation incarnation = node.Incarnation;
+            bool isServing = incarnation.IsServing;
+            AuthState applied = incarnation.OpenFiles?.Keyspace.VisibleAuth ?? AuthState.Empty;
+            if (isServing && !ReferenceEquals(applied, _served))
+            {
+                _served = applied;
+            }
+
+            return isServing || _served is not { IsEnabled: true } served ? applied : served;
+        }
+    }
+
+    /// <summary>Whether <see cref="State"/> is one of the cluster's, if perhaps an old one.</summary>
+    public bool HasState => State.IsEnabled || _served is not null;
 
     /// <summary>
     /// Whether the member has its data, so that <see cref="State"/> says something about the cluster.
@@ -39,6 +60,27 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
             ReadConsistency.Linearizable, node.Settings.Limits.RequestTimeout, cancellationToken)
             .ConfigureAwait(false);
         return node.ServingIncarnation.Files.Keyspace.VisibleAuth;
+    }
+
+    /// <summary>The same; null if the member has its data, and no leader emerges within about one election.</summary>
+    /// <exception cref="HarmonyException">There was a leader, and it did not confirm the read in time.</exception>
+    public async Task<AuthState?> ReadUnlessLeaderlessAsync(CancellationToken cancellationToken)
+    {
+        if (node.View.Leader.IsNone && IsKnown)
+        {
+            try
+            {
+                await node.ConfirmReadAsync(
+                    ReadConsistency.Linearizable, node.Settings.Raft.ElectionTimeoutMaximum, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (RequestTimeoutException)
+            {
+                return null;
+            }
+        }
+
+        return await ReadAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -98,6 +140,8 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     /// <inheritdoc/>
     void IAuthObserver.Changed()
     {
+        // Remembers it for a rebuild, also if no request comes before that.
+        _ = State;
         if (Interlocked.Exchange(ref _isNotifyQueued, 1) == 0)
         {
             ThreadPool.UnsafeQueueUserWorkItem(static auth => auth.Notify(), this, preferLocal: false);

@@ -13,7 +13,12 @@ internal sealed class DiskSpace
     private static readonly TimeSpan HandOverIntervalMaximum = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
+    // No new data is accepted meanwhile, so a follower that is only slow needs much less.
+    private static readonly TimeSpan CatchUpTime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CatchUpCheckInterval = TimeSpan.FromMilliseconds(10);
+
     private readonly Action<ReplicaEffect> _emit;
+    private TimeSpan _fullSince;
     private bool _logIsFull;
     private bool _storeIsFull;
     private TimeSpan _handOverAt;
@@ -50,6 +55,7 @@ internal sealed class DiskSpace
             return;
         }
 
+        _fullSince = now;
         _handOverAt = now;
         _handOverInterval = HandOverIntervalMinimum;
         _emit(IsFull
@@ -62,15 +68,28 @@ internal sealed class DiskSpace
             : new NoticeEffect(NoticeKind.DiskSpace, false, "The disk has space again: this node accepts writes."));
     }
 
+    /// <summary>
+    /// Whether the disk has only just filled. Followers that lag can then still get their entries: they may have no
+    /// room for a snapshot, and a successor may have deleted those entries.
+    /// </summary>
+    public bool LetsFollowersCatchUp(TimeSpan now) => IsFull && now < _fullSince + CatchUpTime;
+
     /// <summary>Hands leadership over, if that is due.</summary>
-    public void Tick(RaftNode node, TimeSpan now)
+    /// <param name="node">The core.</param>
+    /// <param name="now">The time.</param>
+    /// <param name="awaitsFollowers">Whether a follower is still catching up.</param>
+    public void Tick(RaftNode node, TimeSpan now, bool awaitsFollowers)
     {
         if (!IsFull || node.Role != Role.Leader || !HasOtherVoters(node) || now < _handOverAt || !node.TransferTarget.IsNone)
         {
             return;
         }
 
-        if (node.TransferLeadership().Status == TransferStatus.Started)
+        if (awaitsFollowers)
+        {
+            _handOverAt = now + CatchUpCheckInterval;
+        }
+        else if (node.TransferLeadership().Status == TransferStatus.Started)
         {
             _handOverAt = now + _handOverInterval;
             _handOverInterval = _handOverInterval * 2 < HandOverIntervalMaximum ? _handOverInterval * 2 : HandOverIntervalMaximum;

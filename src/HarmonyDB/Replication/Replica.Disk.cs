@@ -8,6 +8,8 @@ internal sealed partial class Replica
     // Long enough to be started again, in election timeouts.
     private const int FollowerPatience = 10;
 
+    private bool _keepsLogOnFullDisk;
+
     /// <summary>Event: the host found the disk full in one of its parts, or has space for it again.</summary>
     public void SpaceChanged(DiskPart part, bool isFull)
     {
@@ -40,12 +42,40 @@ internal sealed partial class Replica
         }
     }
 
-    // Without space a snapshot is the lesser evil: then nothing is kept for those who may need it.
-    private void TruncateLog(RaftNode node) => _effects.Add(new TruncateLogEffect(_truncatedTo, _space.IsFull ? 0 : _options.RetainLogBytes)
+    // A follower that is down does not delay anything.
+    private bool AwaitsFollowers(RaftNode node)
     {
-        FollowersNeedFrom = LogIndex.Min(_truncatedTo, FollowersNeedFrom(node)),
-        FollowersRetainBytes = _space.IsFull ? 0 : _options.RetainLogForFollowersBytes,
-    });
+        if (!_space.LetsFollowersCatchUp(_now) || node.Role != Role.Leader)
+        {
+            return false;
+        }
+
+        TimeSpan heardSince = _now - (2 * _options.RaftOptions(node.Id).ElectionTimeoutMaximum);
+        return node.Peers.Any(peer => peer.State != ProgressState.Snapshot && peer.HeardAt >= heardSince
+            && peer.Match > LogIndex.Zero && peer.Match < node.Commit);
+    }
+
+    private void TickSpace(RaftNode node)
+    {
+        bool awaitsFollowers = AwaitsFollowers(node);
+        if (_keepsLogOnFullDisk && !awaitsFollowers && !_writes.IsInstalling)
+        {
+            TruncateLog(node);
+        }
+
+        _space.Tick(node, _now, awaitsFollowers);
+    }
+
+    // Without space a snapshot is the lesser evil: nothing is kept once the followers have had their time to catch up.
+    private void TruncateLog(RaftNode node)
+    {
+        _keepsLogOnFullDisk = AwaitsFollowers(node);
+        _effects.Add(new TruncateLogEffect(_truncatedTo, _space.IsFull ? 0 : _options.RetainLogBytes)
+        {
+            FollowersNeedFrom = LogIndex.Min(_truncatedTo, FollowersNeedFrom(node)),
+            FollowersRetainBytes = _space.IsFull && !_keepsLogOnFullDisk ? 0 : _options.RetainLogForFollowersBytes,
+        });
+    }
 
     // Only the leader knows who has what. One that waits for a snapshot gets what came after that, which counts as the snapshot's need.
     private LogIndex FollowersNeedFrom(RaftNode node)

@@ -284,7 +284,8 @@ internal sealed partial class Replica
         if (_space.IsFull && _node is { Role: Role.Leader } leader && !CommandSpace.FitsOnFullDisk(payload.Span))
         {
             // While it hands over, the next leader can have the batch.
-            _effects.Add(new AnswerBatchEffect(batchId, leader.TransferTarget.IsNone ? BatchOutcome.DiskFull : BatchOutcome.NotTaken, []));
+            bool handsOver = !leader.TransferTarget.IsNone || AwaitsFollowers(leader);
+            _effects.Add(new AnswerBatchEffect(batchId, handsOver ? BatchOutcome.NotTaken : BatchOutcome.DiskFull, []));
         }
         else
         {
@@ -425,7 +426,7 @@ internal sealed partial class Replica
     {
         if (_node is not null)
         {
-            _space.Tick(_node, _now);
+            TickSpace(_node);
         }
 
         while (_node is { HasReady: true } && !IsHeld)

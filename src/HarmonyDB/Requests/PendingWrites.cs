@@ -311,7 +311,9 @@ internal sealed class PendingWrites
             // What is on its way again is decided there.
             if (!command.IsSafeToRepeat || !(repeats || (isRefused && batch.IsRepeated)))
             {
-                Fail(command, command.HandedOver > 0 ? WriteOutcomes.Unknown() : WriteOutcomes.Failure(outcome));
+                Fail(
+                    command,
+                    command.HandedOver > 0 ? WriteOutcomes.Unknown() : WriteOutcomes.Failure(outcome, command.Command));
             }
         }
     }

@@ -51,9 +51,6 @@ internal sealed class RequestGateway
         _timer = time.CreateTimer(_ => Sweep(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Sees each valid command before it is sent, and throws to reject it.</summary>
-    public Action<Command>? Admit { get; init; }
-
     /// <summary>How many admitted writes ended without a result: rejected, timed out, canceled or unknown.</summary>
     public long FailedWrites => Interlocked.Read(ref _failedWrites);
 
@@ -149,21 +146,15 @@ internal sealed class RequestGateway
     {
         if (options.Caller is { } caller)
         {
-            if (_versions is { KnownVersion: < ClusterVersion.V2 })
-            {
-                await _versions.SettleAsync(options.Timeout, cancellationToken).ConfigureAwait(false);
-            }
-
-            // Cluster version 1 has neither the field nor any user.
-            command.Caller = _versions is { KnownVersion: < ClusterVersion.V2 } ? null : caller();
+            bool hasUsers = _versions is not { KnownVersion: < ClusterVersion.V2 }
+                || await ConfirmUsersAsync(options.Timeout, cancellationToken).ConfigureAwait(false);
+            command.Caller = hasUsers ? caller() : null;
         }
 
         if (CommandLimits.Problem(command, _limits) is { } problem)
         {
             throw problem;
         }
-
-        Admit?.Invoke(command);
 
         if (_versions is { KnownVersion: < ClusterVersion.Newest and var known }
             && ClusterVersion.RequiredBy(command) is var required
@@ -181,6 +172,21 @@ internal sealed class RequestGateway
         HarmonyException? rejection = CommandRefusals.ForAuth(result)
             ?? CommandRefusals.ForAlarm(result) ?? CommandRefusals.ForLease(command, result);
         return rejection is null ? convert(result) : throw rejection;
+    }
+
+    // Cluster version 1 has neither users nor the caller's field, and a command without a caller is trusted. So the
+    // leader confirms that version for each command: this node may lag, or be rebuilding its store.
+    private async Task<bool> ConfirmUsersAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _versions!.RequireAsync(ClusterVersion.V2, timeout, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+        catch (ClusterVersionException)
+        {
+            return false;
+        }
     }
 
     private ValueTask<object?> Send(ClientRequest request, AdmissionLimit limit, CancellationToken cancellationToken)

@@ -29,8 +29,11 @@ internal static class WriteOutcomes
     public static CommandAnswer Applied(CommandResult result) => result.PreviousLeftOut ? new CommandAnswer(null, LeftOut(result)) : new CommandAnswer(result, null);
 
     /// <summary>A batch was not applied.</summary>
-    public static HarmonyException Failure(BatchOutcome outcome) => outcome switch
+    public static HarmonyException Failure(BatchOutcome outcome, Command command) => outcome switch
     {
+        BatchOutcome.DiskFull when !CommandSpace.AddsData(command) => new DiskSpaceException(
+            "The leader's disk is full, and has no room for the history of this delete. Nothing was written. "
+            + "Compact first, or delete fewer keys at a time and compact in between."),
         BatchOutcome.Overloaded => new TooManyRequestsException(
             "The leader has too many uncommitted or unapplied entries. Nothing was written; try again in a moment."),
         BatchOutcome.DiskFull => new DiskSpaceException(

@@ -189,7 +189,7 @@ internal sealed partial class NodeLog
     /// <summary>The store is running out of room, and most of it is history.</summary>
     [LoggerMessage(
         EventId = 70, Level = LogLevel.Warning,
-        Message = "The store is running out of space at {UsedMebibytes} MiB, "
+        Message = "History fills the store: it has {UsedMebibytes} MiB, "
             + "and keeps {Changes} changes of {Keys} keys. "
             + "Run harmony compact, and set harmony.compaction.mode to compact automatically.")]
     public partial void HistoryFillsStore(long usedMebibytes, long changes, long keys);

@@ -142,14 +142,17 @@ public sealed class DatalessTests(DatalessTests.Fixture nodes) : IClassFixture<D
 
         public IHarmonyDb Database => HarmonyDb.Connect(System);
 
-        public async Task InitializeAsync()
-        {
-            await Cluster.InitializeAsync();
-            System = ActorSystem.Create("harmony", HarmonyConfig.ForRemoting(HarmonyConfig.Parse("""
+        public static ActorSystem Start(EmbeddedCluster cluster) =>
+            ActorSystem.Create("harmony", HarmonyConfig.ForRemoting(HarmonyConfig.Parse("""
                 harmony.name = ""
                 akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
                 akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0, maximum-frame-size = 2MiB }
-                """).WithFallback(Cluster.Configuration("n1"))));
+                """).WithFallback(cluster.Configuration("n1"))));
+
+        public async Task InitializeAsync()
+        {
+            await Cluster.InitializeAsync();
+            System = Start(Cluster);
         }
 
         public async Task DisposeAsync()

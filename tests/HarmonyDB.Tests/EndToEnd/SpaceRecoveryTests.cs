@@ -1,3 +1,4 @@
+using Akka.Actor;
 using HarmonyDB.Client;
 using Xunit;
 using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
@@ -85,13 +86,65 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         await Poll.UntilAsync("n1 is full", async () => (await database.StatusAsync()).IsDiskFull);
 
         var all = new DeleteRangeRequest(Bytes("k"), Bytes("l"));
-        var rejection = await Assert.ThrowsAsync<DiskSpaceException>(() => database.DeleteRangeAsync(all));
-        Assert.Contains("delete fewer keys", rejection.Message, StringComparison.Ordinal);
+        using (ActorSystem dataless = DatalessTests.Fixture.Start(_cluster))
+        {
+            foreach (IHarmonyDb node in (IHarmonyDb[])[database, HarmonyDb.Connect(dataless)])
+            {
+                var rejection = await Assert.ThrowsAsync<DiskSpaceException>(() => node.DeleteRangeAsync(all));
+                Assert.Contains("delete fewer keys", rejection.Message, StringComparison.Ordinal);
+            }
+        }
 
         // How much of the reserve is left depends on the writes in flight, so only a small value is sure to fit.
         Assert.Equal(1, (await database.DeleteRangeAsync(new DeleteRangeRequest(Bytes("small")))).Deleted);
         await ReclaimAsync();
         await WritesResumeAsync();
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task FollowerWithoutRoomForTheSnapshot_GivesUpItsStoreAndRejoins()
+    {
+        if (SmallDisk.TryMount(_cluster.DataFolder("n3"), DiskMebibytes) is not { } disk)
+        {
+            return;
+        }
+
+        _disks.Add(disk);
+        const string ShortLog =
+            "harmony.log { segment-bytes = 2MiB, retain-bytes = 2MiB, retain-for-followers-bytes = 2MiB }";
+        foreach (string name in (string[])["n1", "n2", "n3"])
+        {
+            await _cluster.StartAsync(name, settings: ShortLog);
+        }
+
+        // 30 MB of history fit on its disk, and 7 MB of keys do, but not both while a snapshot is received.
+        EmbeddedNode writer = _cluster["n1"];
+        for (int i = 0; i < 300; i++)
+        {
+            await writer.PutAsync("status", Value);
+            await _cluster["n3"].GetAsync("none");
+        }
+
+        ulong before = (await _cluster["n3"].Database.StatusAsync()).Header.MemberId;
+        await _cluster.StopAsync("n3");
+
+        // Once the segment of this entry is deleted, the log cannot bring n3 up to date.
+        await writer.PutAsync("missed", "1");
+        string[] segments = [.. _cluster.Nodes
+            .SelectMany(node => Directory.GetFiles(Path.Combine(_cluster.DataFolder(node.Name), "log")))];
+        await Poll.UntilAsync("the others have truncated their logs", async () =>
+        {
+            await Task.WhenAll(Enumerable.Range(0, 70).Select(i => writer.PutAsync($"k{i}", Value)));
+            await CompactAsync();
+            return !segments.Any(File.Exists);
+        });
+
+        EmbeddedNode follower = await _cluster.StartAsync("n3", settings: ShortLog);
+
+        await Poll.UntilAsync("it votes under a new id", async () =>
+            (await writer.Database.StatusAsync()).Members is { Count: 3 } members
+            && members.All(member => member.Id != before && !member.IsLearner));
+        Assert.Equal(Value, await follower.GetAsync("k69"));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -159,9 +212,6 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
             await node.PutAsync(key, Value);
             Interlocked.Increment(ref _written);
             Volatile.Write(ref _rejectedInARow, 0);
-
-            // A member that falls behind the leader's log needs a snapshot, for which its disk has no room.
-            await Task.WhenAll(_cluster.Nodes.Select(member => member.GetAsync("none")));
             return true;
         }
         catch (HarmonyException e) when (e is DiskSpaceException or OutcomeUnknownException)

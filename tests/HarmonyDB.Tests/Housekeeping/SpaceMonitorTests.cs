@@ -18,6 +18,20 @@ public sealed class SpaceMonitorTests
         Assert.Equal(warns, new SpaceMonitor(quota).ShouldWarn(TimeSpan.Zero, space, keys: 10, changes));
     }
 
+    [Theory]
+    [InlineData(false, 1100, 0, 1000, true)]
+    [InlineData(true, 1100, 0, 1000, false)]
+    [InlineData(false, 1000, 0, 1000, false)]
+    [InlineData(false, 5000, 0, 20, false)]
+    [InlineData(false, 5000, 3000, 1000, false)]
+    public void ShouldWarn_WithoutCompaction_OnceHistoryPassesAGibibyteAndDominates(
+        bool compacts, long usedMebibytes, long streamMebibytes, long changes, bool warns)
+    {
+        var space = new StoreSpace(usedMebibytes << 20, usedMebibytes << 20, DiskFreeBytes: 1L << 40);
+        var monitor = new SpaceMonitor(0, compacts);
+        Assert.Equal(warns, monitor.ShouldWarn(TimeSpan.Zero, space, keys: 10, changes, streamMebibytes << 20));
+    }
+
     [Fact]
     public void ShouldWarn_RepeatsEveryTenMinutes()
     {

@@ -57,6 +57,16 @@ public sealed class AuthTests : IDisposable
     }
 
     [Fact]
+    public void ChangeOfRights_IsDurableOnceItIsApplied()
+    {
+        Assert.Equal(_keyspace.StateMachine.AppliedIndex, _keyspace.Store.DurableMark);
+
+        Assert.Null(Manage(AuthAction.UserRevokeRole, "ann", "app"));
+
+        Assert.Equal(_keyspace.StateMachine.AppliedIndex, _keyspace.Store.DurableMark);
+    }
+
+    [Fact]
     public void PutWithCaller_TakesTheFastPath()
     {
         var put = new PutCommand { Key = Bytes("k"), Value = Bytes("v") };

@@ -35,7 +35,8 @@ public sealed class BacklogTests
 
         AnswerBatchEffect answer = Assert.Single(leader.Told.OfType<AnswerBatchEffect>());
         Assert.Equal((77UL, BatchOutcome.Overloaded), (answer.BatchId, answer.Outcome));
-        Assert.Contains("try again", Assert.IsType<TooManyRequestsException>(WriteOutcomes.Failure(answer.Outcome)).Message, StringComparison.Ordinal);
+        var failure = Assert.IsType<TooManyRequestsException>(WriteOutcomes.Failure(answer.Outcome, new()));
+        Assert.Contains("try again", failure.Message, StringComparison.Ordinal);
 
         leader.Replica.Propose(80, new byte[] { 1 }, place: new BatchPlace("n1", 1, 0) { IsOwn = true });
         leader.Replica.Propose(81, new byte[] { 1 }, place: new BatchPlace("n1", 2, 1) { IsOwn = true });

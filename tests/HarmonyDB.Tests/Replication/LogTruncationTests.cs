@@ -72,6 +72,34 @@ public sealed class LogTruncationTests
         Assert.Equal(applied.Next, Truncation(node, replica => replica.StoreCheckpointed(applied)).FirstIndexToKeep);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void DiskFillsWhileAFollowerLags_TheLeaderKeepsItsLogAndLeadsForAWhile(bool catchesUp)
+    {
+        var cluster = new ReplicaCluster(options => options, RetainedForFollowersBytes, ["n1", "n2", "n3"]);
+        cluster.Run(TimeSpan.FromSeconds(3));
+        ReplicaCluster.Node leader = cluster.Leader;
+        string slow = ReplicaCluster.Follower(cluster);
+        cluster.Down.Add(slow);
+        cluster.Write(3);
+        Truncation(leader, replica => replica.StoreCheckpointed(replica.View.Applied));
+
+        TruncateLogEffect kept = Truncation(leader, replica => replica.SpaceChanged(DiskPart.Log, isFull: true));
+        cluster.Run(TimeSpan.FromMilliseconds(200));
+
+        Assert.Equal(RetainedForFollowersBytes, kept.FollowersRetainBytes);
+        Assert.True(kept.FollowersNeedFrom < kept.FirstIndexToKeep);
+        Assert.Same(leader, cluster.Leader);
+        if (catchesUp)
+        {
+            cluster.Down.Clear();
+        }
+
+        cluster.Run(TimeSpan.FromSeconds(catchesUp ? 2 : 4));
+        Assert.NotSame(leader, cluster.Leader);
+    }
+
     private static TruncateLogEffect Truncation(ReplicaCluster.Node node, Action<HarmonyDB.Replication.Replica> happens)
     {
         node.Replica.TakeEffects();

@@ -45,6 +45,21 @@ public sealed class RequestGatewayTests : TestKit
         Assert.Equal(7, (await write.WaitAsync(Patience)).Revision);
     }
 
+    [Theory]
+    [InlineData(ClusterVersion.V1, null)]
+    [InlineData(ClusterVersion.V2, "ann")]
+    public void Write_OnANodeThatKnowsOnlyVersion1_KeepsItsCallerUnlessTheLeaderAgrees(int confirmed, string? user)
+    {
+        var gateway = new RequestGateway(TestSettings.Read("").Limits, _time, new LaggingGate(confirmed));
+        gateway.Connect(_client);
+        var command = new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8("k") } };
+        var options = new RequestOptions(Timeout, UsesSession: false) { Caller = () => new Caller { User = "ann" } };
+
+        _ = gateway.WriteAsync(command, options, CancellationToken.None);
+
+        Assert.Equal(user, _client.ExpectMsg<SubmitCommand>(Patience).Command.Caller?.User);
+    }
+
     [Fact]
     public void Connect_WritesWereWaiting_SendsThemInOrderWithTheRestOfTheirTimeout()
     {
@@ -214,4 +229,12 @@ public sealed class RequestGatewayTests : TestKit
     private Task<CommandResult> WriteAsync(
         int key, int valueBytes = 0, CancellationToken cancellationToken = default) =>
         _gateway.WriteAsync(Put(key, valueBytes), new RequestOptions(Timeout, UsesSession: false), cancellationToken);
+
+    private sealed class LaggingGate(int confirmed) : IVersionGate
+    {
+        public int KnownVersion => ClusterVersion.V1;
+
+        public Task RequireAsync(int version, TimeSpan timeout, CancellationToken cancellationToken) =>
+            version <= confirmed ? Task.CompletedTask : throw new ClusterVersionException("Too new.");
+    }
 }

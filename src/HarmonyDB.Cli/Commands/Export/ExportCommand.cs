@@ -43,7 +43,8 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
     /// <inheritdoc/>
     public string Notes =>
         "'harmony import' restores JSON Lines byte for byte, without revisions and leases. "
-        + "CSV is for spreadsheets: formulas get a leading apostrophe, and binary data is escaped.";
+        + "CSV is for spreadsheets: formulas get a leading apostrophe, and binary data is escaped. "
+        + "Events of Akka.Persistence are not keys: 'harmony journal export' writes them.";
 
     /// <inheritdoc/>
     public Command Describe()
@@ -97,6 +98,26 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
         return ExitCode.Success;
     }
 
+    // Only the default journal can be asked. An export without keys suggests that the data is in another one.
+    private static async Task<string?> EventsHintAsync(
+        HarmonyDbClient client, long keys, CancellationToken cancellationToken)
+    {
+        try
+        {
+            JournalStatistics journal = await client.Streams().StatisticsAsync(cancellationToken);
+            return journal.Streams > 0
+                ? $"warning: {ByteText.Count(journal.Events, "event")} of {ByteText.Count(journal.Streams, "stream")} "
+                    + "not exported; 'harmony journal export' writes them"
+                : keys == 0 ? "there are no keys; 'harmony journal export --journal NAME' writes events"
+                : null;
+        }
+        catch (HarmonyException)
+        {
+            // The server is etcd, or the user is not root.
+            return null;
+        }
+    }
+
     private async Task<(long Keys, long Revision)> ExportAsync(
         ExportWriter writer, ParseResult arguments, bool showsProgress, CancellationToken cancellationToken)
     {
@@ -122,6 +143,11 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
             host.Terminal.WriteRemark(
                 $"warning: {ByteText.Count(writer.EscapedCells, "cell")} escaped for spreadsheets; JSON Lines "
                 + "is exact");
+        }
+
+        if (prefix is [] && await EventsHintAsync(client, keys, cancellationToken) is { } hint)
+        {
+            host.Terminal.WriteRemark(hint);
         }
 
         return (keys, read.Revision);

@@ -69,7 +69,7 @@ internal sealed class RecoverCommand(CommandHost host, GlobalOptions globals) : 
         host.Terminal.WriteLine(isJson
             ? JsonReport.Snapshot(member.Content, new RestoredMember(member.ClusterId, member.MemberId, member.Content))
             : $"{Describe(member.Before)}\n"
-                + $"{ByteText.Number(member.Content.Keys)} keys at revision {member.Content.Revision} recovered: "
+                + $"{SnapshotFiles.Summary(member.Content)} recovered: "
                 + $"cluster {member.ClusterId:x16}, member {member.MemberId:x}. Start it as {member.Name} at "
                 + $"{member.RaftAddress}.");
         return ExitCode.Success;

@@ -27,6 +27,12 @@ internal static class SnapshotFiles
                 () => work(done => report(new TransferProgress((long)(done * Percent), (long)(done * Percent))))),
             unit: "%");
 
+    /// <summary>Such as "3 keys at revision 7", followed by the events if there are streams.</summary>
+    public static string Summary(SnapshotContent content) =>
+        $"{ByteText.Number(content.Keys)} keys at revision {content.Revision}" + (content.Streams == 0 ? ""
+            : $", {ByteText.Count(content.Events, "event")} and {ByteText.Count(content.StreamSnapshots, "snapshot")} "
+                + $"of {ByteText.Count(content.Streams, "stream")}");
+
     /// <summary>Prints what else a snapshot of etcd holds, and warns of values over the default limit.</summary>
     public static void PrintEtcd(Terminal terminal, EtcdSnapshotDetails? etcd)
     {

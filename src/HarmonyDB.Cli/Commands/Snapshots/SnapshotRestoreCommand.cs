@@ -77,8 +77,7 @@ internal sealed class SnapshotRestoreCommand : ICommand
         else
         {
             _host.Terminal.WriteLine(
-                $"{ByteText.Number(member.Content.Keys)} keys at revision {member.Content.Revision} "
-                + $"restored to {folder}: "
+                $"{SnapshotFiles.Summary(member.Content)} restored to {folder}: "
                 + $"cluster {member.ClusterId:x16}, member {member.MemberId:x}");
             SnapshotFiles.PrintEtcd(_host.Terminal, member.Content.Etcd);
         }

@@ -27,7 +27,7 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
     /// <inheritdoc/>
     public string Notes =>
         "The node keeps serving. A follower's snapshot may lag behind the leader. If an endpoint fails, the next one "
-        + "is tried. FILE appears when it is complete, verified and flushed.";
+        + "is tried. FILE appears when it is complete, verified and flushed. Only its owner can read it.";
 
     /// <inheritdoc/>
     public Command Describe() => new("save", "Save a snapshot of a running node.") { _file };
@@ -74,7 +74,7 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
         var disk = new SystemDisk();
         SnapshotContent content = await StoreReplacement.WriteAsync(disk, path, async temporary =>
         {
-            await using (var file = new DiskFileStream(disk, temporary))
+            await using (var file = new DiskFileStream(disk, temporary, isPrivate: true))
             {
                 await DownloadAsync(client, endpoint, file, cancellationToken);
                 file.FlushToDevice();
@@ -86,8 +86,7 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
         });
         host.Terminal.WriteLine(format == OutputFormat.Json
             ? JsonReport.Snapshot(content)
-            : $"{ByteText.Number(content.Keys)} keys at revision {content.Revision} saved to {path}: "
-                + ByteText.Size(content.FileBytes));
+            : $"{SnapshotFiles.Summary(content)} saved to {path}: {ByteText.Size(content.FileBytes)}");
     }
 
     /// <summary>Copies the stream, and checks that it ends with the SHA-256 of what came before.</summary>

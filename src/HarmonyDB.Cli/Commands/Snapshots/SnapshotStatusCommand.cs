@@ -32,8 +32,8 @@ internal sealed class SnapshotStatusCommand : ICommand
     /// <inheritdoc/>
     public Command Describe()
     {
-        var command = new Command("status", "Verify a snapshot, and print its hash, revision, number of keys "
-            + "and size.") { _file, _skipHashCheck };
+        var command = new Command("status", "Verify a snapshot, and print its hash, revision, size, and "
+            + "numbers of keys and events.") { _file, _skipHashCheck };
         _globals.RefuseClusterIn(command);
         return command;
     }
@@ -51,9 +51,14 @@ internal sealed class SnapshotStatusCommand : ICommand
         }
         else
         {
+            string[] row =
+            [
+                content.Hash.ToString("x16", CultureInfo.InvariantCulture), $"{content.Revision}",
+                ByteText.Number(content.Keys), ByteText.Size(content.FileBytes), ByteText.Number(content.Streams),
+                ByteText.Number(content.Events), ByteText.Number(content.StreamSnapshots),
+            ];
             _host.Terminal.WriteTable(
-                ["hash", ">revision", ">keys", ">size"],
-                [[content.Hash.ToString("x16", CultureInfo.InvariantCulture), $"{content.Revision}", ByteText.Number(content.Keys), ByteText.Size(content.FileBytes)]]);
+                ["hash", ">revision", ">keys", ">size", ">streams", ">events", ">snapshots"], [row]);
             SnapshotFiles.PrintEtcd(_host.Terminal, content.Etcd);
         }
 

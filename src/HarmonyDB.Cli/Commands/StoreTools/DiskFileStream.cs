@@ -14,9 +14,24 @@ internal sealed class DiskFileStream : Stream
     private int _buffered;
     private long _offset;
 
-    public DiskFileStream(Disk disk, string path)
+    /// <summary>Creates the file. A private one has mode 0600 from the start: it holds password hashes.</summary>
+    public DiskFileStream(Disk disk, string path, bool isPrivate = false)
     {
-        _file = disk.Open(path, DiskFileMode.CreateNew);
+        if (isPrivate && !OperatingSystem.IsWindows())
+        {
+            var options = new FileStreamOptions
+            {
+                Mode = FileMode.CreateNew,
+                Access = FileAccess.Write,
+                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            };
+            File.Open(path, options).Dispose();
+            _file = disk.Open(path, DiskFileMode.OpenOrCreate);
+        }
+        else
+        {
+            _file = disk.Open(path, DiskFileMode.CreateNew);
+        }
     }
 
     /// <inheritdoc/>

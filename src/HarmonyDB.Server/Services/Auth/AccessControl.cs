@@ -11,17 +11,27 @@ namespace HarmonyDB.Server.Services;
 /// <param name="Methods">Those of the Auth service.</param>
 internal sealed record AccessControl(IHarmonyDb Database, CallGate? Gate, RpcMethod[] Methods)
 {
+    /// <summary>
+    /// Checks the current call's login again, after it has waited. It returns false if the node has never had its
+    /// data, and so cannot know whether a login is needed.
+    /// </summary>
+    public Func<bool> ConfirmLogin { get; private init; } = static () => true;
+
     /// <param name="database">What is served.</param>
     /// <param name="settings">Tokens and password hashes.</param>
     /// <param name="tls">The port's TLS; null for clear text.</param>
     /// <exception cref="ConfigurationProblemException">The keys for JSON Web Tokens cannot be used.</exception>
     public static AccessControl For(IHarmonyDb database, ServerAuthSettings settings, ServerTlsSettings? tls)
     {
+        if (database is DatalessDatabase dataless)
+        {
+            return new AccessControl(
+                dataless.Anonymous, new DatalessGate(dataless.IsAuthEnabledAsync), NoAuthService.Methods(database));
+        }
+
         if (database is not HarmonyDb node)
         {
-            CallGate? gate =
-                database is DatalessDatabase dataless ? new DatalessGate(dataless.IsAuthEnabledAsync) : null;
-            return new AccessControl(database, gate, NoAuthService.Methods(database));
+            return new AccessControl(database, null, NoAuthService.Methods(database));
         }
 
         TokenProvider tokens = settings.Jwt is { } jwt
@@ -30,6 +40,14 @@ internal sealed record AccessControl(IHarmonyDb Database, CallGate? Gate, RpcMet
         return new AccessControl(
             node.OnBehalfOf(CallIdentity.CurrentCaller),
             new AuthGate(node.Auth, tokens, tls is { ClientCertAuth: true, TrustedCaFile: not null }),
-            new AuthService(node.Auth, tokens, settings.BcryptCost).Methods);
+            new AuthService(node.Auth, tokens, settings.BcryptCost).Methods)
+        {
+            ConfirmLogin = () =>
+            {
+                bool hasState = node.Auth.HasState;
+                AuthException.ThrowIf(node.Auth.State.RightsOf(CallIdentity.CurrentCaller()).CheckLogin);
+                return hasState;
+            },
+        };
     }
 }

@@ -33,7 +33,8 @@ internal sealed class AuthGate(NodeAuth auth, TokenProvider tokens, bool usesCer
         // Asked first: a token that is not ahead now is known to Identify if it is valid.
         string? token = TokenOf(call);
         bool isAhead = token is not null && tokens.IsAhead(token);
-        bool mustConfirm = access == Access.ConfirmedRoot || (access == Access.Root && !auth.IsKnown);
+        bool mustConfirm = access == Access.ConfirmedRoot
+            || (!auth.IsKnown && (access == Access.Root || method.Path == EtcdMethods.Alarm));
         CallIdentity? identity = Identify(call, token);
         return !mustConfirm && !isAhead && Check(identity, access) is null
             ? new ValueTask<CallIdentity?>(identity)

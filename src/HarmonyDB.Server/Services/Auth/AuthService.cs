@@ -149,7 +149,9 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
     {
         for (int attempt = 1; ; attempt++)
         {
-            AuthState state = await auth.ReadAsync(cancellationToken);
+            // Without a quorum an operator must still be able to see this member and to save its snapshot.
+            AuthState? confirmed = await auth.ReadUnlessLeaderlessAsync(cancellationToken);
+            AuthState state = confirmed ?? auth.State;
             StoredUser? user = state.Users.GetValueOrDefault(request.Name);
             AuthException.ThrowIf(
                 !state.IsEnabled ? AuthRefusal.NotEnabled
@@ -168,7 +170,9 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
                 var caller = new Caller { User = request.Name, Revision = state.Status.Revision };
                 return new()
                 {
-                    Token = await tokens.IssueAsync(caller, cancellationToken),
+                    Token = await (confirmed is null
+                        ? tokens.IssueLocalAsync(caller, cancellationToken)
+                        : tokens.IssueAsync(caller, cancellationToken)),
                     Header = auth.Header.ToWire(),
                 };
             }

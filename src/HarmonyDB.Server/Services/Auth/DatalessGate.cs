@@ -5,8 +5,8 @@ using HarmonyDB.Server.Rpc;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// The gate of a node without data. It has no users to check against, and the members trust it, so it serves nothing
-/// while authentication is enabled.
+/// The gate of a node without data. It has no users to check against, so it serves nothing while authentication is
+/// enabled. The members reject its clients' requests anyway; this tells them why, and ends their idle streams.
 /// </summary>
 /// <param name="isAuthEnabled">Asks a member.</param>
 internal sealed class DatalessGate(Func<CancellationToken, Task<bool>> isAuthEnabled) : CallGate

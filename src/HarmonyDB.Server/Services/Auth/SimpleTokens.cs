@@ -18,16 +18,17 @@ internal sealed class SimpleTokens(NodeAuth auth, TimeSpan timeToLive) : TokenPr
 
     public override async Task<string> IssueAsync(Caller caller, CancellationToken cancellationToken)
     {
-        string secret = RandomNumberGenerator.GetString(Letters, SecretLength);
-        var login = new Login
-        {
-            Caller = caller,
-            TokenDigest = DigestOf(secret),
-            IssuedAt = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),
-        };
+        (string secret, Login login) = NewLogin(caller);
         var command = new AuthCommand { Action = AuthCommand.Types.Action.Login, Login = login };
         (_, ulong index) = await auth.WriteAsync(command, caller: null, cancellationToken);
         return string.Create(CultureInfo.InvariantCulture, $"{secret}.{index}");
+    }
+
+    public override Task<string> IssueLocalAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        (string secret, Login login) = NewLogin(caller);
+        auth.Logins.Add(login);
+        return Task.FromResult(string.Create(CultureInfo.InvariantCulture, $"{secret}.{auth.AppliedIndex}"));
     }
 
     public override bool IsAhead(string token) => IndexOf(token) > auth.AppliedIndex;
@@ -36,6 +37,13 @@ internal sealed class SimpleTokens(NodeAuth auth, TimeSpan timeToLive) : TokenPr
         IndexOf(token) > 0 && auth.Logins.Find(DigestOf(token[..SecretLength])) is { } login
             ? new Decoded(new CallIdentity(login.Caller), () => IsCurrent(login.Caller) && login.TryUse(timeToLive))
             : null;
+
+    private static (string Secret, Login Login) NewLogin(Caller caller)
+    {
+        string secret = RandomNumberGenerator.GetString(Letters, SecretLength);
+        long now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        return (secret, new Login { Caller = caller, TokenDigest = DigestOf(secret), IssuedAt = now });
+    }
 
     private static ByteString DigestOf(string secret) =>
         ByteString.CopyFrom(SHA256.HashData(Encoding.UTF8.GetBytes(secret)));

@@ -16,6 +16,10 @@ internal abstract class TokenProvider
     /// <summary>Makes a token for a user whose password was verified.</summary>
     public abstract Task<string> IssueAsync(Caller caller, CancellationToken cancellationToken);
 
+    /// <summary>The same without a leader. Other members may not accept it.</summary>
+    public virtual Task<string> IssueLocalAsync(Caller caller, CancellationToken cancellationToken) =>
+        IssueAsync(caller, cancellationToken);
+
     /// <summary>Whether this member may have yet to apply the login of a token.</summary>
     public virtual bool IsAhead(string token) => false;
 

@@ -23,6 +23,9 @@ internal static class Quarantine
     private const string FindingName = "damage.txt";
     private const int FindingBytesMaximum = 64 << 10;
 
+    /// <summary>The quarantine of a data directory.</summary>
+    public static string PathIn(string directory) => Path.Combine(directory, DirectoryName);
+
     /// <summary>Notes that the store was found damaged while the node ran: the next start sets it aside.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="directory">The data folder.</param>

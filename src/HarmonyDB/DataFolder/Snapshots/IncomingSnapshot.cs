@@ -35,6 +35,9 @@ internal sealed class IncomingSnapshot : IDisposable
         _storeId = storeId;
     }
 
+    /// <summary>Whether the last <see cref="Check"/> failed because the disk is full.</summary>
+    public bool CheckLackedSpace { get; private set; }
+
     private string StreamPath => Path.Combine(_directory, "stream");
 
     /// <summary>Writes a part of the stream; the one at offset 0 begins anew.</summary>
@@ -81,6 +84,7 @@ internal sealed class IncomingSnapshot : IDisposable
     /// <exception cref="DeviceFailedException">The device failed: the node stops.</exception>
     public string? Check(CheckSnapshotEffect check, CancellationToken stopping = default)
     {
+        CheckLackedSpace = false;
         if (_stream is null)
         {
             return "none of it was received";
@@ -103,6 +107,7 @@ internal sealed class IncomingSnapshot : IDisposable
         }
         catch (Exception e) when (e is InvalidDataException or DiskFullException or NotSupportedException)
         {
+            CheckLackedSpace = e is DiskFullException;
             Discard();
             return e.Message;
         }

@@ -44,7 +44,11 @@ public static class SnapshotFile
         ArgumentException.ThrowIfNullOrEmpty(scratchDirectory);
         using FileStream file = Open(path);
         var disk = new SystemDisk();
-        string storePath = Path.Combine(scratchDirectory, $"snapshot-{Guid.NewGuid():n}.hdb");
+
+        // Only its owner can enter it: the scratch directory may be shared.
+        string own = Path.Combine(scratchDirectory, $"snapshot-{Guid.NewGuid():n}");
+        string storePath = Path.Combine(own, "store.hdb");
+        disk.CreateDirectory(own);
         try
         {
             EtcdSnapshotDetails? etcd =
@@ -55,8 +59,7 @@ public static class SnapshotFile
         }
         finally
         {
-            disk.Delete(storePath);
-            disk.Delete(storePath + ".lock");
+            Directory.Delete(own, recursive: true);
         }
     }
 
@@ -226,7 +229,13 @@ public static class SnapshotFile
         }
 
         long keys = read.TryOpenTree(KeyspaceLayout.LatestTree, out TreeReader latest) ? latest.Count : 0;
-        return new SnapshotContent(state.Revision, read.Mark, keys, state.Hash.Value, fileBytes);
+        var streams = StreamTotals.Of(read);
+        return new SnapshotContent(state.Revision, read.Mark, keys, state.Hash.Value, fileBytes)
+        {
+            Streams = streams.Streams,
+            Events = streams.Events,
+            StreamSnapshots = streams.Snapshots,
+        };
     }
 
     // Leaves the file at its beginning.
@@ -282,6 +291,15 @@ public sealed record SnapshotContent(long Revision, ulong AppliedIndex, long Key
     /// differs from etcdutl's, and <see cref="AppliedIndex"/> is not etcd's.
     /// </summary>
     public EtcdSnapshotDetails? Etcd { get; init; }
+
+    /// <summary>The number of event streams, or persistence ids, in all journals.</summary>
+    public long Streams { get; init; }
+
+    /// <summary>The number of their events. Deleted ones count until their space is free.</summary>
+    public long Events { get; init; }
+
+    /// <summary>The number of their snapshots.</summary>
+    public long StreamSnapshots { get; init; }
 }
 
 /// <summary>A first member of a cluster that was made of a snapshot.</summary>

@@ -55,7 +55,8 @@ internal sealed class DatalessNode : IVersionGate
     public int KnownVersion => (int)Math.Max(ClusterVersion.V1, _cluster.ClusterVersion);
 
     /// <summary>Makes calls on the members, each with this timeout.</summary>
-    public RemoteCaller Caller(TimeSpan timeout) => new(_actor, timeout, _stopped.Token);
+    public RemoteCaller Caller(TimeSpan timeout, bool isAnonymous = false) =>
+        new(_actor, timeout, _stopped.Token) { IsAnonymous = isAnonymous };
 
     /// <summary>The header of a response of the leader at a revision.</summary>
     public ResponseHeader Header(long revision)

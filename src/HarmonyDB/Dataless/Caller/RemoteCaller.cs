@@ -19,6 +19,9 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
     private static readonly TimeSpan MinAttemptTime = TimeSpan.FromMilliseconds(20);
     private static long _lastCallId;
 
+    /// <summary>Whether the calls are for network clients, which a node without data cannot identify.</summary>
+    public bool IsAnonymous { get; init; }
+
     /// <summary>Makes a call that has one response.</summary>
     public async Task<TResponse> CallAsync<TRequest, TResponse>(
         RemoteMethod<TRequest, TResponse> method, TRequest request, CancellationToken cancellationToken)
@@ -99,6 +102,7 @@ internal sealed class RemoteCaller(IActorRef actor, TimeSpan timeout, Cancellati
         {
             Call = id,
             Method = method.Name,
+            IsAnonymous = IsAnonymous,
             Request = UnsafeByteOperations.UnsafeWrap(request),
             TimeoutMilliseconds = (uint)Math.Max(1, left.TotalMilliseconds),
         });

@@ -49,6 +49,9 @@ internal sealed class ServedCall
     /// <summary>Ends the call. Its continuations run on the thread pool.</summary>
     public void Cancel() => _ = _cancellation.CancelAsync();
 
+    private static void ThrowIfLoginIsNeeded(ClientFrame opening, IMemberDatabase database) =>
+        AuthException.ThrowIf(opening.IsAnonymous && database.IsAuthEnabled ? AuthRefusal.UserNameEmpty : null);
+
     private async Task RunAsync(ClientFrame opening, IMemberDatabase database, Action<MemberFrame> emit)
     {
         RemoteMethod method = RemoteMethods.Find(opening.Method)
@@ -56,8 +59,21 @@ internal sealed class ServedCall
         var timeout = TimeSpan.FromMilliseconds(Math.Max(1, opening.TimeoutMilliseconds));
         var context = new RemoteCallContext(
             (IMemberDatabase)database.WithTimeout(timeout), _progress, _cancellation.Token);
+        if (opening.IsAnonymous && !method.IsIdempotent)
+        {
+            // The change is not checked again when it is applied, so this member must be up to date.
+            await context.Database.AlarmsAsync(context.Cancellation).ConfigureAwait(false);
+        }
+
+        ThrowIfLoginIsNeeded(opening, database);
         await foreach (byte[] response in method.ServeAsync(opening.Request.Memory, context).ConfigureAwait(false))
         {
+            if (method.IsIdempotent)
+            {
+                // What was read may be newer than the last check.
+                ThrowIfLoginIsNeeded(opening, database);
+            }
+
             ReadOnlyMemory<byte> rest = response;
             do
             {

@@ -1,0 +1,66 @@
+using HarmonyDB.Configuration;
+using HarmonyDB.Storage.Files;
+
+namespace HarmonyDB.DataFolder;
+
+/// <summary>
+/// The way out for a follower that needs the leader's snapshot, and has no room for it beside its own store: it deletes
+/// its files and rejoins under a new id, as after corruption.
+/// </summary>
+/// <remarks>
+/// Nothing is lost. The snapshot was committed by a majority without this member, and has all that it has applied.
+/// </remarks>
+internal sealed class StoreEviction
+{
+    private const int MinFailures = 3;
+
+    // Space often returns by itself: the log is truncated, and an earlier snapshot is discarded.
+    private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(15);
+
+    private int _failures;
+    private ulong _applied;
+    private TimeSpan _firstFailure;
+
+    /// <summary>Whether a node with these settings may rejoin, and knows whom to ask.</summary>
+    public static bool IsAllowed(HarmonySettings settings) =>
+        settings.RejoinsWhenDamaged && (settings.Members.Count > 1 || settings.Discovery.IsOn);
+
+    /// <summary>Deletes the store of a closed data directory, opens it, and deletes the log set aside.</summary>
+    /// <remarks>After a crash in between, the next start finds the store missing, and rejoins too.</remarks>
+    public static T Run<T>(Disk disk, string directory, Func<T> open)
+    {
+        string quarantine = Quarantine.PathIn(directory);
+        string[] earlier = disk.DirectoryExists(quarantine) ? [.. disk.ListFiles(quarantine)] : [];
+        string[] segments = [.. disk.ListFiles(NodeFiles.LogPath(directory))];
+        disk.Delete(NodeFiles.StorePath(directory));
+        T opened = open();
+        foreach (string name in disk.ListFiles(quarantine).Except(earlier).ToArray())
+        {
+            if (segments.Any(segment => name.EndsWith(segment, StringComparison.Ordinal)))
+            {
+                disk.Delete(Path.Combine(quarantine, name));
+            }
+        }
+
+        return opened;
+    }
+
+    /// <summary>Counts a snapshot that found no space, and says whether the member is stuck.</summary>
+    /// <param name="now">The monotonic clock.</param>
+    /// <param name="applied">The last entry that the member has applied.</param>
+    public bool IsDueAfterFailure(TimeSpan now, ulong applied)
+    {
+        if (_failures == 0 || applied != _applied)
+        {
+            _failures = 0;
+            _applied = applied;
+            _firstFailure = now;
+        }
+
+        return ++_failures >= MinFailures && now - _firstFailure >= MinDuration && applied > 0;
+    }
+}
+
+/// <summary>The reason for a rebuild by <see cref="StoreEviction"/>.</summary>
+internal sealed class StoreEvictionException() : Exception(
+    "This member is too far behind to continue without it. It deletes its own store and log, and rejoins.");

@@ -1,0 +1,37 @@
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.Keyspace;
+
+/// <summary>The counters of all journals together. What is deleted counts until its space is free.</summary>
+/// <param name="Streams">The number of streams.</param>
+/// <param name="Events">The number of events.</param>
+/// <param name="Snapshots">The number of snapshots.</param>
+/// <param name="StoredBytes">Their size, with an estimate for their indexes.</param>
+internal readonly record struct StreamTotals(long Streams, long Events, long Snapshots, long StoredBytes)
+{
+    private const int IndexBytesPerEvent = 64;
+
+    /// <summary>Adds up the journals of a snapshot of the store.</summary>
+    public static StreamTotals Of(ReadTransaction read)
+    {
+        StreamTotals totals = default;
+        if (!read.TryOpenTree(StreamLayout.NameOf(StreamTree.Journals), out TreeReader journals))
+        {
+            return totals;
+        }
+
+        using Cursor cursor = journals.OpenCursor();
+        for (bool found = cursor.SeekFirst(); found; found = cursor.Next())
+        {
+            var journal = JournalRecord.Read(cursor.Value);
+            totals = new StreamTotals(
+                totals.Streams + journal.Streams,
+                totals.Events + journal.Events,
+                totals.Snapshots + journal.Snapshots,
+                totals.StoredBytes + journal.EventBytes + journal.SnapshotBytes
+                    + (IndexBytesPerEvent * journal.Events));
+        }
+
+        return totals;
+    }
+}
