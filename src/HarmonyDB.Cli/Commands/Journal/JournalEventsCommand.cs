@@ -43,6 +43,8 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     /// <inheritdoc/>
     public override bool Lasts => true;
 
+    protected override bool AcceptsNewJournal(ParseResult arguments) => arguments.GetValue(_follow);
+
     protected override Command DescribeOwn()
     {
         var command = new Command("events", "Print events in the order of their commits.")

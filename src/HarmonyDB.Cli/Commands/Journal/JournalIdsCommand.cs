@@ -24,6 +24,8 @@ internal sealed class JournalIdsCommand(CommandHost host, GlobalOptions globals)
     /// <inheritdoc/>
     public override bool Lasts => true;
 
+    protected override bool AcceptsNewJournal(ParseResult arguments) => arguments.GetValue(_follow);
+
     protected override Command DescribeOwn() =>
         new("ids", "List the persistence ids, oldest first.") { _prefix, _limit, _follow };
 
