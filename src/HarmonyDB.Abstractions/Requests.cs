@@ -182,7 +182,10 @@ public sealed record KeepAliveRequest(long Id);
 public sealed record RevokeLeaseRequest(long Id);
 
 /// <summary>Adds a member.</summary>
-/// <param name="RaftAddress"><c>host:port</c> at which its remoting will listen, written exactly as its own configuration has it.</param>
+/// <param name="RaftAddress">
+/// <c>host:port</c> at which its remoting will listen, written exactly as its own configuration has it. A leading
+/// <c>http://</c> or <c>https://</c> becomes <see cref="Member.PeerUrlScheme"/>.
+/// </param>
 public sealed record AddMemberRequest(string RaftAddress)
 {
     /// <summary>Whether it stays a learner until someone promotes it; otherwise the leader does once it has caught up.</summary>

@@ -106,7 +106,14 @@ public sealed record DefragmentResult(ResponseHeader Header, long MovedPages, lo
 /// <param name="RaftAddress">Where its peers reach it: <c>host:port</c> of its remoting.</param>
 /// <param name="ClientUrls">Where clients reach it.</param>
 /// <param name="IsLearner">Whether it receives the log without a vote.</param>
-public sealed record Member(ulong Id, string Name, string RaftAddress, IReadOnlyList<string> ClientUrls, bool IsLearner);
+public sealed record Member(ulong Id, string Name, string RaftAddress, IReadOnlyList<string> ClientUrls, bool IsLearner)
+{
+    /// <summary>
+    /// <c>http</c> or <c>https</c> if it was added or updated with such a URL, from cluster version 3 on; otherwise
+    /// null. etcd's member list shows it. It does not change how peers connect.
+    /// </summary>
+    public string? PeerUrlScheme { get; init; }
+}
 
 /// <summary>A change of the members that was made.</summary>
 /// <param name="Header">Where and when.</param>

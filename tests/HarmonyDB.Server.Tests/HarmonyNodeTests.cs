@@ -23,10 +23,11 @@ public sealed class HarmonyNodeTests
     }
 
     [Fact]
-    public async Task NewNode_ReportsItsQuotaAndAHashThatIsNotZero()
+    public async Task NewNode_ReportsItsQuotaAHashThatIsNotZeroAndPeerUrlsAsGiven()
     {
         DirectoryInfo directory = Directory.CreateTempSubdirectory("harmony-node-");
-        int[] ports = [.. FreePorts.Take(2)];
+        int[] ports = [.. FreePorts.Take(3)];
+        string learner = $"127.0.0.1:{ports[2]}";
         Config config = HarmonyConfig.Parse($$"""
             harmony {
               name = n1
@@ -38,16 +39,29 @@ public sealed class HarmonyNodeTests
             """);
         await using (HarmonyNode node = await HarmonyNode.StartAsync(config))
         {
-            using var client = new Client.EtcdClient(new Client.EtcdClientOptions
-            {
-                Endpoints = [node.ClientEndpoint.ToString()],
-                RequestTimeout = TimeSpan.FromMinutes(1),
-            });
+            using var client = Connect(node);
             Assert.NotEqual(0u, (await client.HashAsync(node.ClientEndpoint)).Hash);
             Assert.Equal(3L << 30, (await client.StatusAsync(node.ClientEndpoint)).DbSizeQuota);
+
+            var added = await client.MemberAddAsync(new() { PeerURLs = { $"https://{learner}" }, IsLearner = true });
+            Assert.Equal([$"https://{learner}"], added.Member.PeerURLs);
+            await client.MemberUpdateAsync(new() { ID = added.Member.ID, PeerURLs = { $"http://{learner}" } });
+        }
+
+        await using (HarmonyNode node = await HarmonyNode.StartAsync(config))
+        {
+            using var client = Connect(node);
+            var list = await client.MemberListAsync(new() { Linearizable = true });
+            Assert.Equal([$"tcp://127.0.0.1:{ports[0]}", $"http://{learner}"], list.Members.Select(m => m.PeerURLs[0]));
         }
 
         directory.Delete(recursive: true);
+
+        static Client.EtcdClient Connect(HarmonyNode node) => new(new Client.EtcdClientOptions
+        {
+            Endpoints = [node.ClientEndpoint.ToString()],
+            RequestTimeout = TimeSpan.FromMinutes(1),
+        });
     }
 
     [Fact]

@@ -71,7 +71,8 @@ internal static class RemoteConversions
     }
 
     /// <summary>What etcd has for the address at which a member's remoting listens.</summary>
-    public static string PeerUrl(string raftAddress) => $"tcp://{raftAddress}";
+    public static string PeerUrl(string raftAddress) =>
+        raftAddress.Split("://", 2) is ["http" or "https", _] ? raftAddress : $"tcp://{raftAddress}";
 
     /// <summary>The header; one of zeros where etcd sends none, as with what <c>Defragment</c> and <c>Snapshot</c> answer.</summary>
     public static ResponseHeader ToHeader(this Etcd.ResponseHeader? header) =>

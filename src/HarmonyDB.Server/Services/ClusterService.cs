@@ -43,7 +43,8 @@ internal sealed class ClusterService
 
     public async Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request, CancellationToken cancellationToken)
     {
-        var result = await _database.AddMemberAsync(new Db.AddMemberRequest(RaftAddress(request.PeerURLs)) { IsLearner = request.IsLearner }, cancellationToken);
+        var address = await RaftAddressAsync(request.PeerURLs, cancellationToken);
+        var result = await _database.AddMemberAsync(new(address) { IsLearner = request.IsLearner }, cancellationToken);
         var response = new MemberAddResponse
         {
             Header = WithoutRevision(result.Header),
@@ -63,7 +64,8 @@ internal sealed class ClusterService
 
     public async Task<MemberUpdateResponse> MemberUpdateAsync(MemberUpdateRequest request, CancellationToken cancellationToken)
     {
-        var result = await _database.UpdateMemberAsync(request.ID, RaftAddress(request.PeerURLs), cancellationToken);
+        var address = await RaftAddressAsync(request.PeerURLs, cancellationToken);
+        var result = await _database.UpdateMemberAsync(request.ID, address, cancellationToken);
         var response = new MemberUpdateResponse { Header = WithoutRevision(result.Header) };
         response.Members.AddRange(result.Members.Select(ToWire));
         return response;
@@ -80,9 +82,19 @@ internal sealed class ClusterService
     }
 
     // A member has one address here. Whatever the scheme, it is Akka.Remote that listens there.
-    private static string RaftAddress(IReadOnlyList<string> peerUrls) => peerUrls.Count == 1 && Uri.TryCreate(peerUrls[0], UriKind.Absolute, out var url)
-        ? AsWritten(url)
-        : throw new Db.MembershipException(Db.MembershipRefusal.BadAddress, "A member has exactly one peer URL, such as tcp://10.0.0.4:4053.");
+    private async Task<string> RaftAddressAsync(IReadOnlyList<string> peerUrls, CancellationToken cancellationToken)
+    {
+        if (peerUrls is not [var text] || !Uri.TryCreate(text, UriKind.Absolute, out var url))
+        {
+            throw new Db.MembershipException(
+                Db.MembershipRefusal.BadAddress, "A member has exactly one peer URL, such as tcp://10.0.0.4:4053.");
+        }
+
+        // A node without data passes the address on, and members of earlier releases take none with a scheme.
+        bool keepsScheme = url.Scheme is "http" or "https"
+            && (await _database.StatusAsync(cancellationToken)).ClusterVersion >= Messages.ClusterVersion.V3;
+        return keepsScheme ? $"{url.Scheme}://{AsWritten(url)}" : AsWritten(url);
+    }
 
     // Uri lowers the host's case and drops the scheme's default port, and callers compare the URL as text.
     private static string AsWritten(Uri url) =>

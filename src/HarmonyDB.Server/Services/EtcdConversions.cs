@@ -36,7 +36,7 @@ internal static class EtcdConversions
     public static Member ToWire(this Db.Member member, string peerScheme)
     {
         var wire = new Member { ID = member.Id, Name = member.Name, IsLearner = member.IsLearner };
-        wire.PeerURLs.Add($"{peerScheme}://{member.RaftAddress}");
+        wire.PeerURLs.Add($"{member.PeerUrlScheme ?? peerScheme}://{member.RaftAddress}");
         wire.ClientURLs.AddRange(member.ClientUrls);
         return wire;
     }

@@ -17,6 +17,7 @@ internal sealed class ClusterConfiguration
             new MemberId(m.MemberId), new Guid(m.BirthId.Span, bigEndian: true), m.Name, m.RaftAddress, [.. m.ClientUrls], m.IsLearner)
         {
             WantsVote = m.WantsVote,
+            UrlScheme = m.UrlScheme,
         }).ToArray();
     }
 
@@ -172,6 +173,10 @@ internal sealed class ClusterConfiguration
     /// <summary>The same with a member at another address. Learner or voter, it stays what it is (R10).</summary>
     public ClusterConfiguration WithAddress(MemberId id, string raftAddress) => With(id, member => member.RaftAddress = raftAddress);
 
+    /// <summary>With the scheme of a member's peer URL. Unchanged below cluster version 3, which stores none.</summary>
+    public ClusterConfiguration WithUrlScheme(MemberId id, string scheme) =>
+        Version < ClusterVersion.V3 ? this : With(id, member => member.UrlScheme = scheme);
+
     /// <summary>The same with other client URLs for a member.</summary>
     public ClusterConfiguration WithClientUrls(MemberId id, IReadOnlyList<string> urls) => With(id, member =>
     {
@@ -203,6 +208,9 @@ internal sealed record ClusterMember(
 {
     /// <summary>Whether the leader promotes this learner once it has caught up.</summary>
     public bool WantsVote { get; init; }
+
+    /// <summary>The scheme of the peer URL that it was added or updated with; empty for none.</summary>
+    public string UrlScheme { get; init; } = "";
 
     /// <summary>Whether a folder has joined as this member.</summary>
     public bool IsBound => BirthId != default;

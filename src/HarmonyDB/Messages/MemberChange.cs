@@ -8,7 +8,8 @@ internal abstract record MemberChange;
 /// <summary>A new member, first as a learner.</summary>
 /// <param name="RaftAddress">Where its remoting will listen. The first blank folder that comes from there is bound to the member.</param>
 /// <param name="IsLearner">Whether it stays a learner; otherwise the leader promotes it once it has caught up.</param>
-internal sealed record AddMember(string RaftAddress, bool IsLearner) : MemberChange;
+/// <param name="UrlScheme">The scheme of its peer URL; empty for none.</param>
+internal sealed record AddMember(string RaftAddress, bool IsLearner, string UrlScheme = "") : MemberChange;
 
 /// <summary>A learner that has caught up becomes a voter.</summary>
 internal sealed record PromoteMember(MemberId Member) : MemberChange;
@@ -22,7 +23,7 @@ internal sealed record ReplaceMember(MemberId Member, MemberId Successor) : Memb
 internal sealed record RemoveMember(MemberId Member) : MemberChange;
 
 /// <summary>A member moves to another address.</summary>
-internal sealed record UpdateMember(MemberId Member, string RaftAddress) : MemberChange;
+internal sealed record UpdateMember(MemberId Member, string RaftAddress, string UrlScheme = "") : MemberChange;
 
 /// <summary>The cluster version rises to the newest that all members support, whatever holds it.</summary>
 internal sealed record FinalizeUpgrade : MemberChange;

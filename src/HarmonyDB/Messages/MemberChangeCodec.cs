@@ -15,6 +15,7 @@ internal static class MemberChangeCodec
                 wire.Kind = ForwardedChangeMessage.Types.Kind.Add;
                 wire.RaftAddress = add.RaftAddress;
                 wire.IsLearner = add.IsLearner;
+                wire.UrlScheme = add.UrlScheme;
                 break;
             case PromoteMember promote:
                 wire.Kind = ForwardedChangeMessage.Types.Kind.Promote;
@@ -33,6 +34,7 @@ internal static class MemberChangeCodec
                 wire.Kind = ForwardedChangeMessage.Types.Kind.Update;
                 wire.MemberId = update.Member.Value;
                 wire.RaftAddress = update.RaftAddress;
+                wire.UrlScheme = update.UrlScheme;
                 break;
             case FinalizeUpgrade:
                 wire.Kind = ForwardedChangeMessage.Types.Kind.FinalizeUpgrade;
@@ -55,11 +57,11 @@ internal static class MemberChangeCodec
         var member = new MemberId(wire.MemberId);
         MemberChange change = wire.Kind switch
         {
-            ForwardedChangeMessage.Types.Kind.Add => new AddMember(wire.RaftAddress, wire.IsLearner),
+            ForwardedChangeMessage.Types.Kind.Add => new AddMember(wire.RaftAddress, wire.IsLearner, wire.UrlScheme),
             ForwardedChangeMessage.Types.Kind.Promote => new PromoteMember(member),
             ForwardedChangeMessage.Types.Kind.Replace => new ReplaceMember(member, new MemberId(wire.SuccessorId)),
             ForwardedChangeMessage.Types.Kind.Remove => new RemoveMember(member),
-            ForwardedChangeMessage.Types.Kind.Update => new UpdateMember(member, wire.RaftAddress),
+            ForwardedChangeMessage.Types.Kind.Update => new UpdateMember(member, wire.RaftAddress, wire.UrlScheme),
             ForwardedChangeMessage.Types.Kind.FinalizeUpgrade => new FinalizeUpgrade(),
             ForwardedChangeMessage.Types.Kind.TransferLeadership => new TransferLeadership(member),
             _ => throw new MalformedMessageException($"A membership change is of kind {(int)wire.Kind}, which this "

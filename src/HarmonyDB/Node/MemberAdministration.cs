@@ -28,7 +28,10 @@ internal sealed class MemberAdministration
 
     /// <summary>A member as callers see it.</summary>
     public static Member ToMember(ClusterMember member) =>
-        new(member.Id.Value, member.Name, member.RaftAddress, member.ClientUrls, member.IsLearner);
+        new(member.Id.Value, member.Name, member.RaftAddress, member.ClientUrls, member.IsLearner)
+        {
+            PeerUrlScheme = member.UrlScheme is "" ? null : member.UrlScheme,
+        };
 
     /// <summary>Changes the members.</summary>
     public async Task<MemberChangeResult> ChangeAsync(MemberChange change, CancellationToken cancellationToken)
@@ -39,6 +42,9 @@ internal sealed class MemberAdministration
             UpdateMember update => (true, update.RaftAddress),
             _ => (false, null),
         };
+        (string scheme, address) = address?.Split("://", 2) is [("http" or "https") and var given, var rest]
+            ? (given, rest)
+            : ("", address);
         if (hasAddress && (address is null || !PeerAddress.IsReachable(address)))
         {
             throw new MembershipException(
@@ -48,8 +54,8 @@ internal sealed class MemberAdministration
 
         change = change switch
         {
-            AddMember add => add with { RaftAddress = PeerAddress.Normalize(add.RaftAddress) },
-            UpdateMember update => update with { RaftAddress = PeerAddress.Normalize(update.RaftAddress) },
+            AddMember add => add with { RaftAddress = PeerAddress.Normalize(address!), UrlScheme = scheme },
+            UpdateMember update => update with { RaftAddress = PeerAddress.Normalize(address!), UrlScheme = scheme },
             _ => change,
         };
         if (change is AddMember && _node.PeerProblem is { } problem)

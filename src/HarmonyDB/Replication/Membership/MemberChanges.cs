@@ -133,7 +133,7 @@ internal sealed class MemberChanges
         }
 
         ClusterConfiguration target = current.Without(lost.Id).WithLearner(lost.RaftAddress, wantsVote: !lost.IsLearner || lost.WantsVote);
-        target = target.WithBinding(target.Members[^1].Id, folder);
+        target = target.WithBinding(target.Members[^1].Id, folder).WithUrlScheme(target.Members[^1].Id, lost.UrlScheme);
 
         // Refused while another change is under way; the folder asks again.
         if (node.ProposeConfiguration(target.ToPayload()).Status == ProposeStatus.Accepted)
@@ -268,7 +268,7 @@ internal sealed class MemberChanges
             case AddMember add:
                 return IsTaken(add.RaftAddress) ? (ChangeOutcome.AddressTaken, null, id)
                     : current.Members.Count >= MembersMaximum ? (ChangeOutcome.TooManyMembers, null, id)
-                    : Target(current.WithLearner(add.RaftAddress, wantsVote: !add.IsLearner));
+                    : Target(current.WithLearner(add.RaftAddress, wantsVote: !add.IsLearner), add.UrlScheme);
             case not null when member is null:
                 return (ChangeOutcome.NotFound, null, id);
             case PromoteMember:
@@ -281,14 +281,17 @@ internal sealed class MemberChanges
                 ChangeOutcome? obstacle = IsTaken(update.RaftAddress) ? ChangeOutcome.AddressTaken
                     : member.IsAt(update.RaftAddress) ? null
                     : ProblemWithMove(member, current, node, now);
-                return obstacle is null ? (null, current.WithAddress(id, update.RaftAddress), id) : (obstacle, null, id);
+                return obstacle is null
+                    ? (null, current.WithAddress(id, update.RaftAddress).WithUrlScheme(id, update.UrlScheme), id)
+                    : (obstacle, null, id);
             default:
                 ChangeOutcome? problem = member!.IsLearner ? null : ProblemWithout(id, current, node, now);
                 return problem is null ? (null, current.Without(id), id) : (problem, null, id);
         }
 
-        static (ChangeOutcome? Refusal, ClusterConfiguration? Target, MemberId Member) Target(ClusterConfiguration target) =>
-            (null, target, target.Members[^1].Id);
+        static (ChangeOutcome? Refusal, ClusterConfiguration? Target, MemberId Member) Target(
+            ClusterConfiguration target, string scheme) =>
+            (null, target.WithUrlScheme(target.Members[^1].Id, scheme), target.Members[^1].Id);
     }
 
     // Two voters differ, so the core goes through a joint configuration: the old voters decide as well until the new ones do alone.
