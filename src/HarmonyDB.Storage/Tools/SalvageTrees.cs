@@ -153,12 +153,24 @@ internal sealed unsafe class SalvageTrees
     private bool TryReadRecord(NodePage leaf, int index, out TreeRecord record)
     {
         record = default;
-        if (leaf.ValueHeader(index) != TreeRecord.SizeBytes)
+
+        // Behind a long name the record does not fit into the leaf, and lies in an overflow run.
+        leaf.TryGetOverflow(index, out _, out int valueBytes);
+        if (valueBytes != TreeRecord.SizeBytes)
         {
             return false;
         }
 
-        var value = new ReadOnlySpan<byte>(leaf.Payload(index), TreeRecord.SizeBytes);
+        ReadOnlySpan<byte> value;
+        try
+        {
+            value = _source.Pages.GetValue(leaf, index);
+        }
+        catch (StoreDamagedException)
+        {
+            return false;
+        }
+
         record = new TreeRecord(BinaryPrimitives.ReadUInt64LittleEndian(value), BinaryPrimitives.ReadInt64LittleEndian(value[8..]));
         bool isEmpty = record is { Root: 0, Count: 0 };
         bool canBeTree = record.Root >= PageHeader.FirstPageId && record.Root < _source.PageCount && record.Count > 0;

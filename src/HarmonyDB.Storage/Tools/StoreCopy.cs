@@ -29,7 +29,7 @@ public static class StoreCopy
 
         using var target = Store.Open(targetPath, new StoreOptions { Disk = disk, PageSizeBytes = store.PageSizeBytes, StoreId = store.StoreId });
         long records = 0;
-        foreach (byte[] name in transaction.ListTrees())
+        foreach (byte[] name in transaction.ListStoredTrees())
         {
             transaction.TryOpenTree(name, out TreeReader tree);
             using Cursor cursor = tree.OpenCursor();

@@ -42,7 +42,7 @@ public static class StoreDump
         writer.WriteText($"harmony-dump {FormatVersion}\npage-size {store.PageSizeBytes}\nmark {transaction.Mark}\n");
         long trees = 0;
         long records = 0;
-        foreach (byte[] name in transaction.ListTrees())
+        foreach (byte[] name in transaction.ListStoredTrees())
         {
             transaction.TryOpenTree(name, out TreeReader tree);
             writer.WriteText("tree ");

@@ -118,24 +118,21 @@ public sealed class ReadTransaction : IDisposable
         }
 
         TreeRecord record = TreeRecord.Read(_store.Path, leaf, _pages.GetValue(leaf, index));
-        tree = new TreeReader(this, record.Root, record.Count);
+        tree = new TreeReader(this, record.Root, record.Count, leaf.Id, index);
         return true;
     }
 
-    /// <summary>The names of all trees in this state, in order.</summary>
+    /// <summary>The names of the top-level trees in this state, in order.</summary>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
     /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
-    public IReadOnlyList<byte[]> ListTrees()
-    {
-        var names = new List<byte[]>();
-        using Cursor cursor = TreeOfTrees.OpenCursor();
-        while (cursor.Next())
-        {
-            names.Add(cursor.Key.ToArray());
-        }
+    public IReadOnlyList<byte[]> ListTrees() => [.. ListStoredTrees().Where(name => !NestedName.IsReserved(name))];
 
-        return names;
-    }
+    /// <summary>
+    /// The stored names of all trees, in order: also of nested trees, and of the tree of sequences. Each opens as a
+    /// top-level tree, so a tool that copies them all copies the whole store.
+    /// </summary>
+    /// <inheritdoc cref="ListTrees" path="/exception"/>
+    public IReadOnlyList<byte[]> ListStoredTrees() => NestedName.List(TreeOfTrees.OpenCursor(), []);
 
     /// <summary>Ends the snapshot. Further calls do nothing, until the object is handed out again.</summary>
     public void Dispose()

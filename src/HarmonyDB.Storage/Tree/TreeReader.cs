@@ -1,7 +1,10 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>A named tree within a read transaction.</summary>
-/// <remarks>Allocates nothing. Keys and values are spans of the mapped file, valid until the transaction is disposed.</remarks>
+/// <remarks>
+/// Reading entries allocates nothing. Keys and values are spans of the mapped file, valid until the transaction is
+/// disposed.
+/// </remarks>
 public readonly struct TreeReader
 {
     private readonly ReadTransaction _transaction;
@@ -9,8 +12,12 @@ public readonly struct TreeReader
     private readonly ulong _root;
     private readonly long _count;
 
-    internal TreeReader(ReadTransaction transaction, ulong root, long count)
+    // The leaf and slot of the tree's record. Few callers need its name, which would have to be copied.
+    private readonly ulong _record;
+
+    internal TreeReader(ReadTransaction transaction, ulong root, long count, ulong leaf = 0, int slot = 0)
     {
+        _record = (leaf << 16) | (ushort)slot;
         _transaction = transaction;
         _generation = transaction.Generation & ~1L;
         _root = root;
@@ -25,6 +32,20 @@ public readonly struct TreeReader
         {
             ThrowIfEnded();
             return _count;
+        }
+    }
+
+    /// <summary>The last number that <see cref="TreeWriter.NextSequence"/> returned; 0 if there was none.</summary>
+    /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
+    public ulong Sequence
+    {
+        get
+        {
+            byte[] name = ReadName();
+            return _transaction.TryOpenTree(NestedName.Sequences, out TreeReader sequences)
+                && sequences.TryGet(name, out ReadOnlySpan<byte> value)
+                    ? NestedName.ReadSequence(value)
+                    : 0;
         }
     }
 
@@ -134,6 +155,22 @@ public readonly struct TreeReader
         return cursor.CountTo(start, end);
     }
 
+    /// <summary>Opens a tree that is nested in this one.</summary>
+    /// <inheritdoc cref="ReadTransaction.TryOpenTree" path="/*[not(self::summary)]"/>
+    public bool TryOpenTree(scoped ReadOnlySpan<byte> name, out TreeReader tree)
+    {
+        byte[] stored = NestedName.Child(ReadName(), name);
+        return _transaction.TryOpenTree(stored, out tree);
+    }
+
+    /// <summary>The names of the trees nested directly in this one, in order.</summary>
+    /// <inheritdoc cref="ReadTransaction.ListTrees" path="/exception"/>
+    public IReadOnlyList<byte[]> ListTrees()
+    {
+        byte[] children = NestedName.Child(ReadName(), []);
+        return NestedName.List(_transaction.TreeOfTrees.OpenCursor(), children);
+    }
+
     internal void ThrowIfEnded()
     {
         if (_transaction is null || _transaction.Generation != _generation)
@@ -147,6 +184,12 @@ public readonly struct TreeReader
     {
         _transaction?.ThrowEnded(_generation);
         throw new ObjectDisposedException(nameof(ReadTransaction));
+    }
+
+    private byte[] ReadName()
+    {
+        ThrowIfEnded();
+        return Pages.KeyToArray(Pages.GetNode(_record >> 16, 0), (ushort)_record);
     }
 
     private static void ThrowIfTooShort(int values, int keys)

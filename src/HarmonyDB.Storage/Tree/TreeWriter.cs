@@ -256,6 +256,7 @@ public sealed partial class TreeWriter
     private void ThrowIfNotPuttable(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         _transaction.ThrowIfNotWritable();
+        ThrowIfDeleted();
         ArgumentOutOfRangeException.ThrowIfZero(key.Length, nameof(key));
 
         // The tree of trees gets only names that were checked when their trees were created.

@@ -13,7 +13,7 @@ public sealed class WriteTransaction : IDisposable
     private readonly Snapshot _base;
     private readonly UncommittedPages _pages;
     private readonly TreeWriter _treeOfTrees;
-    private readonly List<TreeWriter> _trees = [];
+    private readonly OpenTrees _trees = new();
     private ulong _mark;
     private bool _isEnded;
     private bool _isReleased;
@@ -59,31 +59,56 @@ public sealed class WriteTransaction : IDisposable
     internal UncommittedPages Pages => _pages;
 
     /// <summary>Opens a named tree, creating it if it is missing. The same name gives the same object.</summary>
-    /// <param name="name">From 1 byte to the longest key.</param>
+    /// <param name="name">From 1 byte to the longest key. The prefix "\0harmony.nested\0" is reserved.</param>
     /// <exception cref="ObjectDisposedException">The transaction has ended.</exception>
     /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public TreeWriter OpenTree(ReadOnlySpan<byte> name)
     {
         ThrowIfNotWritable();
         ArgumentOutOfRangeException.ThrowIfZero(name.Length, nameof(name));
-        foreach (TreeWriter open in _trees)
+        return _trees.Find(name) ?? FindTree(name, creates: true)!;
+    }
+
+    /// <summary>Deletes a tree with its entries, its sequence and all trees nested below it.</summary>
+    /// <remarks>Objects that were opened for these trees read as empty afterwards, and reject writes.</remarks>
+    /// <param name="name">The tree's name.</param>
+    /// <returns>Whether there was such a tree.</returns>
+    /// <exception cref="ObjectDisposedException">The transaction has ended.</exception>
+    /// <exception cref="StoreDamagedException">A page is corrupt; the transaction can only be disposed.</exception>
+    /// <exception cref="DiskFullException">No space is left; the transaction can only be disposed.</exception>
+    public bool DeleteTree(ReadOnlySpan<byte> name)
+    {
+        ThrowIfNotWritable();
+        ArgumentOutOfRangeException.ThrowIfZero(name.Length, nameof(name));
+        if (TryOpenTree(name) is not { } top)
         {
-            if (name.SequenceEqual(open.Name))
-            {
-                return open;
-            }
+            return false;
         }
 
+        byte[] below = NestedName.Descendants(top.Name);
+        List<byte[]> nested = NamesAfter(below);
         BeginOperation();
         try
         {
-            return FindTree(name);
+            nested.ForEach(rest => Remove(TryOpenTree([.. below, .. rest])!));
+            Remove(top);
+            return true;
+        }
+        catch (Exception exception)
+        {
+            Break(exception);
+            throw;
         }
         finally
         {
             EndOperation();
         }
     }
+
+    /// <summary>The names of the top-level trees, in order, with this transaction's changes.</summary>
+    /// <exception cref="ObjectDisposedException">The transaction has ended.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
+    public IReadOnlyList<byte[]> ListTrees() => NamesAfter([]).FindAll(name => !NestedName.IsReserved(name));
 
     /// <summary>Makes the changes visible to new readers, all or nothing, and ends the transaction whatever happens.</summary>
     /// <param name="durability">When they survive power loss.</param>
@@ -148,13 +173,34 @@ public sealed class WriteTransaction : IDisposable
         }
     }
 
+    /// <summary>Opens a tree by its stored name; null if it does not exist.</summary>
+    internal TreeWriter? TryOpenTree(ReadOnlySpan<byte> name)
+    {
+        ThrowIfEnded();
+        return _trees.Find(name) ?? FindTree(name, creates: false);
+    }
+
+    /// <summary>The stored names that start with a prefix, without it, in order.</summary>
+    internal List<byte[]> NamesAfter(byte[] prefix)
+    {
+        List<byte[]> names = NestedName.List(_treeOfTrees.OpenCursor(), prefix);
+
+        // The tree of trees learns of a new tree only at the commit.
+        names.AddRange(
+            from tree in _trees.All
+            where tree.Name.AsSpan().StartsWith(prefix) && !_treeOfTrees.TryGet(tree.Name, out _)
+            select tree.Name[prefix.Length..]);
+        names.Sort(static (a, b) => a.AsSpan().SequenceCompareTo(b));
+        return names;
+    }
+
     internal void EndOperation() => Volatile.Write(ref _operations, _operations - 1);
 
     /// <summary>Moves the changed pages to the file. Only between two operations on a tree.</summary>
     internal void Spill()
     {
         _treeOfTrees.ForgetAddresses();
-        _trees.ForEach(static tree => tree.ForgetAddresses());
+        _trees.All.ForEach(static tree => tree.ForgetAddresses());
         _pages.Spill();
     }
 
@@ -208,29 +254,50 @@ public sealed class WriteTransaction : IDisposable
         }
     }
 
-    private TreeWriter FindTree(ReadOnlySpan<byte> name)
+    private TreeWriter? FindTree(ReadOnlySpan<byte> name, bool creates)
     {
-        TreeRecord record = default;
-        bool exists = _pages.TryFind(_treeOfTrees.Root, name, out NodePage leaf, out int index);
-        if (exists)
+        BeginOperation();
+        try
         {
-            record = TreeRecord.Read(_store.Path, leaf, _pages.GetValue(leaf, index));
-        }
-        else
-        {
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(name.Length, MaxKeyBytes, nameof(name));
-        }
+            TreeRecord record = default;
+            bool exists = _pages.TryFind(_treeOfTrees.Root, name, out NodePage leaf, out int index);
+            if (exists)
+            {
+                record = TreeRecord.Read(_store.Path, leaf, _pages.GetValue(leaf, index));
+            }
+            else if (creates)
+            {
+                ArgumentOutOfRangeException.ThrowIfGreaterThan(name.Length, MaxKeyBytes, nameof(name));
+            }
+            else
+            {
+                return null;
+            }
 
-        _pages.KeepsReserve |= !exists;
-        var tree = new TreeWriter(this, _pages, name.ToArray(), record.Root, record.Count) { HasChanged = !exists };
-        _trees.Add(tree);
-        return tree;
+            _pages.KeepsReserve |= !exists;
+            var tree = new TreeWriter(this, _pages, name.ToArray(), record.Root, record.Count) { HasChanged = !exists };
+            _trees.Add(tree);
+            return tree;
+        }
+        finally
+        {
+            EndOperation();
+        }
+    }
+
+    private void Remove(TreeWriter tree)
+    {
+        tree.DeleteRange([], []);
+        tree.IsDeleted = true;
+        _trees.Remove(tree);
+        _treeOfTrees.Delete(tree.Name);
+        TryOpenTree(NestedName.Sequences)?.Delete(tree.Name);
     }
 
     private void WriteTreeRecords()
     {
         Span<byte> record = stackalloc byte[TreeRecord.SizeBytes];
-        foreach (TreeWriter tree in _trees)
+        foreach (TreeWriter tree in _trees.All)
         {
             if (tree.HasChanged)
             {
@@ -256,7 +323,7 @@ public sealed class WriteTransaction : IDisposable
         }
 
         _treeOfTrees.End();
-        foreach (TreeWriter tree in _trees)
+        foreach (TreeWriter tree in _trees.All)
         {
             tree.End();
         }

@@ -77,6 +77,8 @@ public sealed class StoreUseAfterEndTests : IDisposable
         {
             ["Mark"] = () => transaction.Mark = transaction.Mark,
             ["OpenTree"] = () => transaction.OpenTree(StoreFixture.TreeName),
+            ["DeleteTree"] = () => transaction.DeleteTree(StoreFixture.TreeName),
+            ["ListTrees"] = () => transaction.ListTrees(),
             ["Commit"] = () => transaction.Commit(Durability.Deferred),
         });
         Assert.Throws<ObjectDisposedException>(() => transaction.Mark);
@@ -84,6 +86,11 @@ public sealed class StoreUseAfterEndTests : IDisposable
         {
             ["Count"] = () => _ = tree.Count,
             ["TryGet"] = () => tree.TryGet([1], out _),
+            ["Sequence"] = () => _ = tree.Sequence,
+            ["NextSequence"] = () => tree.NextSequence(),
+            ["OpenTree"] = () => tree.OpenTree([1]),
+            ["DeleteTree"] = () => tree.DeleteTree([1]),
+            ["ListTrees"] = () => tree.ListTrees(),
             ["TryGetForPut"] = () => tree.TryGetForPut([1], out _),
             ["Put"] = () => tree.Put([1], [1]),
             ["Append"] = () => tree.Append([0xFF], [1]),
@@ -160,6 +167,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
                 ["Name"] = () => _ = transaction.Name,
                 ["TryOpenTree"] = () => transaction.TryOpenTree(StoreFixture.TreeName, out _),
                 ["ListTrees"] = () => transaction.ListTrees(),
+                ["ListStoredTrees"] = () => transaction.ListStoredTrees(),
             });
         }
 
@@ -167,6 +175,9 @@ public sealed class StoreUseAfterEndTests : IDisposable
         {
             ["Count"] = () => _ = tree.Count,
             ["TryGet"] = () => tree.TryGet([1], out _),
+            ["Sequence"] = () => _ = tree.Sequence,
+            ["TryOpenTree"] = () => tree.TryOpenTree([1], out _),
+            ["ListTrees"] = () => tree.ListTrees(),
             ["GetMany"] = () => tree.GetMany(StoreFixture.Key(1), 8, values),
             ["ValueOf"] = () => tree.ValueOf(values[0]),
             ["OpenCursor"] = () => tree.OpenCursor(),

@@ -63,7 +63,7 @@ internal sealed class StoreCompactCommand(CommandHost host, GlobalOptions global
             {
                 using var store = OpenReadOnly(path);
                 using var reader = store.BeginRead();
-                var total = reader.ListTrees().Sum(name => reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0);
+                var total = reader.ListStoredTrees().Sum(name => reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0);
                 return await WithRecordsAsync("compacting", total, progress => StoreCopy.Run(store, reader, temporary, Disk, progress, cancellationToken));
             },
             replaces: output is null);

@@ -34,7 +34,7 @@ internal sealed class StoreDumpCommand(CommandHost host, GlobalOptions globals) 
     {
         using var store = OpenReadOnly(path);
         using var reader = store.BeginRead();
-        var total = reader.ListTrees().Sum(name => reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0);
+        var total = reader.ListStoredTrees().Sum(name => reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0);
         var target = arguments.GetRequiredValue(_output);
         if (target == "-")
         {

@@ -21,7 +21,7 @@ internal sealed class StoreStatCommand(CommandHost host, GlobalOptions globals) 
         using var store = OpenReadOnly(path);
         var statistics = store.Statistics;
         using var reader = store.BeginRead();
-        var trees = reader.ListTrees().Select(name => (Name: name, Count: reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0)).ToList();
+        var trees = reader.ListStoredTrees().Select(name => (Name: name, Count: reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0)).ToList();
         if (IsJson(arguments))
         {
             Terminal.WriteLine(Json(store, statistics, reader, trees));
