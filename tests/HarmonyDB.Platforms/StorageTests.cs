@@ -6,7 +6,7 @@ namespace HarmonyDB.Platforms;
 
 /// <summary>Runs the tests of HarmonyDB.Storage.Tests in this process, with xUnit's own framework.</summary>
 internal sealed class StorageTests
-    : IMessageSink, ITestFrameworkDiscoveryOptions, ITestFrameworkExecutionOptions
+    : Xunit.LongLivedMarshalByRefObject, IMessageSink, ITestFrameworkDiscoveryOptions, ITestFrameworkExecutionOptions
 {
     private readonly List<ITestCase> _cases = [];
     private readonly TaskCompletionSource _discovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
