@@ -1,5 +1,4 @@
 using System.Globalization;
-using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 
