@@ -18,6 +18,7 @@ tests:
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 0x30 }
       - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 0+60x30 }
       - { series: 'harmonydb_backup_failures_total{job="harmony"}', values: 3x30 }
+      - { series: 'harmonydb_projection_lag_seconds{job="harmony",projection="a",version="1"}', values: 2x30 }
     promql_expr_test:
       - { expr: ALERTS, eval_time: 28m, exp_samples: [] }
 
@@ -38,6 +39,7 @@ tests:
       - { series: 'harmonydb_damage_quarantined_total{job="harmony"}', values: 1x30 }
       - { series: 'harmonydb_backup_age_seconds{job="harmony"}', values: 7200+60x30 }
       - { series: 'harmonydb_backup_failures_total{job="harmony"}', values: 0+1x30 }
+      - { series: 'harmonydb_projection_lag_seconds{job="harmony",projection="a",version="1"}', values: 0+60x30 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 28m
@@ -53,3 +55,4 @@ tests:
           - { labels: '{alertname="HarmonyDBFilesQuarantined"}', value: 1 }
           - { labels: '{alertname="HarmonyDBBackupTooOld"}', value: 1 }
           - { labels: '{alertname="HarmonyDBBackupsFailing"}', value: 1 }
+          - { labels: '{alertname="HarmonyDBProjectionLags"}', value: 1 }

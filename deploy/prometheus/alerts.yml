@@ -90,3 +90,11 @@ groups:
         annotations:
           summary: "Backups on {{ $labels.instance }} keep failing."
           description: Its log says why.
+
+      - alert: HarmonyDBProjectionLags
+        expr: max by (job, projection, version) (harmonydb_projection_lag_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The projection {{ $labels.projection }}, version {{ $labels.version }}, is over a minute behind."
+          description: harmony projections list shows its owner and errors. A rebuild lags until it has caught up.

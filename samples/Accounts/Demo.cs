@@ -42,7 +42,7 @@ internal sealed class Demo : IDisposable
                 Task<long> deposit = AskAsync($"deposit {account} {round} {amount}");
                 if (round == Rounds / 2 && account == 0)
                 {
-                    // The oldest node has the shard coordinator and the projection.
+                    // The oldest node has the shard coordinator.
                     _nodes[0].Kill();
                     Console.WriteLine($"kill -9 {_nodes[0].Id}, during deposit {((round - 1) * AccountCount) + 1}.");
                 }
@@ -57,7 +57,7 @@ internal sealed class Demo : IDisposable
         for (int account = 0; account < AccountCount; account++)
         {
             long balance = await AskAsync($"balance {account}");
-            long projected = await AskAsync($"projected {account}", atLeast: expected[account]);
+            long projected = await AskAsync($"projected {account}");
             Console.WriteLine($"{account,7}  {expected[account],9}  {balance,7}  {projected,9}");
             isRight &= balance == expected[account] && projected == expected[account];
         }
@@ -91,7 +91,7 @@ internal sealed class Demo : IDisposable
     }
 
     // Repeats a request on one node after the other, as a client behind a load balancer would.
-    private async Task<long> AskAsync(string request, long atLeast = 0)
+    private async Task<long> AskAsync(string request)
     {
         while (true)
         {
@@ -100,7 +100,7 @@ internal sealed class Demo : IDisposable
             {
                 await node.StandardInput.WriteLineAsync(request);
                 string? response = await node.StandardOutput.ReadLineAsync(_deadline.Token);
-                if (long.TryParse(response, CultureInfo.InvariantCulture, out long number) && number >= atLeast)
+                if (long.TryParse(response, CultureInfo.InvariantCulture, out long number))
                 {
                     return number;
                 }

@@ -46,18 +46,18 @@ internal static class Node
             })
             .WithHarmonyDb(db => db.DataDirectory = directory)
             .WithHarmonyPersistence()
+            .WithHarmonyProjection<Balances>()
             .WithShardRegion<Account>(
                 "accounts",
                 id => Props.Create(() => new Account(id)),
                 HashCodeMessageExtractor.Create(
                     10, message => (message as Deposit)?.Account ?? (message as GetBalance)?.Account),
-                new ShardOptions())
-            .WithSingleton<BalanceProjection>("balances", Props.Create<BalanceProjection>(), createProxyToo: false));
+                new ShardOptions()));
 
         using IHost host = builder.Build();
         await host.StartAsync();
         IActorRef accounts = host.Services.GetRequiredService<ActorRegistry>().Get<Account>();
-        IHarmonyDb database = host.Services.GetRequiredService<IHarmonyDb>();
+        HarmonyProjections projections = host.Services.GetRequiredService<HarmonyProjections>();
         while (Console.ReadLine() is { } line)
         {
             try
@@ -67,18 +67,26 @@ internal static class Node
                     ["deposit", var id, var number, var amount] =>
                         $"{await accounts.Ask<long>(new Deposit(id, Parse(number), Parse(amount)), Timeout)}",
                     ["balance", var id] => $"{await accounts.Ask<long>(new GetBalance(id), Timeout)}",
-                    ["projected", var id] =>
-                        $"{(await BalanceProjection.ReadAsync(database, BalanceProjection.KeyOf(id))).Value}",
+                    ["projected", var id] => $"{await ProjectedAsync(projections, id)}",
                     _ => "usage: deposit ACCOUNT NUMBER AMOUNT | balance ACCOUNT | projected ACCOUNT",
                 });
             }
-            catch (Exception e) when (e is AskTimeoutException or HarmonyException or FormatException)
+            catch (Exception e) when (e is AskTimeoutException or OperationCanceledException or HarmonyException
+                or FormatException)
             {
                 Console.WriteLine($"error: {e.Message.ReplaceLineEndings(" ")}");
             }
         }
 
         await host.StopAsync();
+    }
+
+    // After the wait, the read model has every deposit that was acknowledged.
+    private static async Task<long> ProjectedAsync(HarmonyProjections projections, string account)
+    {
+        using var deadline = new CancellationTokenSource(Timeout);
+        await projections.WaitAsync("balances", deadline.Token);
+        return (await projections.ReadModel("balances").Open(Balances.ByAccount).TryGetAsync(account)).Value;
     }
 
     private static long Parse(string number) => long.Parse(number, CultureInfo.InvariantCulture);

@@ -14,6 +14,7 @@ using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Commands.Leases;
 using HarmonyDB.Cli.Commands.Maintenance;
 using HarmonyDB.Cli.Commands.Members;
+using HarmonyDB.Cli.Commands.Projections;
 using HarmonyDB.Cli.Commands.Settings;
 using HarmonyDB.Cli.Commands.Snapshots;
 using HarmonyDB.Cli.Commands.Status;
@@ -77,6 +78,7 @@ internal sealed class HarmonyCommandLine
         Add(journal, new JournalStatsCommand(host, _globals));
         Add(journal, new JournalExportCommand(host, _globals));
         Add(journal, new JournalImportCommand(host, _globals));
+        AddGroup(new Command("projections", "Inspect and control projections."), ProjectionCommand.All(host, _globals));
         Add(_root, new StatusCommand(host, _globals));
         var member = new Command("member", "Manage the members of the cluster.");
         _root.Add(member);

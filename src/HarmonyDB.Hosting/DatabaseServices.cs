@@ -20,6 +20,12 @@ internal static class DatabaseServices
         services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, key) => ResolveMember(provider, $"{key}"));
         Register(services, HostedCollections.Collections);
         Register(services, HostedCollections.Reminders);
+
+        // That package is optional and references this one, so its service is found by name.
+        if (Type.GetType("HarmonyDB.Persistence.HarmonyProjections, HarmonyDB.Persistence") is { } projections)
+        {
+            services.TryAddSingleton(projections, provider => ActivatorUtilities.CreateInstance(provider, projections));
+        }
     }
 
     /// <summary>A database of the host, started if need be; null is the unnamed one.</summary>

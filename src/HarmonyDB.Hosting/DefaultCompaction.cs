@@ -11,21 +11,25 @@ internal sealed class DefaultCompaction
 {
     private const string Retention = "10m";
 
-    private readonly List<(string? Database, string User)> _requested = [];
+    private readonly List<(Func<ActorSystem, string?> Database, string User)> _requested = [];
     private readonly List<(string? Database, string User)> _applied = [];
 
     /// <summary>Asks for the default in a database.</summary>
     /// <param name="database">The database; null is the unnamed one.</param>
     /// <param name="user">The call that asks, for the log.</param>
-    public void Request(string? database, string user) => _requested.Add((database, user));
+    public void Request(string? database, string user) => Request(_ => database, user);
+
+    /// <summary>Asks for the default in a database that is known only once all settings are.</summary>
+    public void Request(Func<ActorSystem, string?> database, string user) => _requested.Add((database, user));
 
     /// <summary>Adds the settings below all of the application's, before the databases read them.</summary>
     public void Apply(ActorSystem system, IReadOnlyList<string?> databases)
     {
-        foreach ((string? database, string user) in _requested.Where(request => databases.Contains(request.Database)))
+        foreach ((Func<ActorSystem, string?> find, string user) in _requested)
         {
+            string? database = find(system);
             string section = SectionOf(database);
-            if (!system.Settings.Config.HasPath($"{section}.mode"))
+            if (databases.Contains(database) && !system.Settings.Config.HasPath($"{section}.mode"))
             {
                 system.Settings.InjectTopLevelFallback(
                     HarmonyConfig.Parse($"{section} {{ mode = periodic, retention = {Retention} }}"));

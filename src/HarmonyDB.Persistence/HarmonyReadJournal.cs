@@ -174,7 +174,8 @@ public sealed class HarmonyReadJournal :
         }
     }
 
-    private List<EventEnvelope> Envelopes(StoredEvent stored)
+    /// <summary>Deserializes an event, and applies the event adapters.</summary>
+    internal List<EventEnvelope> Envelopes(StoredEvent stored)
     {
         _store.Telemetry.CountEvents("queried", 1);
         Persistent message = _store.Serializer.FromEvent(stored);

@@ -259,6 +259,38 @@ describe('web console', () => {
     await picture('journal-snapshot');
   });
 
+  test('projections show their owner, lag and errors, and are paused', async () => {
+    await open('projections');
+    await see('There are no projections');
+    const put = (key, value) => node.put(`/harmony/projections/${key}`, JSON.stringify(value));
+    const definition = { kind: 'read-model', journal: '', tag: 'round' };
+    const failure =
+      { error: MARKUP, attempts: '3', position: '2000', persistence_id: 'account-1', sequence_number: '2000' };
+    await put('state/balances/2/checkpoint',
+      { definition, position: '1000', has_caught_up: true, missed_position: '7' });
+    await put('state/balances/2/failure', failure);
+    await put('parked/balances/2/0000000000000001000', { ...failure, sequence_number: '1000' });
+    await put('state/overwritten/1/checkpoint', null);
+    await node.put('/harmony/projections/state/balances/2/owner', '10.0.0.1:4053');
+    await row('10.0.0.1:4053').getByText('Failing').waitFor();
+    await row('10.0.0.1:4053').getByText(/^[\d.]+ d$/).waitFor();
+    await see(`Attempt 3 failed at account-1 #2,000: ${MARKUP}`);
+    await see('Events were deleted before it got them');
+    await see('Its keys were overwritten');
+    await press('Parked events: 1');
+    await link('account-1 #1,000').waitFor();
+    assert.equal(await page.locator('main img, main b').count(), 0);
+    await picture('projections');
+
+    await press('Pause', row('balances v2'));
+    await row('balances v2').getByText('Paused').waitFor();
+    assert.equal(await node.get('/harmony/projections/state/balances/2/owner'), undefined);
+    await press('Resume');
+    await row('balances v2').getByText('Failing').waitFor();
+    await link('account-1 #2,000').click();
+    await page.locator('pre', { hasText: '"n": 2000' }).waitFor();
+  });
+
   test('a snapshot is downloaded whole, and the history is compacted', async () => {
     await open('maintenance');
     const [download] = await Promise.all([page.waitForEvent('download'), press('Download snapshot')]);

@@ -16,10 +16,7 @@ internal sealed class PostgresServer : IDisposable
     /// <exception cref="InvalidOperationException">It is not installed, or does not start.</exception>
     public PostgresServer(string parent)
     {
-        _bin = (Directory.Exists(Versions) ? Directory.GetDirectories(Versions) : [])
-            .Select(version => Path.Combine(version, "bin"))
-            .Where(bin => File.Exists(Path.Combine(bin, "initdb")))
-            .Max(StringComparer.Ordinal)
+        _bin = Programs
             ?? throw new InvalidOperationException(
                 "PostgreSQL is not installed: apt-get install postgresql, or use --peer none.");
         _directory = Directory.CreateDirectory(Path.Combine(parent, $"harmony-postgres-{Guid.NewGuid():N}")).FullName;
@@ -42,6 +39,12 @@ internal sealed class PostgresServer : IDisposable
             throw;
         }
     }
+
+    /// <summary>The directory of the newest version's programs; null if PostgreSQL is not installed.</summary>
+    public static string? Programs => (Directory.Exists(Versions) ? Directory.GetDirectories(Versions) : [])
+        .Select(version => Path.Combine(version, "bin"))
+        .Where(bin => File.Exists(Path.Combine(bin, "initdb")))
+        .Max(StringComparer.Ordinal);
 
     public string ConnectionString { get; }
 

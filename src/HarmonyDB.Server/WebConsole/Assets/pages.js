@@ -7,5 +7,6 @@ export const PAGES = new Map([
   ['keys', 'Keys'],
   ['leases', 'Leases'],
   ['journal', 'Journal'],
+  ['projections', 'Projections'],
   ['maintenance', 'Maintenance'],
 ]);

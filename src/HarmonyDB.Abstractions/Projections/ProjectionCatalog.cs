@@ -1,0 +1,232 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+
+namespace HarmonyDB.Client;
+
+/// <summary>
+/// The projections of a database, for any program that can reach it: their status, and waiting, pausing and dropping.
+/// </summary>
+/// <remarks>
+/// Thread-safe. Reads are linearizable, and changes are durable when their task completes. A method fails with a
+/// <see cref="HarmonyException"/> as the database's do, and is safe to repeat. An invalid name or version is an
+/// <see cref="ArgumentException"/>. Over the network with authentication on, the user needs the role <c>root</c>.
+/// </remarks>
+/// <param name="database">The database of the projections' journals.</param>
+public sealed class ProjectionCatalog(IHarmonyDb database)
+{
+    private const int KeysPerDropStep = 1000;
+
+    // The checkpoint may stay as it is when the awaited event is deleted.
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Lists every version of every projection that has started and was not dropped.</summary>
+    public async IAsyncEnumerable<ProjectionStatus> ListAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var scan = new ScanRequest(ProjectionKeys.AllStates, RangeEnd.OfPrefix(ProjectionKeys.AllStates));
+        await foreach (KeyValue found in database.ScanAsync(scan, cancellationToken).ConfigureAwait(false))
+        {
+            if (ProjectionKeys.OfStateKey(found.Key.Span) is { } keys && found.Key.Span.SequenceEqual(keys.Checkpoint))
+            {
+                yield return await StatusAsync(keys.Name, keys.Version, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Describes a projection. One that has never run is <see cref="ProjectionState.Stopped"/>.</summary>
+    public async Task<ProjectionStatus> StatusAsync(
+        string name, int version, CancellationToken cancellationToken = default)
+    {
+        var keys = new ProjectionKeys(name, version);
+        StoredProjection stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
+        var status = new ProjectionStatus(name, version)
+        {
+            Owner = stored.Owner is { } owner ? Encoding.UTF8.GetString(owner.Value.Span) : null,
+            State = ProjectionState.CatchingUp,
+        };
+        try
+        {
+            status = await AddProgressAsync(status, keys, stored, cancellationToken).ConfigureAwait(false);
+        }
+        catch (InvalidDataException e)
+        {
+            status = status with { Failure = new ProjectionFailure(e.Message, 0, DateTimeOffset.UtcNow) };
+        }
+
+        return status with
+        {
+            State = stored.Dropping is not null ? ProjectionState.Dropping
+                : stored.Paused is not null ? ProjectionState.Paused
+                : status.Failure is not null ? ProjectionState.Failing
+                : stored.Owner is null ? ProjectionState.Stopped
+                : status.State,
+        };
+    }
+
+    /// <summary>
+    /// Returns when the projection has started, and has passed every event that was acknowledged before this call. It
+    /// waits as long as the projection is paused, failing or without an owner, so give it a token with a deadline.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The checkpoint key was overwritten with another value.</exception>
+    public async Task WaitAsync(string name, int version, CancellationToken cancellationToken = default)
+    {
+        var keys = new ProjectionKeys(name, version);
+        long? target = null;
+        while (true)
+        {
+            StoredProjection stored = await ReadAsync(keys, cancellationToken).ConfigureAwait(false);
+            if (stored is { Checkpoint: { } value, Dropping: null })
+            {
+                // Positions alone cannot tell: the journal's last event may have another tag, or be deleted.
+                ProjectionCheckpoint checkpoint = ProjectionJson.DecodeCheckpoint(value);
+                EventQuery last = Pending(checkpoint) with { Through = target ?? long.MaxValue, Last = 1 };
+                target = checkpoint.Position >= target
+                    ? null
+                    : (await FirstAsync(checkpoint, last, cancellationToken).ConfigureAwait(false))?.Position;
+                if (target is null)
+                {
+                    return;
+                }
+            }
+
+            using var recheck = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            recheck.CancelAfter(RecheckInterval);
+            try
+            {
+                await stored.WaitForChangeAsync(database, keys.Checkpoint, recheck.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+        }
+    }
+
+    /// <summary>Lists the events that the projection has parked, in the journal's order.</summary>
+    /// <exception cref="InvalidDataException">The key of one was overwritten with another value.</exception>
+    public IAsyncEnumerable<ProjectionFailure> ParkedAsync(
+        string name, int version, CancellationToken cancellationToken = default)
+    {
+        byte[] prefix = new ProjectionKeys(name, version).Parked;
+        return database.ScanAsync(new ScanRequest(prefix, RangeEnd.OfPrefix(prefix)), cancellationToken)
+            .Select(ProjectionJson.DecodeFailure);
+    }
+
+    /// <summary>
+    /// Pauses or resumes a projection. After a pause its checkpoint and its read model do not change; an external
+    /// handler may still finish a batch. Resuming also retries a failing event at once.
+    /// </summary>
+    /// <returns>False if there is no such projection.</returns>
+    public Task<bool> SetPausedAsync(
+        string name, int version, bool paused, CancellationToken cancellationToken = default)
+    {
+        var keys = new ProjectionKeys(name, version);
+        TxnOperation change = paused ? new PutRequest(keys.Paused, default) : new DeleteRangeRequest(keys.Paused);
+        return InterruptAsync(keys, change, cancellationToken);
+    }
+
+    /// <summary>
+    /// Deletes a version's read model, parked events and checkpoint, in steps. An external target is not touched. If a
+    /// running program still has this version, it then starts again from the beginning.
+    /// </summary>
+    /// <returns>False if there is no such projection.</returns>
+    public async Task<bool> DropAsync(string name, int version, CancellationToken cancellationToken = default)
+    {
+        var keys = new ProjectionKeys(name, version);
+        if (!await InterruptAsync(keys, new PutRequest(keys.Dropping, default), cancellationToken)
+            .ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        await FinishDropAsync(keys, cancellationToken).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Completes a drop, if one has begun. Any number of callers may do that at the same time.</summary>
+    internal async Task FinishDropAsync(ProjectionKeys keys, CancellationToken cancellationToken)
+    {
+        if ((await ReadAsync(keys, cancellationToken).ConfigureAwait(false)).Dropping is not { } marker)
+        {
+            return;
+        }
+
+        foreach (byte[] prefix in new[] { keys.Data, keys.Parked })
+        {
+            var rest = new RangeRequest(prefix, RangeEnd.OfPrefix(prefix))
+            {
+                Limit = KeysPerDropStep,
+                KeysOnly = true,
+                WithoutCount = true,
+            };
+            while ((await database.RangeAsync(rest, cancellationToken).ConfigureAwait(false)).KeyValues
+                is [.., var last])
+            {
+                ReadOnlyMemory<byte> end = RangeEnd.JustAfter(last.Key.Span);
+                if (!await DeleteAsync(rest.Key, end).ConfigureAwait(false))
+                {
+                    return;
+                }
+
+                rest = rest with { Key = end };
+            }
+        }
+
+        await DeleteAsync(keys.State, RangeEnd.OfPrefix(keys.State)).ConfigureAwait(false);
+
+        // The guard keeps a slow caller from deleting what the version has written since it started again.
+        Task<bool> DeleteAsync(ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> end) => TryAsync(
+            TxnCompare.CreateRevision(keys.Dropping, TxnCompareResult.Equal, marker.CreateRevision),
+            [new DeleteRangeRequest(from, end)],
+            cancellationToken);
+    }
+
+    private static EventQuery Pending(ProjectionCheckpoint checkpoint) =>
+        new() { Tag = checkpoint.Definition.Tag, After = checkpoint.Position, Limit = 1 };
+
+    private async Task<ProjectionStatus> AddProgressAsync(
+        ProjectionStatus status, ProjectionKeys keys, StoredProjection stored, CancellationToken cancellationToken)
+    {
+        if (stored.Checkpoint is null)
+        {
+            return status;
+        }
+
+        ProjectionCheckpoint checkpoint = ProjectionJson.DecodeCheckpoint(stored.Checkpoint);
+        StoredEvent? next = await FirstAsync(checkpoint, Pending(checkpoint), cancellationToken).ConfigureAwait(false);
+        var count = new RangeRequest(keys.Parked, RangeEnd.OfPrefix(keys.Parked)) { CountOnly = true };
+        return status with
+        {
+            State = checkpoint.HasCaughtUp ? ProjectionState.Running : ProjectionState.CatchingUp,
+            Position = checkpoint.Position,
+            Lag = TimeSpan.FromTicks(next is null ? 0 : Math.Max(0, DateTime.UtcNow.Ticks - next.Timestamp)),
+            Failure = stored.Failure is null ? null : ProjectionJson.DecodeFailure(stored.Failure),
+            Parked = (await database.RangeAsync(count, cancellationToken).ConfigureAwait(false)).Count,
+            MissedPosition = checkpoint.MissedPosition,
+            RestoredPosition = checkpoint.RestoredPosition,
+        };
+    }
+
+    // Makes a change, fences the owner, and has the nodes elect another one, which then reads the change.
+    private Task<bool> InterruptAsync(ProjectionKeys keys, TxnOperation change, CancellationToken cancellationToken) =>
+        TryAsync(
+            TxnCompare.Version(keys.Checkpoint, TxnCompareResult.Greater, 0),
+            [
+                change,
+                new PutRequest(keys.Checkpoint, default) { IgnoreValue = true },
+                new DeleteRangeRequest(keys.Owner),
+            ],
+            cancellationToken);
+
+    private async Task<bool> TryAsync(TxnCompare guard, TxnOperation[] writes, CancellationToken cancellationToken) =>
+        (await database.TxnAsync(new TxnRequest { Compares = [guard], Success = writes }, cancellationToken)
+            .ConfigureAwait(false)).Succeeded;
+
+    private Task<StoredProjection> ReadAsync(ProjectionKeys keys, CancellationToken cancellationToken) =>
+        StoredProjection.ReadAsync(database, keys, cancellationToken);
+
+    private async Task<StoredEvent?> FirstAsync(
+        ProjectionCheckpoint checkpoint, EventQuery query, CancellationToken cancellationToken) =>
+        (await database.Streams(checkpoint.Definition.Journal).ReadAsync(query, cancellationToken)
+            .FirstOrDefaultAsync(cancellationToken).ConfigureAwait(false))?[0];
+}

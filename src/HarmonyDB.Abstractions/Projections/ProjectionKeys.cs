@@ -1,0 +1,85 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+
+namespace HarmonyDB.Client;
+
+/// <summary>The keys of one version of a projection. docs/format.md describes them.</summary>
+internal sealed class ProjectionKeys
+{
+    private const string Root = "/harmony/projections/";
+    private const int MaxNameLength = 128;
+
+    private static readonly SearchValues<char> NameCharacters =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.");
+
+    /// <exception cref="ArgumentException">The name or the version is invalid.</exception>
+    public ProjectionKeys(string name, int version)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentOutOfRangeException.ThrowIfLessThan(version, 1);
+        if (!IsValidName(name))
+        {
+            throw new ArgumentException(
+                $"A projection's name has 1 to {MaxNameLength} ASCII letters, digits, '-', '_' and '.'.", nameof(name));
+        }
+
+        Name = name;
+        Version = version;
+        State = Key("state");
+        Checkpoint = Key("state", "checkpoint");
+        Owner = Key("state", "owner");
+        Paused = Key("state", "paused");
+        Dropping = Key("state", "dropping");
+        Failure = Key("state", "failure");
+        Parked = Key("parked");
+        Data = Key("data");
+    }
+
+    /// <summary>The prefix of the state of all projections.</summary>
+    public static byte[] AllStates { get; } = Encoding.UTF8.GetBytes($"{Root}state/");
+
+    public string Name { get; }
+
+    public int Version { get; }
+
+    /// <summary>The prefix of the next five keys.</summary>
+    public byte[] State { get; }
+
+    /// <summary>Every commit compares and rewrites it, so any other write of it fences the owner.</summary>
+    public byte[] Checkpoint { get; }
+
+    public byte[] Owner { get; }
+
+    public byte[] Paused { get; }
+
+    public byte[] Dropping { get; }
+
+    public byte[] Failure { get; }
+
+    /// <summary>The prefix of the parked events.</summary>
+    public byte[] Parked { get; }
+
+    /// <summary>The prefix of the read model.</summary>
+    public byte[] Data { get; }
+
+    /// <summary>The projection that a key under <see cref="AllStates"/> belongs to; null for a foreign key.</summary>
+    public static ProjectionKeys? OfStateKey(ReadOnlySpan<byte> key) =>
+        Encoding.UTF8.GetString(key[AllStates.Length..]).Split('/') is [var name, [not '0', ..] number, _]
+        && IsValidName(name)
+        && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int version)
+            ? new ProjectionKeys(name, version)
+            : null;
+
+    /// <summary>The key of a parked event. These keys sort by position.</summary>
+    public byte[] ParkedAt(long position) => Key("parked", position.ToString("D19", CultureInfo.InvariantCulture));
+
+    /// <summary>Names the projection in messages.</summary>
+    public override string ToString() => $"{Name} (version {Version})";
+
+    private static bool IsValidName(string name) =>
+        name.Length is > 0 and <= MaxNameLength && !name.AsSpan().ContainsAnyExcept(NameCharacters);
+
+    private byte[] Key(string kind, string rest = "") =>
+        Encoding.UTF8.GetBytes($"{Root}{kind}/{Name}/{Version}/{rest}");
+}

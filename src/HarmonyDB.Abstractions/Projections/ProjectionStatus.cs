@@ -1,0 +1,77 @@
+namespace HarmonyDB.Client;
+
+/// <summary>The state of one version of a projection.</summary>
+/// <param name="Name">The projection.</param>
+/// <param name="Version">Its version.</param>
+public sealed record ProjectionStatus(string Name, int Version)
+{
+    /// <summary>What it is doing.</summary>
+    public ProjectionState State { get; init; }
+
+    /// <summary>The address of the node that runs it; null if no node does.</summary>
+    public string? Owner { get; init; }
+
+    /// <summary>The journal position of the last event that it has handled or parked; 0 for none.</summary>
+    public long Position { get; init; }
+
+    /// <summary>The age of the oldest event that it has yet to handle, by this machine's clock; zero if none.</summary>
+    public TimeSpan Lag { get; init; }
+
+    /// <summary>The error that it is retrying; null if there is none.</summary>
+    public ProjectionFailure? Failure { get; init; }
+
+    /// <summary>The number of parked events.</summary>
+    public long Parked { get; init; }
+
+    /// <summary>The position of the newest event that was deleted before it could be handled; null for none.</summary>
+    public long? MissedPosition { get; init; }
+
+    /// <summary>
+    /// The position of an external projection after the last restore of the database; null if there was none. Its
+    /// target may hold later events that the journal has lost.
+    /// </summary>
+    public long? RestoredPosition { get; init; }
+}
+
+/// <summary>What a projection is doing. If several states apply, it has the last of them.</summary>
+public enum ProjectionState
+{
+    /// <summary>It has caught up once, and handles new events.</summary>
+    Running,
+
+    /// <summary>It has not yet reached the end of the journal for the first time.</summary>
+    CatchingUp,
+
+    /// <summary>No node runs it.</summary>
+    Stopped,
+
+    /// <summary>It is retrying after an error.</summary>
+    Failing,
+
+    /// <summary>It was paused.</summary>
+    Paused,
+
+    /// <summary>Its data is being deleted.</summary>
+    Dropping,
+}
+
+/// <summary>An error of a projection: one that is being retried, or that of a parked event.</summary>
+/// <param name="Error">The exception's type and message, cut to 1,000 characters.</param>
+/// <param name="Attempts">How many attempts have failed.</param>
+/// <param name="Time">When the last attempt failed.</param>
+public sealed record ProjectionFailure(string Error, int Attempts, DateTimeOffset Time)
+{
+    /// <summary>The event's journal position; 0 if the error is not an event's.</summary>
+    public long Position { get; init; }
+
+    /// <summary>The event's persistence id; null if the error is not an event's.</summary>
+    public string? PersistenceId { get; init; }
+
+    /// <summary>The event's sequence number.</summary>
+    public long SequenceNumber { get; init; }
+
+    /// <summary>Names the event and the error.</summary>
+    public override string ToString() => PersistenceId is null
+        ? Error
+        : $"event {SequenceNumber} of \"{PersistenceId}\" (offset {Position}): {Error}";
+}

@@ -1,0 +1,119 @@
+using Akka.Persistence.Query;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>Divides batches into lanes, and gives them to an <see cref="ExternalProjection"/>.</summary>
+internal sealed class ExternalSink(ExternalProjection projection, ProjectionTerm term) : IProjectionSink
+{
+    // What the other lanes of a failed batch have handled. It is not repeated with the events of the failed lane.
+    private readonly HashSet<long> _delivered = [];
+    private long _after;
+
+    /// <inheritdoc/>
+    public async Task<ProjectionCheckpoint> StartAsync(
+        ProjectionCheckpoint checkpoint, CancellationToken cancellationToken)
+    {
+        using HandlerCall call = term.BeginCall(cancellationToken);
+        (ProjectionCheckpoint next, bool isTargetAhead) =
+            await ResumeAsync(checkpoint, call.Token).ConfigureAwait(false);
+        if (!isTargetAhead && checkpoint.ClusterId == term.ClusterId)
+        {
+            return next;
+        }
+
+        // The application may rewind its target in response.
+        long position = next.Position;
+        term.Log.Restored(position);
+        await projection.OnRestoredAsync(position, call.Token).ConfigureAwait(false);
+        (next, _) = await ResumeAsync(checkpoint, call.Token).ConfigureAwait(false);
+        return next with { RestoredPosition = position };
+    }
+
+    /// <inheritdoc/>
+    public async Task<SinkResult> HandleAsync(IReadOnlyList<StoredEvent> events, CancellationToken cancellationToken)
+    {
+        List<EventEnvelope> envelopes = [];
+        int count = 0;
+        try
+        {
+            for (; count < events.Count; count++)
+            {
+                envelopes.AddRange(_delivered.Contains(events[count].Position) ? [] : term.Decode(events[count]));
+            }
+        }
+        catch (Exception e)
+        {
+            // A later event that cannot be read is the first of the next batch.
+            if (count == 0)
+            {
+                return new SinkResult(0) { Error = e };
+            }
+        }
+
+        long through = events[count - 1].Position;
+        ProjectionBatch[] lanes =
+        [
+            .. envelopes
+                .GroupBy(e => (uint)e.PersistenceId.GetHashCode(StringComparison.Ordinal) % projection.Parallelism)
+                .Select(lane => new ProjectionBatch([.. lane], _after, through, term.FencingToken)),
+        ];
+        using HandlerCall call = term.BeginCall(cancellationToken);
+        call.Restart(count == 1 ? events[0] : null);
+        Exception?[] errors = await Task.WhenAll(lanes.Select(lane => Task.Run(() => DeliverAsync(lane, call))))
+            .ConfigureAwait(false);
+        if (errors.FirstOrDefault(error => error is not null) is { } failure)
+        {
+            _delivered.UnionWith(lanes.Where((_, lane) => errors[lane] is null)
+                .SelectMany(lane => lane.Events, (_, envelope) => ((Sequence)envelope.Offset).Value));
+            return new SinkResult(0) { Error = failure, Suspects = count };
+        }
+
+        _delivered.RemoveWhere(position => position <= through);
+        _after = lanes is [] ? _after : through;
+        return new SinkResult(count) { TargetPosition = _after };
+    }
+
+    // Where to continue, and whether the target has a position that a restore has lost.
+    private async Task<(ProjectionCheckpoint Checkpoint, bool IsTargetAhead)> ResumeAsync(
+        ProjectionCheckpoint checkpoint, CancellationToken cancellationToken)
+    {
+        long? stored = await projection.LoadPositionAsync(cancellationToken).ConfigureAwait(false);
+        if (stored is not null && projection.Parallelism > 1)
+        {
+            throw new InvalidOperationException("A target that stores the position needs a Parallelism of 1.");
+        }
+
+        // If the target is as it was left, the checkpoint is still right, and may be past events that were parked.
+        _after = stored ?? checkpoint.Position;
+        if (stored is null || stored == checkpoint.TargetPosition)
+        {
+            return (checkpoint, false);
+        }
+
+        PositionLoss? loss = await term.Streams.FindLossAsync(_after, cancellationToken).ConfigureAwait(false);
+        long end = (await term.Streams.StatisticsAsync(cancellationToken).ConfigureAwait(false)).Position;
+        if (loss is null && (_after < 0 || _after > end))
+        {
+            throw new InvalidOperationException(
+                $"The target has the position {_after}, and the journal ends at {end}. If it was filled from "
+                + "another journal, empty it.");
+        }
+
+        long position = Math.Max(loss?.KeptThrough ?? _after, checkpoint.Start);
+        return (checkpoint with { Position = position, TargetPosition = _after }, loss is not null);
+    }
+
+    private async Task<Exception?> DeliverAsync(ProjectionBatch batch, HandlerCall call)
+    {
+        try
+        {
+            await projection.HandleAsync(batch, call.Token).ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception e)
+        {
+            return call.Explain(e);
+        }
+    }
+}

@@ -1,0 +1,68 @@
+using Akka.Actor;
+using Akka.DependencyInjection;
+using Akka.Hosting;
+using HarmonyDB.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>Runs projections in an ActorSystem of Akka.Hosting.</summary>
+public static class HarmonyProjectionHostingExtensions
+{
+    /// <summary>
+    /// Adds a projection of a journal of <c>WithHarmonyPersistence</c>. Call it on every node, with or without data;
+    /// one of them runs it at a time. It also adds the health check <c>akka.persistence.projections</c>, and turns
+    /// periodic compaction on in the default journal's database, unless the application has chosen a mode.
+    /// </summary>
+    /// <remarks>A projection that cannot be created, or whose name is taken, fails the host's start.</remarks>
+    /// <typeparam name="TProjection">The projection. Its constructor's parameters are services of the host.</typeparam>
+    /// <param name="builder">The ActorSystem's builder.</param>
+    /// <param name="role">Only nodes with this role in <c>akka.cluster.roles</c> run it; null for all nodes.</param>
+    /// <returns>The same builder.</returns>
+    public static AkkaConfigurationBuilder WithHarmonyProjection<TProjection>(
+        this AkkaConfigurationBuilder builder, string? role = null)
+        where TProjection : Projection =>
+        builder.WithHarmonyProjection(ActivatorUtilities.GetServiceOrCreateInstance<TProjection>, role);
+
+    /// <inheritdoc cref="WithHarmonyProjection{TProjection}" path="/*[not(self::typeparam or self::param)]"/>
+    /// <param name="builder">The ActorSystem's builder.</param>
+    /// <param name="create">Creates the projection from the host's services, once.</param>
+    /// <param name="role">Only nodes with this role in <c>akka.cluster.roles</c> run it; null for all nodes.</param>
+    public static AkkaConfigurationBuilder WithHarmonyProjection(
+        this AkkaConfigurationBuilder builder, Func<IServiceProvider, Projection> create, string? role = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(create);
+        RegistrationsOf(builder).All.Add(
+            system => new HarmonyProjections(system).Start(create(ServicesOf(system)), role));
+        return builder;
+    }
+
+    private static IServiceProvider ServicesOf(ActorSystem system) =>
+        DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
+
+    // Projections are created after the databases have started, too late to ask for their own journals.
+    private static string? DatabaseOfDefaultJournal(ActorSystem system) =>
+        ProjectionNode.DefaultJournalOf(system) is var journal && PluginSettings.IsOurs(system.Settings.Config, journal)
+            ? PluginSettings.From(system, journal).Database
+            : null;
+
+    private static ProjectionNode.Registrations RegistrationsOf(AkkaConfigurationBuilder builder)
+    {
+        if (builder.Setups.OfType<ProjectionNode.Registrations>().FirstOrDefault() is { } known)
+        {
+            return known;
+        }
+
+        HostedDatabases.Of(builder).Compaction.Request(DatabaseOfDefaultJournal, nameof(WithHarmonyProjection));
+        var registrations = new ProjectionNode.Registrations();
+        builder
+            .AddSetup(registrations)
+            .WithActors((system, _) => ProjectionNode.Of(system).StartRegistered())
+            .WithHealthCheck(
+                "akka.persistence.projections",
+                (system, _, token) => ProjectionHealth.CheckAsync(ProjectionNode.Of(system).All, token),
+                tags: ["akka", "harmonydb", "projections"]);
+        return registrations;
+    }
+}

@@ -1,0 +1,91 @@
+using Akka.Actor;
+using Akka.Configuration;
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>
+/// The projections of an ActorSystem, on any of its cluster's nodes. It is a service of the host; without one, create
+/// it wherever it is needed. A name stands for the version that this program has.
+/// </summary>
+/// <remarks>
+/// Thread-safe. A name that this node does not have is an <see cref="ArgumentException"/>. Except for
+/// <see cref="WaitAsync"/>, calls fail with a <see cref="HarmonyException"/> while the database is unavailable.
+/// </remarks>
+/// <param name="system">The ActorSystem.</param>
+public sealed class HarmonyProjections(ActorSystem system)
+{
+    private readonly ProjectionNode _node =
+        ProjectionNode.Of(system ?? throw new ArgumentNullException(nameof(system)));
+
+    /// <summary>
+    /// Adds a projection to this node until its ActorSystem stops; for programs without Akka.Hosting. It leaves
+    /// <c>harmony.compaction.mode</c> as it is, so turn that on.
+    /// </summary>
+    /// <param name="projection">The projection.</param>
+    /// <param name="role">Only nodes with this role in <c>akka.cluster.roles</c> run it; null for all nodes.</param>
+    /// <exception cref="ArgumentException">The node has a projection of that name.</exception>
+    /// <exception cref="ConfigurationException">Its journal is not one of HarmonyDB's.</exception>
+    public void Start(Projection projection, string? role = null)
+    {
+        ArgumentNullException.ThrowIfNull(projection);
+        _node.Start(projection, role);
+    }
+
+    /// <summary>
+    /// The collections of a <see cref="ReadModelProjection"/>, read-only. Reads are linearizable, and each call or scan
+    /// sees one checkpoint. The model lags behind the journal: see <see cref="WaitAsync"/>.
+    /// </summary>
+    /// <exception cref="ArgumentException">It is an external projection.</exception>
+    public ICollectionScope ReadModel(string name) => _node.Find(name).ReadModel
+        ?? throw new ArgumentException($"The projection \"{name}\" is external, and has no read model.", nameof(name));
+
+    /// <summary>
+    /// Returns when the projection has handled or parked every event that was acknowledged before this call. It waits
+    /// out outages, pauses and failing events, so give it a token with a deadline.
+    /// </summary>
+    /// <exception cref="NodeStoppedException">This node has stopped.</exception>
+    public async Task WaitAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ProjectionContext context = _node.Find(name);
+        for (int failures = 1; ; failures++)
+        {
+            try
+            {
+                await context.Catalog.WaitAsync(name, context.Keys.Version, cancellationToken).ConfigureAwait(false);
+                return;
+            }
+            catch (HarmonyException e) when (e.IsTransient)
+            {
+                await Task.Delay(Backoff.After(failures), cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <inheritdoc cref="ProjectionCatalog.StatusAsync"/>
+    public Task<ProjectionStatus> StatusAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ProjectionContext context = _node.Find(name);
+        return context.Catalog.StatusAsync(name, context.Keys.Version, cancellationToken);
+    }
+
+    /// <inheritdoc cref="ProjectionCatalog.ParkedAsync"/>
+    public IAsyncEnumerable<ProjectionFailure> ParkedAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ProjectionContext context = _node.Find(name);
+        return context.Catalog.ParkedAsync(name, context.Keys.Version, cancellationToken);
+    }
+
+    /// <inheritdoc cref="ProjectionCatalog.SetPausedAsync" path="/summary"/>
+    /// <returns>False if it has not started yet, and so nothing was changed.</returns>
+    public Task<bool> SetPausedAsync(string name, bool paused, CancellationToken cancellationToken = default)
+    {
+        ProjectionContext context = _node.Find(name);
+        return context.Catalog.SetPausedAsync(name, context.Keys.Version, paused, cancellationToken);
+    }
+
+    /// <inheritdoc cref="ProjectionCatalog.DropAsync"/>
+    public Task<bool> DropAsync(string name, int version, CancellationToken cancellationToken = default) =>
+        _node.Find(name).Catalog.DropAsync(name, version, cancellationToken);
+}

@@ -1,0 +1,33 @@
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>Calls one kind of projection's handler during one term of ownership. Not thread-safe.</summary>
+internal interface IProjectionSink
+{
+    /// <summary>Prepares for events: at first, and after every failure, whose writes it forgets.</summary>
+    /// <returns>The checkpoint to continue from.</returns>
+    /// <exception cref="Exception">The application's code failed.</exception>
+    Task<ProjectionCheckpoint> StartAsync(ProjectionCheckpoint checkpoint, CancellationToken cancellationToken);
+
+    /// <summary>Handles at least the first of these events, or fails.</summary>
+    /// <exception cref="HarmonyException">The database failed, which is not the events' fault.</exception>
+    Task<SinkResult> HandleAsync(IReadOnlyList<StoredEvent> events, CancellationToken cancellationToken);
+}
+
+/// <summary>What a sink has done with a batch.</summary>
+/// <param name="Handled">How many of the first events it has handled.</param>
+internal sealed record SinkResult(int Handled)
+{
+    /// <summary>The writes to commit with the checkpoint.</summary>
+    public IReadOnlyList<TxnOperation> Writes { get; init; } = [];
+
+    /// <summary>The position that an external target has now; null if that has not changed.</summary>
+    public long? TargetPosition { get; init; }
+
+    /// <summary>Why it has handled no more; null if nothing failed.</summary>
+    public Exception? Error { get; init; }
+
+    /// <summary>How many of the following events may have caused the error.</summary>
+    public int Suspects { get; init; } = 1;
+}

@@ -1,0 +1,80 @@
+using Akka.Actor;
+using Akka.Event;
+using Akka.Persistence.Query;
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>A projection on one node, with its database, journal, log and metrics. Thread-safe.</summary>
+internal sealed class ProjectionContext
+{
+    private readonly Lazy<HarmonyReadJournal> _readJournal;
+
+    /// <param name="system">The node.</param>
+    /// <param name="projection">The projection.</param>
+    /// <param name="journal">Its journal's section.</param>
+    /// <param name="database">Its journal's database.</param>
+    public ProjectionContext(
+        ExtendedActorSystem system, Projection projection, PluginSettings journal, IHarmonyDb database)
+    {
+        _readJournal = new(() => new HarmonyReadJournal(system, journal.PluginId));
+        Projection = projection;
+        Database = database;
+        Streams = database.Streams(journal.JournalName);
+        Catalog = new ProjectionCatalog(database);
+        Definition = projection.Define(journal.JournalName);
+        ReadModel = projection is ReadModelProjection model ? StandaloneScope.ReadOnly(model.Catalog, database) : null;
+        NodeName = system.Provider.DefaultAddress is { Host: { } host, Port: { } port }
+            ? $"{host}:{port}"
+            : Environment.MachineName;
+        Log = new ProjectionLog(Logging.GetLogger(system, projection.GetType()), projection.Keys);
+        Metrics = new ProjectionMetrics(projection.Keys);
+    }
+
+    public Projection Projection { get; }
+
+    public ProjectionKeys Keys => Projection.Keys;
+
+    public IHarmonyDb Database { get; }
+
+    /// <summary>Whether the node is a member of the database.</summary>
+    public bool HoldsData => Database is HarmonyDb;
+
+    public IEventStreams Streams { get; }
+
+    public ProjectionCatalog Catalog { get; }
+
+    public ProjectionDefinition Definition { get; }
+
+    /// <summary>The collections for readers; null for an external projection.</summary>
+    public ICollectionScope? ReadModel { get; }
+
+    /// <summary>The value of the owner key while this node has it.</summary>
+    public string NodeName { get; }
+
+    public ProjectionLog Log { get; }
+
+    public ProjectionMetrics Metrics { get; }
+
+    /// <summary>Why this program cannot run the stored version; null if it can.</summary>
+    public string? Conflict { get; private set; }
+
+    /// <summary>Deserializes an event, and applies the journal's event adapters.</summary>
+    public List<EventEnvelope> Decode(StoredEvent stored) => _readJournal.Value.Envelopes(stored);
+
+    /// <summary>Keeps a program from continuing a checkpoint that means something else.</summary>
+    /// <exception cref="InvalidDataException">The version was created with another definition.</exception>
+    public void ThrowIfDefinitionDiffers(ProjectionCheckpoint? checkpoint)
+    {
+        string? conflict = checkpoint is null || checkpoint.Definition == Definition
+            ? null
+            : $"The projection {Keys} was created as {checkpoint.Definition}, and this program has it as {Definition}. "
+                + "Give it a higher version.";
+        Conflict = conflict;
+        if (conflict is not null)
+        {
+            throw new InvalidDataException(conflict);
+        }
+    }
+}

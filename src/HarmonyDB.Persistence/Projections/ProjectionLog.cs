@@ -1,0 +1,53 @@
+using Akka.Event;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>The log messages of one projection. Thread-safe.</summary>
+internal sealed class ProjectionLog(ILoggingAdapter log, ProjectionKeys projection)
+{
+    public void NoCompaction() => log.Warning(
+        "The database of the projection {0} has compaction off, so it grows with every event. Set its "
+        + "compaction.mode to periodic on all members, or compact it yourself.",
+        projection);
+
+    public void Owned(long position, bool isPaused) => log.Info(
+        "This node owns the projection {0}, which is {1} offset {2}.",
+        projection,
+        isPaused ? "paused at" : "continuing after",
+        position);
+
+    public void CaughtUp(long position) =>
+        log.Info("The projection {0} has caught up, at offset {1}.", projection, position);
+
+    public void Failed(ProjectionFailure failure, Exception error) => log.Error(
+        error, "The projection {0} has failed in attempt {1}, and retries: {2}", projection, failure.Attempts, failure);
+
+    public void BatchFailed(int events, Exception error) => log.Warning(
+        error, "A batch of {0} events has failed. The projection {1} retries them one by one.", events, projection);
+
+    public void Parked(ProjectionFailure failure, Exception error) =>
+        log.Error(error, "The projection {0} has parked {1}", projection, failure);
+
+    public void Stalled(ProjectionFailure failure) => log.Error(
+        "This node gives up the projection {0} until its handler returns: {1}", projection, failure);
+
+    public void Missed(long position) => log.Warning(
+        "The projection {0} misses events that were deleted before it got them; the newest had offset {1}. Call "
+        + "WaitAsync before DeleteMessages, and keep the events that a rebuild needs.",
+        projection,
+        position);
+
+    public void Restored(long position) => log.Warning(
+        "The database was restored. The target of the projection {0} may hold events after offset {1} that the journal "
+        + "has lost. Check the target, or rebuild it.",
+        projection,
+        position);
+
+    public void Interrupted(Exception error) => log.Log(
+        error is HarmonyException ? LogLevel.WarningLevel : LogLevel.ErrorLevel,
+        error is HarmonyException or InvalidDataException ? null : error,
+        "This node cannot run the projection {0} now, and retries: {1}",
+        projection,
+        error.Message);
+}

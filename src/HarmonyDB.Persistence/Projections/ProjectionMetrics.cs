@@ -1,0 +1,74 @@
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>One projection's instruments in the meter <c>HarmonyDB</c>. docs/projections.md lists them.</summary>
+internal sealed class ProjectionMetrics(ProjectionKeys keys)
+{
+    private const string MeterName = "HarmonyDB";
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(5);
+    private static readonly Meter Meter = new(MeterName);
+
+    private static readonly Counter<long> Events = Meter.CreateCounter<long>(
+        "harmonydb.projection.events", "{event}", "Events that were handled or parked, and attempts that failed.");
+
+    private static readonly Histogram<double> BatchDuration = Meter.CreateHistogram<double>(
+        "harmonydb.projection.batch.duration", "s", "Time to handle and commit a batch.");
+
+    private readonly KeyValuePair<string, object?> _name = new("projection", keys.Name);
+    private readonly KeyValuePair<string, object?> _version = new("version", keys.Version);
+    private volatile ProjectionStatus? _status;
+
+    public void CountEvent(string outcome) => Events.Add(1, _name, _version, new("outcome", outcome));
+
+    public void RecordBatch(int events, TimeSpan duration)
+    {
+        if (events > 0)
+        {
+            Events.Add(events, _name, _version, new("outcome", "handled"));
+            BatchDuration.Record(duration.TotalSeconds, _name, _version);
+        }
+    }
+
+    /// <summary>
+    /// Publishes the gauges until it is cancelled. Every node does, so that lag is also seen without an owner. The
+    /// status is read only while the gauges have a listener.
+    /// </summary>
+    public async Task SampleAsync(ProjectionCatalog catalog, CancellationToken stopping)
+    {
+        using var meter = new Meter(MeterName);
+        Instrument[] gauges =
+        [
+            meter.CreateObservableGauge(
+                "harmonydb.projection.lag",
+                () => Measure(status => status.Lag.TotalSeconds),
+                "s",
+                "Age of the oldest event that the projection has yet to handle."),
+            meter.CreateObservableGauge(
+                "harmonydb.projection.position",
+                () => Measure(status => status.Position),
+                "{position}",
+                "Journal position of the projection's checkpoint."),
+        ];
+        while (!stopping.IsCancellationRequested)
+        {
+            try
+            {
+                _status = gauges.Any(gauge => gauge.Enabled)
+                    ? await catalog.StatusAsync(keys.Name, keys.Version, stopping).ConfigureAwait(false)
+                    : null;
+            }
+            catch (Exception e) when (e is HarmonyException or OperationCanceledException)
+            {
+                _status = null;
+            }
+
+            await Task.Delay(SampleInterval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private IEnumerable<Measurement<T>> Measure<T>(Func<ProjectionStatus, T> value)
+        where T : struct => _status is { } status ? [new(value(status), new TagList { _name, _version })] : [];
+}

@@ -1,0 +1,165 @@
+using Akka.Persistence.Query;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>
+/// One term of ownership, and its exclusive right to commit. It begins by rewriting the checkpoint, and each commit
+/// compares the checkpoint with the term's own last write. So safety depends on no lease and no clock.
+/// </summary>
+/// <remarks>A term must not be used after a commit that failed with an unknown outcome. Not thread-safe.</remarks>
+internal sealed class ProjectionTerm
+{
+    private readonly ProjectionContext _context;
+    private readonly TaskCompletionSource<StoredEvent?> _stalled =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private ReadOnlyMemory<byte> _storedCheckpoint;
+
+    private ProjectionTerm(ProjectionContext context, StoredProjection stored)
+    {
+        _context = context;
+        _storedCheckpoint = stored.Checkpoint!.Value;
+        Stored = stored;
+        Revision = FencingToken;
+        Checkpoint = ProjectionJson.DecodeCheckpoint(stored.Checkpoint);
+        Failure = stored.Failure is null ? null : ProjectionJson.DecodeFailure(stored.Failure);
+    }
+
+    /// <summary>The state at the term's beginning.</summary>
+    public StoredProjection Stored { get; }
+
+    /// <summary>The revision at which it began.</summary>
+    public long FencingToken => Stored.Checkpoint!.ModRevision;
+
+    /// <summary>The cluster in which it began.</summary>
+    public ulong ClusterId => Stored.Header.ClusterId;
+
+    /// <summary>The revision of its last commit.</summary>
+    public long Revision { get; private set; }
+
+    /// <summary>The committed checkpoint.</summary>
+    public ProjectionCheckpoint Checkpoint { get; private set; }
+
+    /// <summary>The committed failure.</summary>
+    public ProjectionFailure? Failure { get; private set; }
+
+    /// <summary>Completes when a call into the application has not ended in time; with its event, if known.</summary>
+    public Task<StoredEvent?> Stalled => _stalled.Task;
+
+    public IHarmonyDb Database => _context.Database;
+
+    public IEventStreams Streams => _context.Streams;
+
+    public ProjectionLog Log => _context.Log;
+
+    private ProjectionKeys Keys => _context.Keys;
+
+    /// <summary>Begins a term, and creates the checkpoint if there is none.</summary>
+    /// <param name="context">The projection.</param>
+    /// <param name="owned">A state in which this node is the owner, and no drop is in progress.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="TermEndedException">The node is no longer the owner.</exception>
+    public static async Task<ProjectionTerm> BeginAsync(
+        ProjectionContext context, StoredProjection owned, CancellationToken cancellationToken)
+    {
+        ProjectionKeys keys = context.Keys;
+        var rewrite = new PutRequest(keys.Checkpoint, default) { IgnoreValue = true };
+        if (owned.Checkpoint is null)
+        {
+            long start = context.Projection.StartsAtEnd
+                ? (await context.Streams.StatisticsAsync(cancellationToken).ConfigureAwait(false)).Position
+                : 0;
+            var first = new ProjectionCheckpoint(context.Definition, owned.Header.ClusterId)
+            {
+                Start = start,
+                Position = start,
+            };
+            rewrite = new PutRequest(keys.Checkpoint, ProjectionJson.Encode(first));
+        }
+
+        var request = new TxnRequest
+        {
+            Compares =
+            [
+                TxnCompare.ModRevision(keys.Owner, TxnCompareResult.Equal, owned.Owner!.ModRevision),
+                TxnCompare.ModRevision(keys.Checkpoint, TxnCompareResult.Equal, owned.Checkpoint?.ModRevision ?? 0),
+            ],
+            Success = [rewrite, StoredProjection.Request(keys)],
+        };
+        TxnResult result = await context.Database.TxnAsync(request, cancellationToken).ConfigureAwait(false);
+        return result.Succeeded
+            ? new ProjectionTerm(context, new StoredProjection(keys, (RangeResult)result.Results[1]))
+            : throw new TermEndedException();
+    }
+
+    /// <inheritdoc cref="ProjectionContext.Decode"/>
+    public List<EventEnvelope> Decode(StoredEvent stored) => _context.Decode(stored);
+
+    /// <summary>Begins a call into the application.</summary>
+    public HandlerCall BeginCall(CancellationToken cancellationToken) =>
+        new(_context.Projection.HandlerTimeout, stored => _stalled.TrySetResult(stored), cancellationToken);
+
+    /// <summary>Commits writes together with the checkpoint and the failure, unless nothing changes.</summary>
+    /// <exception cref="TermEndedException">The checkpoint was rewritten, or the database restored.</exception>
+    public async Task CommitAsync(
+        ProjectionCheckpoint checkpoint,
+        ProjectionFailure? failure,
+        IReadOnlyList<TxnOperation> writes,
+        CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        if (checkpoint == Checkpoint && failure == Failure && writes.Count == 0)
+        {
+            return;
+        }
+
+        await ThrowIfRestoredAsync(cancellationToken).ConfigureAwait(false);
+        byte[] encoded = ProjectionJson.Encode(checkpoint);
+        List<TxnOperation> operations = [.. writes, new PutRequest(Keys.Checkpoint, encoded)];
+        if (failure != Failure)
+        {
+            operations.Add(failure is null
+                ? new DeleteRangeRequest(Keys.Failure)
+                : new PutRequest(Keys.Failure, ProjectionJson.Encode(failure)));
+        }
+
+        // A restored cluster uses revisions again, so the value is compared too.
+        var request = new TxnRequest
+        {
+            Compares =
+            [
+                TxnCompare.ModRevision(Keys.Checkpoint, TxnCompareResult.Equal, Revision),
+                TxnCompare.Value(Keys.Checkpoint, TxnCompareResult.Equal, _storedCheckpoint),
+            ],
+            Success = operations,
+        };
+        TxnResult result = await Database.TxnAsync(request, cancellationToken).ConfigureAwait(false);
+        if (!result.Succeeded)
+        {
+            throw new TermEndedException();
+        }
+
+        Revision = result.Header.Revision;
+        Checkpoint = checkpoint;
+        Failure = failure;
+        _storedCheckpoint = encoded;
+    }
+
+    // A node without data can outlive a restore, which may bring back this very checkpoint without the batch's events.
+    private async Task ThrowIfRestoredAsync(CancellationToken cancellationToken)
+    {
+        if (!_context.HoldsData)
+        {
+            var probe = new RangeRequest(Keys.Checkpoint) { CountOnly = true, Serializable = true };
+            RangeResult current = await Database.RangeAsync(probe, cancellationToken).ConfigureAwait(false);
+            if (current.Header.ClusterId != ClusterId)
+            {
+                throw new TermEndedException();
+            }
+        }
+    }
+}
+
+/// <summary>A term has lost its right to commit. The node campaigns again.</summary>
+internal sealed class TermEndedException() : Exception("Another node or an operator has taken the projection over.");

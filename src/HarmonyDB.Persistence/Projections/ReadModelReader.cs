@@ -1,0 +1,86 @@
+using System.Runtime.ExceptionServices;
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Persistence;
+
+/// <summary>
+/// Reads a read model as of its owner's last commit: from a cache, from the node's own store, or linearizably. The
+/// owner is the only writer, so any later revision is as good. Not thread-safe.
+/// </summary>
+internal sealed class ReadModelReader(ProjectionTerm term, long maxCacheBytes) : ICollectionReader
+{
+    private const int BytesPerEntry = 200;
+
+    private readonly Dictionary<byte[], KeyValue?> _cache = new(ByteOrder.Instance);
+    private long _cacheBytes;
+    private ExceptionDispatchInfo? _failure;
+
+    /// <inheritdoc/>
+    public async ValueTask<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // A follower can learn that a commit has succeeded before it has applied it.
+            RangeResult local = await term.Database.RangeAsync(request with { Serializable = true }, cancellationToken)
+                .ConfigureAwait(false);
+            return local.Header.Revision >= term.Revision
+                ? local
+                : await term.Database.RangeAsync(request, cancellationToken).ConfigureAwait(false);
+        }
+        catch (HarmonyException e) when (e is not InvalidRequestException)
+        {
+            _failure = ExceptionDispatchInfo.Capture(e);
+            throw;
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<KeyValue?[]> GetAsync(IReadOnlyList<byte[]> keys, CancellationToken cancellationToken)
+    {
+        var found = new KeyValue?[keys.Count];
+        for (int i = 0; i < found.Length; i++)
+        {
+            if (!_cache.TryGetValue(keys[i], out found[i]))
+            {
+                RangeResult read = await RangeAsync(new RangeRequest(keys[i]), cancellationToken).ConfigureAwait(false);
+                found[i] = read.KeyValues is [var stored] ? stored : null;
+                Remember(keys[i], found[i]);
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Rethrows a failure of the database, even if the handler has caught it.</summary>
+    public void ThrowIfFailed() => _failure?.Throw();
+
+    /// <summary>Puts the writes of a batch into the cache.</summary>
+    public void Remember(TxnOperation[] writes)
+    {
+        foreach (TxnOperation write in writes)
+        {
+            byte[] key = (write is PutRequest put ? put.Key : ((DeleteRangeRequest)write).Key).ToArray();
+            Remember(key, write is PutRequest { Value: var value } ? new KeyValue(key, value, 0, 0, 0, 0) : null);
+        }
+    }
+
+    /// <summary>Empties the cache.</summary>
+    public void Clear()
+    {
+        _cache.Clear();
+        _cacheBytes = 0;
+    }
+
+    private static long SizeOf(byte[] key, KeyValue? value) => BytesPerEntry + key.Length + (value?.Value.Length ?? 0);
+
+    private void Remember(byte[] key, KeyValue? value)
+    {
+        _cacheBytes += SizeOf(key, value) - (_cache.Remove(key, out KeyValue? old) ? SizeOf(key, old) : 0);
+        _cache.Add(key, value);
+        if (_cacheBytes > maxCacheBytes)
+        {
+            Clear();
+        }
+    }
+}

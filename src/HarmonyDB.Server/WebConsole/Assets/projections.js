@@ -1,0 +1,134 @@
+// Projections with their owners, lag and errors, from the keys that docs/format.md describes.
+import { call, collect, stream } from './api.js';
+import { address, badge, button, card, delay, el, fill, notice, pager, table, toast } from './dom.js';
+import { count, duration, fromBase64, toText, visible } from './format.js';
+import { toRequest, withPrefix } from './key-ranges.js';
+
+const ROOT = '/harmony/projections';
+const STATE_KEY = new RegExp(`^${ROOT}/state/([\\w.-]+)/([1-9]\\d*)/(checkpoint|owner|paused|dropping|failure)$`);
+const PAGE_PARKED = 20;
+const REFRESH_MILLISECONDS = 2000;
+const UNIX_EPOCH_TICKS = 621355968000000000n;
+
+export default async function projectionsPage(signal) {
+  const [list, parked] = [el('div'), el('div')];
+  const refresh = async () => fill(list, table({
+    'Projection.mono.id': ({ name, version }) => [name, el('span.muted', {}, ` v${version}`)],
+    'State': projection => badge(...stateOf(projection)),
+    'Lag.number': ({ lag }) => (lag ? duration(lag) : '0'),
+    'Owner.mono.minor': ({ owner }) => (owner === undefined ? '–' : visible(owner)),
+    'Offset.number.minor': ({ checkpoint }) => count(checkpoint.position),
+    '.number': projection => button(projection.paused === undefined ? 'Pause' : 'Resume', () => toggle(projection),
+      { 'data-focus': projection.path }),
+  }, await load(signal), 'There are no projections. An application adds one with WithHarmonyProjection.', problemsOf));
+
+  const problemsOf = projection => {
+    const { checkpoint: { missed_position: missed, restored_position: restored }, failure } = projection;
+    const problems = [
+      failure && notice([
+        `Attempt ${count(failure.attempts)} failed`,
+        failure.persistence_id && [' at ', eventLink(projection, failure)],
+        `: ${visible(failure.error)}`,
+      ], 'warn'),
+      missed && notice(`Events were deleted before it got them. The newest had offset ${count(missed)}.`, 'warn'),
+      restored &&
+        notice(`The database was restored. The target may hold lost events after offset ${count(restored)}.`, 'warn'),
+      projection.parked && el('div', {}, button(`Parked events: ${count(projection.parked)}`,
+        async () => fill(parked, await parkedList(projection, signal)), { 'data-focus': `parked ${projection.path}` })),
+    ].filter(Boolean);
+    return problems.length > 0 && problems;
+  };
+
+  // Rewriting the checkpoint fences the owner, and the next owner reads the change.
+  const toggle = async ({ path, paused }) => {
+    const key = name => btoa(`${ROOT}/state/${path}/${name}`);
+    const { succeeded } = await call('kv/txn', {
+      compare: [{ key: key('checkpoint'), target: 'VERSION', result: 'GREATER', version: 0 }],
+      success: [
+        { [paused === undefined ? 'request_put' : 'request_delete_range']: { key: key('paused') } },
+        { request_put: { key: key('checkpoint'), ignore_value: true } },
+        { request_delete_range: { key: key('owner') } },
+      ],
+    });
+    toast(!succeeded ? 'The projection was dropped.' : `Projection ${paused === undefined ? 'paused' : 'resumed'}.`);
+    await refresh();
+  };
+
+  const follow = async () => {
+    for (await delay(REFRESH_MILLISECONDS, signal); !signal.aborted; await delay(REFRESH_MILLISECONDS, signal)) {
+      // The header shows a lost connection.
+      await refresh().catch(() => {});
+    }
+  };
+  await refresh();
+  follow();
+  return [card('Projections', list), parked];
+}
+
+function stateOf({ checkpoint, owner, paused, dropping, failure }) {
+  return dropping !== undefined ? ['Dropping', 'plain']
+    : paused !== undefined ? ['Paused', 'warn']
+    : failure ? ['Failing', 'bad']
+    : owner === undefined ? ['Stopped', 'warn']
+    : checkpoint.has_caught_up ? ['Running', 'good']
+    : ['Catching up', 'warn'];
+}
+
+const text = value => toText(fromBase64(value)) ?? '';
+
+const parkedRange = ({ path }) => toRequest(withPrefix(`${ROOT}/parked/${path}/`));
+
+const eventLink = ({ checkpoint }, { persistence_id: id, sequence_number: at }) =>
+  el('a', { href: address('journal', { journal: checkpoint.definition.journal || undefined, id, at }) },
+    `${visible(id)} #${count(at)}`);
+
+async function load(signal) {
+  const { kvs = [] } = await call('kv/range', toRequest(withPrefix(`${ROOT}/state/`)), signal);
+  const found = new Map();
+  for (const { key, value } of kvs) {
+    const [, name, version, part] = STATE_KEY.exec(atob(key)) ?? [];
+    const path = `${name}/${version}`;
+    if (name) {
+      found.set(path, { name, version, path, ...found.get(path), [part]: text(value) });
+    }
+  }
+  return Promise.all([...found.values()]
+    .filter(stored => stored.checkpoint !== undefined)
+    .sort((a, b) => a.name.localeCompare(b.name) || a.version - b.version)
+    .map(stored => describe(stored, signal)));
+}
+
+async function describe(stored, signal) {
+  let checkpoint, failure, next;
+  try {
+    checkpoint = JSON.parse(stored.checkpoint);
+    failure = stored.failure && JSON.parse(stored.failure);
+    next = { journal: checkpoint.definition.journal, tag: checkpoint.definition.tag, after: checkpoint.position };
+  } catch {
+    return { ...stored, checkpoint: {}, failure: { error: 'Its keys were overwritten with other values.' } };
+  }
+  const [responses, parked] = await Promise.all([
+    collect(stream('journal/events', { ...next, limit: 1 }, signal)),
+    call('kv/range', { ...parkedRange(stored), count_only: true }, signal),
+  ]);
+  const [pending] = responses.flatMap(response => response.events ?? []);
+  const written = pending && Number((BigInt(pending.timestamp ?? 0) - UNIX_EPOCH_TICKS) / 10000n);
+  const lag = pending && Math.max(0, Date.now() - written) / 1000;
+  return { ...stored, checkpoint, failure, parked: parked.count, lag };
+}
+
+async function parkedList(projection, signal) {
+  const list = el('div');
+  const range = parkedRange(projection);
+  const pages = pager(async (key = range.key) => {
+    const { kvs = [] } = await call('kv/range', { ...range, key, limit: PAGE_PARKED + 1 }, signal);
+    fill(list, table({
+      'Event.mono': failure => eventLink(projection, failure),
+      'Offset.number.minor': failure => count(failure.position),
+      'Error': failure => visible(failure.error),
+    }, kvs.slice(0, PAGE_PARKED).map(({ value }) => JSON.parse(text(value))), 'There are no parked events.'));
+    return kvs[PAGE_PARKED]?.key;
+  });
+  await pages.reload();
+  return card(`Parked events of ${projection.name} v${projection.version}`, list, pages.element);
+}

@@ -1,0 +1,87 @@
+using System.Reflection;
+using Akka.Actor;
+using HarmonyDB.Client;
+using HarmonyDB.Tests;
+using Xunit;
+
+namespace HarmonyDB.Persistence.Tests;
+
+internal static class ProjectionCalls
+{
+    /// <summary>Waits for a projection, with the tests' deadline.</summary>
+    public static async Task WaitForAsync(this HarmonyProjections projections, string name)
+    {
+        using var deadline = new CancellationTokenSource(Plugins.Timeout);
+        await projections.WaitAsync(name, deadline.Token);
+    }
+
+    /// <summary>Waits for a <see cref="Chain"/>, and reads it.</summary>
+    public static async Task<Link> LinkAsync(this HarmonyProjections projections, string name)
+    {
+        await projections.WaitForAsync(name);
+        return await Chain.ReadAsync(projections.ReadModel(name));
+    }
+
+    public static async Task<ProjectionStatus> UntilAsync(
+        this HarmonyProjections projections, string name, Func<ProjectionStatus, bool> condition)
+    {
+        ProjectionStatus status = null!;
+        await Poll.UntilAsync(
+            $"{name} has a status", async () => condition(status = await projections.StatusAsync(name)));
+        return status;
+    }
+
+    /// <summary>Stores events of an id, each with a tag.</summary>
+    public static Task WriteTaggedAsync(
+        this Plugins plugins, string tag, string id, long first, params IEnumerable<object> events) =>
+        plugins.WriteAsync(id, first, events.Select(object (e) => Plugins.Tag(e, tag)));
+
+    public static object[] Texts(int first, int count) => [.. Enumerable.Range(first, count).Select(n => $"e{n}")];
+}
+
+/// <summary>A local node for the tests of one class. Their projections end with it.</summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
+public sealed class ProjectionHost : IAsyncLifetime
+{
+    private readonly TestNodes _nodes = new();
+
+    public ActorSystem System { get; private set; } = null!;
+
+    public async Task InitializeAsync() => System = await _nodes.StartLocalAsync();
+
+    public async Task DisposeAsync() => await _nodes.DisposeAsync();
+}
+
+/// <summary>Holds a handler back until it is opened, whatever its token says.</summary>
+internal sealed class Gate
+{
+    private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public Task Reached => _reached.Task.WaitAsync(Plugins.Timeout);
+
+    /// <summary>Only the first caller waits.</summary>
+    public Task PassAsync() => _reached.TrySetResult() ? _opened.Task : Task.CompletedTask;
+
+    public void Open() => _opened.SetResult();
+}
+
+/// <summary>A database whose serializable range reads are replaced.</summary>
+public class LocalReads : DispatchProxy
+{
+    private IHarmonyDb _inner = null!;
+    private Func<RangeRequest, Task<RangeResult>> _read = null!;
+
+    public static IHarmonyDb Replace(IHarmonyDb inner, Func<RangeRequest, Task<RangeResult>> read)
+    {
+        IHarmonyDb proxy = Create<IHarmonyDb, LocalReads>();
+        ((LocalReads)proxy)._inner = inner;
+        ((LocalReads)proxy)._read = read;
+        return proxy;
+    }
+
+    protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+        args is [RangeRequest { Serializable: true } request, ..]
+            ? _read(request)
+            : targetMethod!.Invoke(_inner, BindingFlags.DoNotWrapExceptions, null, args, null);
+}

@@ -1,0 +1,243 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Hosting;
+using Akka.Persistence.Query;
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Hosting;
+using HarmonyDB.Tests;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Xunit;
+using static HarmonyDB.Persistence.Tests.ProjectionCalls;
+
+namespace HarmonyDB.Persistence.Tests;
+
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync.")]
+public sealed class ProjectionHostingTests : IAsyncLifetime
+{
+    private const string Name = "chain";
+    private const string LogErrors = """akka { loglevel = ERROR, loggers = ["Akka.Event.TraceLogger, Akka"] }""";
+
+    private readonly TestNodes _nodes = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _nodes.DisposeAsync();
+
+    [Fact]
+    public async Task OneCall_RunsIt_WithServicesCompactionAndAStoreThatStaysFlat()
+    {
+        ActorSystem system = await _nodes.StartAsync(akka => akka
+            .WithHarmonyProjection<Latest>().WithHarmonyDb(_nodes.In("local")).WithHarmonyPersistence());
+        var projections = _nodes.HostOf(system).Services.GetRequiredService<HarmonyProjections>();
+        HarmonyDb database = HarmonyDb.Get(system);
+        Assert.Equal("periodic", system.Settings.Config.GetString("harmony.compaction.mode"));
+
+        // Each round stands for one period of the compaction. The events are deleted as the manual advises.
+        List<long> sizes = [];
+        for (int round = 0; round < 12; round++)
+        {
+            await new Plugins(system).WriteAsync("a", (1000 * round) + 1, Texts(0, 1000));
+            await projections.WaitForAsync(nameof(Latest));
+            await database.Streams().DeleteAsync("a", long.MaxValue);
+            await Poll.UntilAsync(
+                "the events are gone", async () => (await database.Streams().StatisticsAsync()).Events == 0);
+            await database.CompactAsync(new((await database.StatusAsync()).Header.Revision) { Physical = true });
+            sizes.Add((await database.StatusAsync()).StoreBytesInUse);
+        }
+
+        Assert.Equal(1000, await projections.ReadModel(nameof(Latest)).Open(Latest.Offsets).CountAsync());
+        Assert.True(sizes[^1] <= 1.5 * sizes[1..4].Max(), $"The store grew: {string.Join(' ', sizes)}");
+        Assert.Equal(HealthStatus.Healthy, (await HealthAsync(system)).Status);
+    }
+
+    [Fact]
+    public async Task HealthLogAndMetrics_NameWhatIsWrong()
+    {
+        var gate = new Gate();
+        bool isBroken = true;
+        ConcurrentDictionary<string, double> measured = [];
+        using MeterListener listener = Listen(measured);
+        ActorSystem system = await StartAsync("local");
+        var plugins = new Plugins(system);
+        await plugins.WriteAsync("a", 1, "deleted", "slow", "bad");
+        await plugins.Streams.DeleteAsync("a", 1);
+        await _nodes.HostOf(system).StopAsync();
+        system = await StartAsync("local", new Chain(Name)
+        {
+            Then = (e, _, _) => e is "bad" && isBroken ? throw new FormatException("No.") : gate.PassAsync(),
+        });
+        using var log = new Inbox(system);
+        var projections = new HarmonyProjections(system);
+
+        await gate.Reached;
+        await AssertDegradedAsync(system, "chain (version 1) is catching up");
+        gate.Open();
+        await projections.UntilAsync(Name, status => status.Failure is not null);
+        await AssertDegradedAsync(system, "event 3 of \"a\" (offset 3): FormatException: No.");
+        await Poll.UntilAsync("the lag is measured", () =>
+        {
+            listener.RecordObservableInstruments();
+            return measured.GetValueOrDefault("lag") > 0 && measured.GetValueOrDefault("position") == 2;
+        });
+        isBroken = false;
+        await projections.SetPausedAsync(Name, false);
+        await projections.WaitForAsync(Name);
+
+        await AssertDegradedAsync(system, "misses events that were deleted");
+        await Poll.UntilAsync("the log names the event", () => log.Has("retries: event 3 of \"a\" (offset 3)"));
+        Assert.All(["events handled", "events failed", "batch.duration"], name => Assert.True(measured[name] > 0));
+    }
+
+    [Fact]
+    public async Task ChangedTag_WithoutANewVersion_DoesNotRun_AndSaysWhy()
+    {
+        ActorSystem system = await StartAsync("local", new Chain(Name) { Tag = "old" });
+        await new HarmonyProjections(system).WaitForAsync(Name);
+        await _nodes.HostOf(system).StopAsync();
+
+        system = await StartAsync("local", new Chain(Name) { Tag = "new" });
+
+        await Poll.UntilAsync("health names the conflict", async () =>
+            (await HealthAsync(system)).Description!.EndsWith("Give it a higher version.", StringComparison.Ordinal));
+        Assert.Null((await new HarmonyProjections(system).StatusAsync(Name)).Owner);
+    }
+
+    [Fact]
+    public async Task WithoutAJournal_TheStartFails_WithTheRemedy()
+    {
+        Exception failure = await Assert.ThrowsAnyAsync<Exception>(
+            () => _nodes.StartAsync(akka => akka.WithHarmonyDb(_nodes.In("local")).WithHarmonyProjection<Latest>()));
+
+        Assert.Contains("WithHarmonyPersistence", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task Restore_LeavesAReadModelConsistent_AndTellsAnExternalProjection(
+        bool storesPosition, bool isInBackup)
+    {
+        List<object> rows = [];
+        List<long> restores = [];
+        long position = 0;
+        ActorSystem system = await StartAsync("old", isInBackup ? [new Chain(Name), Target()] : [new Chain(Name)]);
+        var projections = new HarmonyProjections(system);
+        await new Plugins(system).WriteAsync("a", 1, "e1", "e2");
+        await Task.WhenAll(ProjectionNode.Of(system).All.Select(known => projections.WaitForAsync(known.Keys.Name)));
+        string backup = Path.Combine(_nodes.Root, "backup");
+        await HarmonyDb.Get(system).SnapshotAsync().AggregateAsync(
+            0, (_, part) => { File.AppendAllBytes(backup, part.Data.Span); return 0; });
+        if (!isInBackup)
+        {
+            projections.Start(Target());
+        }
+
+        await new Plugins(system).WriteAsync("a", 3, "lost1", "lost2");
+        await Task.WhenAll(projections.WaitForAsync(Name), projections.WaitForAsync("target"));
+        Member member = (await HarmonyDb.Get(system).StatusAsync()).Members.Single();
+        await _nodes.HostOf(system).StopAsync();
+        SnapshotFile.Restore(backup, Path.Combine(_nodes.Root, "new"), member.Name, member.RaftAddress, []);
+
+        system = await StartAsync("new", new Chain(Name), Target());
+        projections = new HarmonyProjections(system);
+        await new Plugins(system).WriteAsync("a", 3, "e3");
+
+        // That frees the owner keys of the backup before their lease expires.
+        await Task.WhenAll(projections.SetPausedAsync(Name, false), projections.SetPausedAsync("target", false));
+
+        Assert.Equal(Link.Of("e1", "e2", "e3"), await projections.LinkAsync(Name));
+        await projections.WaitForAsync("target");
+        Assert.Equal(["e1", "e2", "lost1", "lost2", "e3"], rows);
+        Assert.Equal([2], restores);
+        Assert.Equal(2, (await projections.StatusAsync("target")).RestoredPosition);
+        Assert.Null((await projections.StatusAsync(Name)).MissedPosition);
+
+        Outbox Target() => new("target", HandleAsync)
+        {
+            Position = () => storesPosition ? position : null,
+            Restored = restores.Add,
+        };
+
+        Task HandleAsync(ProjectionBatch batch, CancellationToken token)
+        {
+            Assert.True(!storesPosition || batch.After == position);
+            rows.AddRange(batch.Events.Select(e => e.Event));
+            position = batch.Through;
+            return Task.CompletedTask;
+        }
+    }
+
+    private static MeterListener Listen(ConcurrentDictionary<string, double> measured)
+    {
+        const string Prefix = "harmonydb.projection.";
+        var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Name.StartsWith(Prefix, StringComparison.Ordinal))
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        };
+        listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Record(instrument, value, tags));
+        listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Record(instrument, value, tags));
+        listener.Start();
+        return listener;
+
+        void Record(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags) =>
+            measured[instrument.Name[Prefix.Length..] + (tags is [_, _, var outcome] ? $" {outcome.Value}" : "")] =
+                value;
+    }
+
+    private Task<ActorSystem> StartAsync(string directory, params Projection[] projections) =>
+        _nodes.StartAsync(akka => projections.Aggregate(
+            akka.AddHocon(LogErrors, HoconAddMode.Prepend)
+                .WithHarmonyDb(_nodes.In(directory)).WithHarmonyPersistence(),
+            (builder, projection) => builder.WithHarmonyProjection(_ => projection)));
+
+    private async Task<HealthReportEntry> HealthAsync(ActorSystem system) =>
+        (await _nodes.HostOf(system).Services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(check => check.Tags.Contains("projections"))).Entries["akka.persistence.projections"];
+
+    private Task AssertDegradedAsync(ActorSystem system, string text) => Poll.UntilAsync(
+        $"health says: {text}",
+        async () => await HealthAsync(system) is { Status: HealthStatus.Degraded, Description: { } description }
+            && description.Contains(text, StringComparison.Ordinal));
+
+    /// <summary>Keeps the offset of each text's last event.</summary>
+    private sealed class Latest : ReadModelProjection
+    {
+        public static readonly DictionaryDefinition<string, long> Offsets = new("offsets");
+
+        public Latest(IHarmonyDb database, HarmonyProjections projections)
+            : base(nameof(Latest)) => Assert.All<object>([database, projections], Assert.NotNull);
+
+        public override ValueTask HandleAsync(
+            EventEnvelope envelope, ICollectionScope model, CancellationToken cancellationToken) =>
+            model.Open(Offsets)
+                .SetAsync($"{envelope.Event}", ((Sequence)envelope.Offset).Value, null, cancellationToken);
+    }
+
+    /// <summary>The errors that a system logs.</summary>
+    private sealed class Inbox : IDisposable
+    {
+        private readonly ConcurrentQueue<string> _lines = [];
+        private readonly IActorRef _actor;
+
+        public Inbox(ActorSystem system)
+        {
+            _actor = Akka.Actor.Dsl.ActExtensions.ActorOf(
+                system, actor => actor.Receive<Error>((error, _) => _lines.Enqueue($"{error.Message}")));
+            system.EventStream.Subscribe(_actor, typeof(Error));
+        }
+
+        public bool Has(string text) => _lines.Any(line => line.Contains(text, StringComparison.Ordinal));
+
+        public void Dispose() => _actor.Tell(PoisonPill.Instance);
+    }
+}
