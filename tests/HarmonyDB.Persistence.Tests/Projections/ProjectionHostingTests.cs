@@ -39,7 +39,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
 
         // Each round stands for one period of the compaction. The events are deleted as the manual advises.
         List<long> sizes = [];
-        for (int round = 0; round < 12; round++)
+        for (int round = 0; round < (TestNodes.IsFullSize ? 48 : 2); round++)
         {
             await new Plugins(system).WriteAsync("a", (1000 * round) + 1, Texts(0, 1000));
             await projections.WaitForAsync(nameof(Latest));
@@ -51,7 +51,11 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         }
 
         Assert.Equal(1000, await projections.ReadModel(nameof(Latest)).Open(Latest.Offsets).CountAsync());
-        Assert.True(sizes[^1] <= 1.5 * sizes[1..4].Max(), $"The store grew: {string.Join(' ', sizes)}");
+
+        // The size settles within 24 rounds, which only the full size has time for.
+        Assert.True(
+            !TestNodes.IsFullSize || sizes[^1] <= 1.1 * sizes[20..28].Max(),
+            $"The store grew: {string.Join(' ', sizes)}");
         Assert.Equal(HealthStatus.Healthy, (await HealthAsync(system)).Status);
     }
 
