@@ -49,7 +49,7 @@ public sealed class CommandLineTests
     [InlineData("compact x", "REVISION must be 1 or more")]
     [InlineData("store pages f --page x", "--page must be 0 or more")]
     [InlineData("store load f t --page-size 5k", "must be a power of two")]
-    [InlineData("snapshot restore f --data-dir d --name n", "'--raft-address' is required")]
+    [InlineData("snapshot restore f --data-dir d --name n", "give --raft-address or")]
     [InlineData("snapshot status f --endpoints x:1", "no meaning for 'status'")]
     public async Task Invoke_WrongCommandLine_SaysWhatAndExitsWith2(string line, string what)
     {
