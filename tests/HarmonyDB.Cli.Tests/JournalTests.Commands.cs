@@ -124,7 +124,10 @@ public sealed partial class JournalTests
             runs, run => Assert.Matches(@"[1-9][\d,]* events and [1-9]\d* snapshots? of \d+ streams", run.Output));
         Assert.Matches(
             "\"totalEvents\": ?\"?[1-9]", (await cluster.RunAsync("snapshot", "status", file, "-w", "json")).Output);
-        Assert.Contains("harmony journal export", (await cluster.RunAsync("export")).Error, StringComparison.Ordinal);
+
+        // Other tests have put keys into this cluster. The hint about a named journal is for an export without any.
+        CommandRun export = await cluster.RunAsync("export", "--prefix", "no/such/keys/");
+        Assert.Contains("harmony journal export", export.Error, StringComparison.Ordinal);
         if (!OperatingSystem.IsWindows())
         {
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
