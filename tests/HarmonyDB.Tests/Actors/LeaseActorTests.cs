@@ -148,16 +148,19 @@ public sealed class LeaseActorTests : TestKit
         Assert.Equal(new Term(5), ExpectRevoke(7).Term);
     }
 
-    [Fact]
-    public void Proposal_NotTaken_IsProposedAgainAfterAnotherProof()
+    // A full disk rejects a large revocation for as long as it is full, so that is repeated less often.
+    [Theory]
+    [InlineData((int)BatchOutcome.Overloaded, 1)]
+    [InlineData((int)BatchOutcome.DiskFull, 6)]
+    public void Proposal_NotTaken_IsProposedAgainAfterAnotherProof(int outcome, int seconds)
     {
         Lead(3, (7, 60, 0));
         Pass(62);
         Prove();
         ProposeInTerm first = ExpectRevoke(7);
-        _leases.Tell(new ForwardedBatchAnswer(first.BatchId, BatchOutcome.DiskFull, []));
+        _leases.Tell(new ForwardedBatchAnswer(first.BatchId, (BatchOutcome)outcome, []));
         Settle();
-        Pass(1);
+        Pass(seconds);
         Prove();
         ProposeInTerm second = ExpectRevoke(7);
         Assert.NotEqual(first.BatchId, second.BatchId);
