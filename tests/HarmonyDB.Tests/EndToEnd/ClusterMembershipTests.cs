@@ -169,6 +169,9 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         await StartThreeAsync();
         ulong id = (await _nodes[2].Database.StatusAsync()).Header.MemberId;
         await _nodes[2].StopAsync();
+
+        // The stopped node may have led. A write waits for the next leader; a membership change is not sent twice.
+        await _nodes[0].PutAsync("between", "2");
         await _nodes[0].Database.RemoveMemberAsync(id);
 
         EmbeddedNode back = _nodes[2] = await StartAsync(2);
