@@ -24,7 +24,8 @@ internal sealed class ClusterService
 
     public async Task<MemberListResponse> MemberListAsync(MemberListRequest request, CancellationToken cancellationToken)
     {
-        if (request.Linearizable)
+        // A member that has a leader is about to have its data, and can then name the others.
+        if (request.Linearizable || (!_confirmLogin() && (await _database.StatusAsync(cancellationToken)).Leader != 0))
         {
             // After a linearizable read this node has applied every configuration that was committed when the request came.
             await _trusted.RangeAsync(new Db.RangeRequest(BarrierKey) { CountOnly = true }, cancellationToken);
