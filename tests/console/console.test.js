@@ -37,7 +37,10 @@ describe('web console', () => {
     for (const [suffix, viewport] of [['-phone', PHONE], ['', DESKTOP]]) {
       await page.setViewportSize(viewport);
       assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), viewport.width, name + suffix);
-      assert.deepEqual(await page.locator('td.mono:visible').evaluateAll(cells => cells
+
+      // In one step: a cell that the page replaces between two steps has no width.
+      assert.deepEqual(await page.evaluate(() => [...document.querySelectorAll('td.mono')]
+        .filter(cell => cell.checkVisibility())
         .filter(cell => cell.textContent.length > 12 && cell.offsetWidth < 100).map(cell => cell.textContent)), []);
       if (process.env.SCREENSHOTS) {
         await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}${suffix}.png`, fullPage: suffix !== '' });
