@@ -125,8 +125,9 @@ public sealed partial class JournalTests
         Assert.Matches(
             "\"totalEvents\": ?\"?[1-9]", (await cluster.RunAsync("snapshot", "status", file, "-w", "json")).Output);
 
-        // Other tests have put keys into this cluster. The hint about a named journal is for an export without any.
-        CommandRun export = await cluster.RunAsync("export", "--prefix", "no/such/keys/");
+        // Beside keys, export notices only the events of the default journal.
+        await cluster.Database.Streams().AppendAsync(new("exported", [new(1, "event"u8.ToArray())]));
+        CommandRun export = await cluster.RunAsync("export");
         Assert.Contains("harmony journal export", export.Error, StringComparison.Ordinal);
         if (!OperatingSystem.IsWindows())
         {
