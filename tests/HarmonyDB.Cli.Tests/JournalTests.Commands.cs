@@ -124,11 +124,6 @@ public sealed partial class JournalTests
             runs, run => Assert.Matches(@"[1-9][\d,]* events and [1-9]\d* snapshots? of \d+ streams", run.Output));
         Assert.Matches(
             "\"totalEvents\": ?\"?[1-9]", (await cluster.RunAsync("snapshot", "status", file, "-w", "json")).Output);
-
-        // Beside keys, export notices only the events of the default journal.
-        await cluster.Database.Streams().AppendAsync(new("exported", [new(1, "event"u8.ToArray())]));
-        CommandRun export = await cluster.RunAsync("export");
-        Assert.Contains("harmony journal export", export.Error, StringComparison.Ordinal);
         if (!OperatingSystem.IsWindows())
         {
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
@@ -170,6 +165,7 @@ public sealed partial class JournalTests
         await streams.AppendAsync(new("account-1", [new(1, payload) { Timestamp = time, Tags = ["t", "u"] }]));
         await streams.AppendAsync(new("raw", [new(1, "x"u8.ToArray()), new(2, "y\n"u8.ToArray())]));
 
+        Assert.Contains("harmony journal export", (await cluster.RunAsync("export")).Error, StringComparison.Ordinal);
         Assert.Equal("account-1\t1\t0\nraw\t2\t0\n", (await cluster.RunAsync("journal", "ids")).Output);
         Assert.Equal("raw\t2\t0\n",
             (await cluster.RunAsync("journal", "ids", "--prefix", "r", "--limit", "1", "--follow")).Output);
