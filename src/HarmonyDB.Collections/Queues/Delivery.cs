@@ -18,7 +18,7 @@ public class QueueItem<T>
     /// <summary>The id of the item.</summary>
     public string Id => field ??= _stored.DecodeKey<string>(_record.Id);
 
-    /// <summary>The item, decoded anew on each use. So one bad item fails its handler, and not the queue.</summary>
+    /// <summary>The item, decoded again on each use. So one bad item fails its handler, and not the queue.</summary>
     /// <exception cref="CollectionDecodeException">The item cannot be decoded.</exception>
     public T Item => _stored.Decode(_codec, _record.Id, _record.Payload.Span);
 
