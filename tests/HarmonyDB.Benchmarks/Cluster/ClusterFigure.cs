@@ -4,7 +4,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>A figure that a cluster is held to. Ratios are of HarmonyDB over etcd in the same run.</summary>
-/// <param name="Name">As in the table of docs/performance.md.</param>
+/// <param name="Name">What <c>--only</c> takes.</param>
 /// <param name="Verb">The benchmark that measures it.</param>
 /// <param name="Meaning">What is measured.</param>
 /// <param name="Limit">What it must reach.</param>

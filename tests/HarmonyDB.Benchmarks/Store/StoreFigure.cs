@@ -3,7 +3,7 @@ using System.Globalization;
 namespace HarmonyDB.Benchmarks.Store;
 
 /// <summary>A figure with its floor or ceiling.</summary>
-/// <param name="Name">As in the table of docs/performance.md.</param>
+/// <param name="Name">What <c>--only</c> takes.</param>
 /// <param name="Meaning">What is measured.</param>
 /// <param name="Limit">What it must reach; null if it is printed for information.</param>
 /// <param name="IsCeiling">Whether it must not exceed the limit, rather than reach it.</param>

@@ -4,7 +4,7 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
 /// A stretch of the file for the pages that nearly every commit makes anew: roots and the space map. Kept together they go to the device in one piece,
-/// which takes half the time of as many pieces (docs/performance.md). Nothing but a preference: its pages are as free, used or pending as any.
+/// which takes half the time of as many pieces. Nothing but a preference: its pages are as free, used or pending as any.
 /// </summary>
 internal sealed class CommitWindow(ulong first)
 {

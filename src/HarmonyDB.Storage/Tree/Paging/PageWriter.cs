@@ -5,7 +5,7 @@ internal static unsafe class PageWriter
 {
     /// <summary>
     /// Most bytes in one write. The page cache keeps what one call wrote as one piece, and a later write of a single page into a large piece costs
-    /// several times as much (docs/performance.md).
+    /// several times as much.
     /// </summary>
     private const int CoalescedBytesMaximum = 16 << 10;
 
