@@ -4,7 +4,7 @@
 #   tests/mutants-raft.sh            all of them
 #   tests/mutants-raft.sh R2 R28     some of them
 #
-# What killed each, and how soon, goes into the table in tests/mutants.md; rows of mutants that were not run stay.
+# What killed each, and how soon, goes into the table in artifacts/mutants/raft.md; rows of mutants that were not run stay.
 #
 # They are compiled in with -p:Mutants=true, into a folder of their own (artifacts/mutants), and one is chosen at start with HARMONY_MUTANT. Each is run
 # against the tests of HarmonyDB.Raft, among them the transcripts and the random cluster, against the model, and against the simulator.
@@ -64,7 +64,7 @@ describe_tests() {
 
 wanted=("$@")
 [ ${#wanted[@]} -gt 0 ] || mapfile -t wanted < <(grep -oE '^R[0-9]+' "$bank")
-table=tests/mutants.md
+table=artifacts/mutants/raft.md
 declare -A rows
 while IFS= read -r row; do
     id=$(cut -d' ' -f2 <<<"$row")
@@ -107,12 +107,9 @@ killed=$((${#ordered[@]} - $(wc -w <<<"$survivors")))
 median=$(printf '%s\n' "${ordered[@]}" | awk -F' *\\| *' '
     { fewest = ""; for (i = 6; i <= 8; i += 2) if ($i ~ /^[0-9]+$/ && (fewest == "" || $i + 0 < fewest)) fewest = $i + 0; if (fewest != "") print fewest }' |
     sort -n | awk '{ v[NR] = $1 } END { print NR ? v[int((NR + 1) / 2)] : "-" }')
-others=$(sed -n '/^## Store, log and disk/,$p' "$table" 2>/dev/null)
 {
     cat <<EOF
 # Mutants of the core
-
-\`bash tests/mutants-raft.sh\` puts [known faults](../docs/faults.md) into the Raft core, one at a time. Last run: $(date -u +%Y-%m-%d).
 
 - For transcripts and other tests, the table shows how many failed.
 - For the random clusters and the simulator, it shows the first seed that failed, counting from 1.
@@ -125,7 +122,6 @@ $killed of ${#ordered[@]} killed${survivors:+; not killed: $survivors}. Where ra
 | --- | --- | ---: | ---: | ---: | --- | ---: |
 EOF
     printf '%s\n' "${ordered[@]}"
-    [ -z "$others" ] || printf '\n%s\n' "$others"
 } >"$table"
 echo "figure raft-mutants ${#ordered[@]} mutants"
 echo "figure raft-mutants-killed $killed mutants"
