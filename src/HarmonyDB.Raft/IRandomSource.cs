@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Where election timeouts get their randomness (Raft paper, section 5.2). Injected, so that a simulation can replay a run from its seed. The members of a cluster must
-/// not share a seed, or their elections would collide for ever.
+/// Where election timeouts get their randomness (Raft paper, section 5.2). Injected, so that a simulation can replay a
+/// run from its seed. The members of a cluster must not share a seed, or their elections would collide for ever.
 /// </summary>
 public interface IRandomSource
 {

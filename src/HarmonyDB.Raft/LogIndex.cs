@@ -3,7 +3,8 @@ using System.Globalization;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The position of an entry in the replicated log (Raft paper, section 5.3). The first entry is 1; <see cref="Zero"/> is the position before it.
+/// The position of an entry in the replicated log (Raft paper, section 5.3). The first entry is 1; <see cref="Zero"/>
+/// is the position before it.
 /// </summary>
 /// <param name="Value">The position.</param>
 public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>

@@ -2,10 +2,14 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Raft;
 
-/// <summary>What any message from an honest member satisfies, whatever the state of its receiver. Peers are checked, not trusted.</summary>
+/// <summary>
+/// What any message from an honest member satisfies, whatever the state of its receiver. Peers are checked, not
+/// trusted.
+/// </summary>
 internal static class MessageRules
 {
-    // Far beyond anything reached honestly, and far enough below the end of the number range that counting on cannot overflow.
+    // Far beyond anything reached honestly, and far enough below the end of the number range that counting on cannot
+    // overflow.
     private const ulong HighestNumber = long.MaxValue;
 
     /// <summary>Whether the message can come from an honest member.</summary>
@@ -21,17 +25,20 @@ internal static class MessageRules
         {
             AppendEntries append => IsWellFormed(append),
             RequestVote vote => IsPosition(vote.LastLogIndex, vote.LastLogTerm, vote.Term),
-            RequestPreVote vote => vote.CandidateTerm == vote.Term.Next && IsPosition(vote.LastLogIndex, vote.LastLogTerm, vote.Term),
+            RequestPreVote vote =>
+                vote.CandidateTerm == vote.Term.Next && IsPosition(vote.LastLogIndex, vote.LastLogTerm, vote.Term),
             InstallSnapshot install => IsWellFormed(install),
             MemberRemoved removed => removed.ConfigurationIndex.Value <= HighestNumber,
-            AppendEntriesResponse response => response.MatchIndex.Value <= HighestNumber && response.ConflictIndex.Value <= HighestNumber,
+            AppendEntriesResponse response =>
+                response.MatchIndex.Value <= HighestNumber && response.ConflictIndex.Value <= HighestNumber,
             _ => true,
         };
     }
 
     private static bool IsWellFormed(AppendEntries message)
     {
-        if (message.Entries is null || (message.IsNotice && message.Entries.Count > 0) || !IsPosition(message.PrevLogIndex, message.PrevLogTerm, message.Term))
+        if (message.Entries is null || (message.IsNotice && message.Entries.Count > 0)
+            || !IsPosition(message.PrevLogIndex, message.PrevLogTerm, message.Term))
         {
             return false;
         }
@@ -40,7 +47,8 @@ internal static class MessageRules
         for (var i = 0; i < message.Entries.Count; i++)
         {
             var entry = message.Entries[i];
-            if (entry is null || entry.Index != index.Next || entry.Term < term || entry.Term == Term.Zero || entry.Kind > EntryKind.Configuration)
+            if (entry is null || entry.Index != index.Next || entry.Term < term || entry.Term == Term.Zero
+                || entry.Kind > EntryKind.Configuration)
             {
                 return false;
             }
@@ -52,9 +60,10 @@ internal static class MessageRules
 
     // A state without entries or without members is none.
     private static bool IsWellFormed(InstallSnapshot message) =>
-        message.Snapshot is { } snapshot && snapshot.Index > LogIndex.Zero && IsPosition(snapshot.Index, snapshot.Term, message.Term) &&
-        snapshot.ConfigurationIndex <= snapshot.Index && snapshot.Configuration is { IsEmpty: false } configuration &&
-        !(configuration.IsJoint && configuration.Payload.IsEmpty);
+        message.Snapshot is { } snapshot && snapshot.Index > LogIndex.Zero
+            && IsPosition(snapshot.Index, snapshot.Term, message.Term)
+        && snapshot.ConfigurationIndex <= snapshot.Index && snapshot.Configuration is { IsEmpty: false } configuration
+        && !(configuration.IsJoint && configuration.Payload.IsEmpty);
 
     // The position before the first entry has term zero, and no other does; no log holds a term beyond its owner's.
     private static bool IsPosition(LogIndex index, Term term, Term highest) =>

@@ -3,8 +3,9 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Answers questions asked in a term that is over (Raft paper, section 5.1). The current term is all that the sender needs: it takes it over
-/// and, if it leads, steps down, so that a member whose term has run ahead is not shut out for ever (R29). Answers from the past need none.
+/// Answers questions asked in a term that is over (Raft paper, section 5.1). The current term is all that the sender
+/// needs: it takes it over and, if it leads, steps down, so that a member whose term has run ahead is not shut out for
+/// ever (R29). Answers from the past need none.
 /// </summary>
 internal static class OutdatedTerm
 {
@@ -17,18 +18,19 @@ internal static class OutdatedTerm
                 node.Outbox.SendAfterFlush(new RequestVoteResponse(node.Id, message.From, node.Term, false));
                 break;
             case AppendEntries append:
-                node.Outbox.SendAfterFlush(
-                    new AppendEntriesResponse(node.Id, message.From, node.Term, false, append.PrevLogIndex, LogIndex.Zero, Term.Zero));
+                node.Outbox.SendAfterFlush(new AppendEntriesResponse(
+                    node.Id, message.From, node.Term, false, append.PrevLogIndex, LogIndex.Zero, Term.Zero));
                 break;
             case InstallSnapshot install:
-                node.Outbox.SendAfterFlush(
-                    new AppendEntriesResponse(node.Id, message.From, node.Term, false, install.Snapshot.Index, LogIndex.Zero, Term.Zero));
+                node.Outbox.SendAfterFlush(new AppendEntriesResponse(
+                    node.Id, message.From, node.Term, false, install.Snapshot.Index, LogIndex.Zero, Term.Zero));
                 break;
             case Heartbeat:
                 node.Outbox.Send(new HeartbeatResponse(node.Id, message.From, node.Term, 0));
                 break;
             case ReadIndexRequest read:
-                node.Outbox.Send(new ReadIndexResponse(node.Id, message.From, node.Term, read.RequestId, LogIndex.Zero, true));
+                node.Outbox.Send(
+                    new ReadIndexResponse(node.Id, message.From, node.Term, read.RequestId, LogIndex.Zero, true));
                 break;
         }
     }

@@ -41,8 +41,8 @@ public sealed partial class RaftNode
     public Configuration Configuration => _configurations.Current;
 
     /// <summary>
-    /// Where that configuration stands in the log; zero when it did not come from there. A change is in flight while this is beyond <see cref="Commit"/>
-    /// or the configuration is joint.
+    /// Where that configuration stands in the log; zero when it did not come from there. A change is in flight while
+    /// this is beyond <see cref="Commit"/> or the configuration is joint.
     /// </summary>
     public LogIndex ConfigurationIndex => _configurations.CurrentIndex;
 
@@ -59,14 +59,18 @@ public sealed partial class RaftNode
     /// </summary>
     public TimeSpan? LeaseUntil => Options.LeaseReads ? _behavior.LeaseUntil : null;
 
-    /// <summary>When the next <see cref="Tick"/> has something to do. A tick that comes later is safe, one that comes earlier does nothing.</summary>
+    /// <summary>
+    /// When the next <see cref="Tick"/> has something to do. A tick that comes later is safe, one that comes earlier
+    /// does nothing.
+    /// </summary>
     public TimeSpan NextDeadline => _behavior.Deadline;
 
     /// <summary>How many messages were dropped, by reason; reasons that never occurred are absent.</summary>
     public IReadOnlyDictionary<DropReason, long> DroppedMessages => _dropped;
 
     /// <summary>
-    /// To whom this leader is handing leadership, from <see cref="TransferLeadership()"/> until it is over; otherwise <see cref="MemberId.None"/>.
+    /// To whom this leader is handing leadership, from <see cref="TransferLeadership()"/> until it is over; otherwise
+    /// <see cref="MemberId.None"/>.
     /// </summary>
     public MemberId TransferTarget => _behavior is Leader leader ? leader.TransferTarget : MemberId.None;
 

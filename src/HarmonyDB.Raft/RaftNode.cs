@@ -31,7 +31,9 @@ public sealed partial class RaftNode
     /// <param name="random">Its own source of randomness, not shared with other members.</param>
     /// <param name="now">The time on the monotonic clock that <see cref="Tick"/> will use.</param>
     /// <exception cref="ArgumentException">The settings cannot work.</exception>
-    /// <exception cref="InvariantViolationException">The disk contradicts itself, for example lost entries that were committed (R41, R58).</exception>
+    /// <exception cref="InvariantViolationException">
+    /// The disk contradicts itself, for example lost entries that were committed (R41, R58).
+    /// </exception>
     public RaftNode(RaftOptions options, RaftRestore restore, IRandomSource random, TimeSpan now)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -62,8 +64,9 @@ public sealed partial class RaftNode
 
     /// <summary>Whether <see cref="TakeReady"/> would return anything.</summary>
     public bool HasReady =>
-        _behavior.HasWork || !Outbox.IsEmpty || Log.EmittedIndex < Log.LastIndex || CurrentHardState != _emittedHardState ||
-        _applyQueue.HasEntries || _applyQueue.NeedsRead || CurrentRole != _emittedRole || _snapshot is not null
+        _behavior.HasWork || !Outbox.IsEmpty || Log.EmittedIndex < Log.LastIndex
+            || CurrentHardState != _emittedHardState
+        || _applyQueue.HasEntries || _applyQueue.NeedsRead || CurrentRole != _emittedRole || _snapshot is not null
             || IsRemoved != _removalEmitted;
 
     internal RaftOptions Options { get; }
@@ -83,8 +86,8 @@ public sealed partial class RaftNode
     internal MemberId Vote { get; private set; }
 
     /// <summary>
-    /// What is added to the election timeout for each term of late that nobody led. Where votes take longer to become durable than that, one election after the
-    /// other would be given up just before it is won.
+    /// What is added to the election timeout for each term of late that nobody led. Where votes take longer to become
+    /// durable than that, one election after the other would be given up just before it is won.
     /// </summary>
     internal TimeSpan ElectionAllowance
     {
@@ -92,20 +95,26 @@ public sealed partial class RaftNode
         {
             var undecided = Term.Value - Math.Min(Term.Value, _ledTerm.Value + 1);
             var maximum = 2 * Options.ElectionTimeoutMaximum;
-            return undecided >= (ulong)(maximum / Options.ElectionTimeoutMinimum) ? maximum : undecided * Options.ElectionTimeoutMinimum;
+            return undecided >= (ulong)(maximum / Options.ElectionTimeoutMinimum)
+                ? maximum
+                : undecided * Options.ElectionTimeoutMinimum;
         }
     }
 
-    internal TimeSpan DiskStallsAt => Log.Durability.FlushingSince is { } since ? since + (2 * Options.ElectionTimeoutMaximum) : TimeSpan.MaxValue;
+    internal TimeSpan DiskStallsAt =>
+        Log.Durability.FlushingSince is { } since ? since + (2 * Options.ElectionTimeoutMaximum) : TimeSpan.MaxValue;
 
-    internal bool IsOnlyVoter => Configuration.Voters.Length == 1 && !Configuration.IsJoint && Configuration.IsVoter(Id);
+    internal bool IsOnlyVoter =>
+        Configuration.Voters.Length == 1 && !Configuration.IsJoint && Configuration.IsVoter(Id);
 
     internal bool HasUnappliedConfiguration => _configurations.HasBetween(Applied, Commit);
 
     internal bool MayBeNeededToWin => _membership.MayBeNeededToWin;
 
-    // The commit index is saved only as far as this disk holds the entries: written along with them, it could survive a torn write that they do not.
-    private HardState CurrentHardState => new(Term, Vote, LogIndex.Max(_emittedHardState.Commit, LogIndex.Min(Log.Commit, Log.DurableIndex)));
+    // The commit index is saved only as far as this disk holds the entries: written along with them, it could survive a
+    // torn write that they do not.
+    private HardState CurrentHardState =>
+        new(Term, Vote, LogIndex.Max(_emittedHardState.Commit, LogIndex.Min(Log.Commit, Log.DurableIndex)));
 
     private bool IsAuthoritative => Options.CheckQuorum && _behavior.LeadsWithQuorum;
 
@@ -142,8 +151,10 @@ public sealed partial class RaftNode
                 // Its term says where the voter stands, which need not be where this member is going.
                 _behavior.Step(message);
                 return;
-            case RequestVote { IsLeadershipTransfer: false } when message.Term > Term && (Ballot.IsWithheld || IsAuthoritative):
-                // Not even the term is taken over: a member that does not hear the leader, or no longer belongs here, must not depose it (R36).
+            case RequestVote { IsLeadershipTransfer: false }
+                when message.Term > Term && (Ballot.IsWithheld || IsAuthoritative):
+                // Not even the term is taken over: a member that does not hear the leader, or no longer belongs here,
+                // must not depose it (R36).
                 Drop(DropReason.LeaderAlive);
                 return;
         }
@@ -174,7 +185,10 @@ public sealed partial class RaftNode
 
     /// <summary>Sets the current time, and does what is due by <see cref="NextDeadline"/>.</summary>
     /// <param name="now">The time on a monotonic clock.</param>
-    /// <param name="isLate">Whether the host could not run when it should have: silence must then last two more heartbeat intervals to count.</param>
+    /// <param name="isLate">
+    /// Whether the host could not run when it should have: silence must then last two more heartbeat intervals to
+    /// count.
+    /// </param>
     /// <exception cref="ArgumentOutOfRangeException">Time went backwards.</exception>
     public void Tick(TimeSpan now, bool isLate = false)
     {
@@ -184,17 +198,21 @@ public sealed partial class RaftNode
 
     /// <summary>Proposes a command to be appended to the log.</summary>
     /// <param name="payload">The command; kept by reference, so it must not be changed afterwards.</param>
-    /// <returns>Whether it was appended, and where. Accepted is not committed: that shows in <see cref="Ready.CommittedEntries"/>.</returns>
+    /// <returns>
+    /// Whether it was appended, and where. Accepted is not committed: that shows in
+    /// <see cref="Ready.CommittedEntries"/>.
+    /// </returns>
     public ProposeResult Propose(ReadOnlyMemory<byte> payload) => _behavior.Propose(payload);
 
     /// <summary>
-    /// Proposes another configuration: to add learners, promote, demote, remove or replace members, several at once, or to change what the payload says
-    /// of them. A leader goes there in one step or through a joint configuration, which it leaves by itself once that is committed (Raft
-    /// paper, section 6; etcd's automatic transition). The change is complete when the configuration is not joint and
-    /// <see cref="ConfigurationIndex"/> is committed.
+    /// Proposes another configuration: to add learners, promote, demote, remove or replace members, several at once, or
+    /// to change what the payload says of them. A leader goes there in one step or through a joint configuration, which
+    /// it leaves by itself once that is committed (Raft paper, section 6; etcd's automatic transition). The change is
+    /// complete when the configuration is not joint and <see cref="ConfigurationIndex"/> is committed.
     /// </summary>
     /// <param name="payload">
-    /// The encoded form of the whole configuration to reach, not joint. Kept by reference, so it must not be changed afterwards.
+    /// The encoded form of the whole configuration to reach, not joint. Kept by reference, so it must not be changed
+    /// afterwards.
     /// </param>
     /// <returns>
     /// Whether it was appended, and where; only one change can be in progress, and new voters must be learners that
@@ -205,8 +223,8 @@ public sealed partial class RaftNode
         _behavior.ProposeConfiguration(Configuration.Decode(Options.ConfigurationCodec, payload));
 
     /// <summary>
-    /// Asks for an index that a linearizable read must have applied (Raft dissertation, section 6.4). A leader asks its peers, a follower its
-    /// leader; what is asked at about the same time shares one round.
+    /// Asks for an index that a linearizable read must have applied (Raft dissertation, section 6.4). A leader asks its
+    /// peers, a follower its leader; what is asked at about the same time shares one round.
     /// </summary>
     /// <param name="requestId">
     /// Names the request in <see cref="Ready.ReadStates"/> or <see cref="Ready.ReadFailures"/>, where each accepted one
@@ -292,7 +310,9 @@ public sealed partial class RaftNode
         return ready;
     }
 
-    /// <summary>Reports that everything of the Readys up to this number is durable. A number reported before has no effect.</summary>
+    /// <summary>
+    /// Reports that everything of the Readys up to this number is durable. A number reported before has no effect.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">No Ready with this number was taken.</exception>
     public void Persisted(ulong readyNumber)
     {
@@ -304,7 +324,10 @@ public sealed partial class RaftNode
         }
     }
 
-    /// <summary>Reports that the state machine has applied the entries up to this index, or installed the snapshot that reaches it.</summary>
+    /// <summary>
+    /// Reports that the state machine has applied the entries up to this index, or installed the snapshot that reaches
+    /// it.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">
     /// The index was not returned for applying yet, or is below one reported earlier.
     /// </exception>
@@ -312,14 +335,16 @@ public sealed partial class RaftNode
     {
         _applyQueue.AppliedTo(index);
         _configurations.AppliedTo(index);
-        // Memory that is let go of soon costs a collector nothing. One message's worth stays, for a peer that is a little behind when this member is elected.
+        // Memory that is let go of soon costs a collector nothing. One message's worth stays, for a peer that is a
+        // little behind when this member is elected.
         Log.Release(LogIndex.Min(index, _behavior.PeersHaveThrough), Options.MaximumAppendBytes);
         _behavior.Applied();
     }
 
     /// <summary>
-    /// Reports that entries up to this index are gone from the log (Raft paper, section 7): a durable snapshot, or the state machine itself, includes them. A
-    /// peer that still needs one of them will get a snapshot, so a host keeps a tail of what is applied. An index reported before has no effect.
+    /// Reports that entries up to this index are gone from the log (Raft paper, section 7): a durable snapshot, or the
+    /// state machine itself, includes them. A peer that still needs one of them will get a snapshot, so a host keeps a
+    /// tail of what is applied. An index reported before has no effect.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The index is not applied yet.</exception>
     public void CompactedTo(LogIndex index)
@@ -329,10 +354,13 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Names a snapshot of what is applied up to an index: with the term of the last entry, and the configuration in force there, which may be older than
-    /// <see cref="Configuration"/> (R7). False when the log or the configuration no longer reaches back to that index.
+    /// Names a snapshot of what is applied up to an index: with the term of the last entry, and the configuration in
+    /// force there, which may be older than <see cref="Configuration"/> (R7). False when the log or the configuration
+    /// no longer reaches back to that index.
     /// </summary>
-    /// <param name="index">The last entry that the snapshot includes; at most <see cref="Applied"/> and usually just that.</param>
+    /// <param name="index">
+    /// The last entry that the snapshot includes; at most <see cref="Applied"/> and usually just that.
+    /// </param>
     /// <param name="snapshot">The name, or null.</param>
     public bool TryDescribeSnapshot(LogIndex index, [NotNullWhen(true)] out SnapshotMetadata? snapshot)
     {
@@ -349,7 +377,8 @@ public sealed partial class RaftNode
     public void SnapshotSent(MemberId peer, LogIndex index) => _behavior.SnapshotSent(peer, index);
 
     /// <summary>
-    /// Reports that a snapshot did not get to a peer that waits for one (etcd's ReportSnapshot). It is asked for again after the peer's next sign of life.
+    /// Reports that a snapshot did not get to a peer that waits for one (etcd's ReportSnapshot). It is asked for again
+    /// after the peer's next sign of life.
     /// </summary>
     /// <param name="peer">The peer of the <see cref="SnapshotRequest"/>.</param>
     public void SnapshotFailed(MemberId peer) => _behavior.SnapshotFailed(peer);
@@ -362,7 +391,9 @@ public sealed partial class RaftNode
     /// Contiguous entries from its first index on; may be empty only for a peer's request, when they cannot be read
     /// now.
     /// </param>
-    /// <exception cref="InvariantViolationException">The entries are not those of this member's log, or committed ones are missing.</exception>
+    /// <exception cref="InvariantViolationException">
+    /// The entries are not those of this member's log, or committed ones are missing.
+    /// </exception>
     public void EntriesRead(LogRead request, IReadOnlyList<Entry> entries)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -420,7 +451,8 @@ public sealed partial class RaftNode
 
     internal void CastVote(MemberId candidate)
     {
-        Invariant.Check(Vote.IsNone || Vote == candidate, $"Vote for {candidate} in term {Term}, after one for {Vote}.");
+        Invariant.Check(
+            Vote.IsNone || Vote == candidate, $"Vote for {candidate} in term {Term}, after one for {Vote}.");
         Vote = candidate;
     }
 

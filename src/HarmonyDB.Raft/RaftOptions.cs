@@ -1,21 +1,29 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The settings of a <see cref="RaftNode"/>. Members may differ in all of them except what their election timeouts promise each other. How timeouts relate to the
-/// network is in the Raft paper, section 5.6; bounds on memory have no counterpart in the paper.
+/// The settings of a <see cref="RaftNode"/>. Members may differ in all of them except what their election timeouts
+/// promise each other. How timeouts relate to the network is in the Raft paper, section 5.6; bounds on memory have no
+/// counterpart in the paper.
 /// </summary>
 public sealed record RaftOptions
 {
     /// <summary>This member. Never <see cref="MemberId.None"/>.</summary>
     public required MemberId Id { get; init; }
 
-    /// <summary>How often a leader proves that it is alive. Must be well below <see cref="ElectionTimeoutMinimum"/>.</summary>
+    /// <summary>
+    /// How often a leader proves that it is alive. Must be well below <see cref="ElectionTimeoutMinimum"/>.
+    /// </summary>
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The shortest silence after which a follower stands for election. Too short a value deposes healthy leaders.</summary>
+    /// <summary>
+    /// The shortest silence after which a follower stands for election. Too short a value deposes healthy leaders.
+    /// </summary>
     public TimeSpan ElectionTimeoutMinimum { get; init; } = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>The longest such silence. Each timeout is drawn afresh between the two, so that votes split rarely (Raft paper, section 5.2).</summary>
+    /// <summary>
+    /// The longest such silence. Each timeout is drawn afresh between the two, so that votes split rarely (Raft paper,
+    /// section 5.2).
+    /// </summary>
     public TimeSpan ElectionTimeoutMaximum { get; init; } = TimeSpan.FromMilliseconds(600);
 
     /// <summary>
@@ -47,12 +55,16 @@ public sealed record RaftOptions
     /// </summary>
     public bool ThriftyReads { get; init; }
 
-    /// <summary>By what part of elapsed time any member's monotonic clock may be wrong, from 0 to below 1; of use only with <see cref="LeaseReads"/>.</summary>
+    /// <summary>
+    /// By what part of elapsed time any member's monotonic clock may be wrong, from 0 to below 1; of use only with
+    /// <see cref="LeaseReads"/>.
+    /// </summary>
     public double ClockDriftBound { get; init; } = 0.05;
 
     /// <summary>
-    /// How long a lease lasts from the moment its heartbeats were sent: the shortest time for which a quorum withholds its votes, measured by its
-    /// slowest member's promise on a clock that is fast, and by this member's on one that is slow.
+    /// How long a lease lasts from the moment its heartbeats were sent: the shortest time for which a quorum withholds
+    /// its votes, measured by its slowest member's promise on a clock that is fast, and by this member's on one that is
+    /// slow.
     /// </summary>
     public TimeSpan LeaseDuration => ElectionTimeoutMinimum * ((1 - ClockDriftBound) / (1 + ClockDriftBound));
 
@@ -65,10 +77,14 @@ public sealed record RaftOptions
     /// <summary>The most AppendEntries with entries that may be unanswered by one peer.</summary>
     public int MaximumInflightAppends { get; init; } = 32;
 
-    /// <summary>The most bytes of entries that may be unanswered by one peer; a single larger entry travels alone.</summary>
+    /// <summary>
+    /// The most bytes of entries that may be unanswered by one peer; a single larger entry travels alone.
+    /// </summary>
     public long MaximumInflightBytes { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>The most bytes of durable entries kept in memory; older ones are read back from the log when they are needed.</summary>
+    /// <summary>
+    /// The most bytes of durable entries kept in memory; older ones are read back from the log when they are needed.
+    /// </summary>
     public long MaximumTailBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
@@ -77,7 +93,10 @@ public sealed record RaftOptions
     /// </summary>
     public long MaximumUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>The most entries a leader holds that are not yet committed; like <see cref="MaximumUncommittedBytes"/>, for many small ones.</summary>
+    /// <summary>
+    /// The most entries a leader holds that are not yet committed; like <see cref="MaximumUncommittedBytes"/>, for many
+    /// small ones.
+    /// </summary>
     public int MaximumUncommittedEntries { get; init; } = 65_536;
 
     /// <summary>
@@ -86,10 +105,15 @@ public sealed record RaftOptions
     /// </summary>
     public int MaximumUnappliedEntries { get; init; } = 5_000;
 
-    /// <summary>The most bytes of committed entries handed out in one <see cref="Ready"/>; a single larger entry comes alone.</summary>
+    /// <summary>
+    /// The most bytes of committed entries handed out in one <see cref="Ready"/>; a single larger entry comes alone.
+    /// </summary>
     public long MaximumCommittedBytesPerReady { get; init; } = 1024 * 1024;
 
-    /// <summary>The most bytes of entries handed out and not yet reported as applied; a slow state machine thus holds back what it is given.</summary>
+    /// <summary>
+    /// The most bytes of entries handed out and not yet reported as applied; a slow state machine thus holds back what
+    /// it is given.
+    /// </summary>
     public long MaximumApplyingBytes { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>The most reads that may wait for a read index at once.</summary>
@@ -112,15 +136,21 @@ public sealed record RaftOptions
         Require(!Id.IsNone, "Id must name a member.");
         Require(ConfigurationCodec is not null, "ConfigurationCodec is missing.");
         Require(HeartbeatInterval > TimeSpan.Zero, "HeartbeatInterval must be positive.");
-        Require(ElectionTimeoutMinimum >= 2 * HeartbeatInterval, "ElectionTimeoutMinimum must be at least twice HeartbeatInterval.");
-        Require(ElectionTimeoutMaximum > ElectionTimeoutMinimum, "ElectionTimeoutMaximum must exceed ElectionTimeoutMinimum.");
-        // Without check-quorum the members do not withhold their votes, and a lease would promise what nobody keeps (R23).
+        Require(
+            ElectionTimeoutMinimum >= 2 * HeartbeatInterval,
+            "ElectionTimeoutMinimum must be at least twice HeartbeatInterval.");
+        Require(
+            ElectionTimeoutMaximum > ElectionTimeoutMinimum,
+            "ElectionTimeoutMaximum must exceed ElectionTimeoutMinimum.");
+        // Without check-quorum the members do not withhold their votes, and a lease would promise what nobody keeps
+        // (R23).
         Require(CheckQuorum || !LeaseReads, "LeaseReads needs CheckQuorum.");
         Require(ClockDriftBound is >= 0 and < 1, "ClockDriftBound must be at least 0 and below 1.");
         Require(MaximumAppendBytes > 0, "MaximumAppendBytes must be positive.");
         Require(MaximumEntryBytes > 0, "MaximumEntryBytes must be positive.");
         Require(MaximumInflightAppends > 0, "MaximumInflightAppends must be positive.");
-        Require(MaximumInflightBytes >= MaximumAppendBytes, "MaximumInflightBytes must be at least MaximumAppendBytes.");
+        Require(
+            MaximumInflightBytes >= MaximumAppendBytes, "MaximumInflightBytes must be at least MaximumAppendBytes.");
         Require(MaximumTailBytes > 0, "MaximumTailBytes must be positive.");
         Require(MaximumUncommittedBytes > 0, "MaximumUncommittedBytes must be positive.");
         Require(MaximumUncommittedEntries > 0, "MaximumUncommittedEntries must be positive.");

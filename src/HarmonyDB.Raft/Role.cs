@@ -1,6 +1,8 @@
 namespace HarmonyDB.Raft;
 
-/// <summary>What a member is doing (Raft paper, figure 4; Raft dissertation, section 9.6 for the pre-candidate).</summary>
+/// <summary>
+/// What a member is doing (Raft paper, figure 4; Raft dissertation, section 9.6 for the pre-candidate).
+/// </summary>
 public enum Role
 {
     /// <summary>Follows the leader of its term, or waits for one.</summary>

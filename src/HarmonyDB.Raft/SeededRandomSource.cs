@@ -3,8 +3,8 @@ using System.Numerics;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// A small, fast generator (xoshiro256**) whose sequence depends on its seed alone, on every machine and version. Not for secrets, and not
-/// for use from several threads at once. Has no counterpart in the paper.
+/// A small, fast generator (xoshiro256**) whose sequence depends on its seed alone, on every machine and version. Not
+/// for secrets, and not for use from several threads at once. Has no counterpart in the paper.
 /// </summary>
 public sealed class SeededRandomSource : IRandomSource
 {

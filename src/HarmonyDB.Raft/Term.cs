@@ -3,7 +3,8 @@ using System.Globalization;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Raft's logical clock (Raft paper, section 5.1): each term has at most one leader. Zero is the term before the first election.
+/// Raft's logical clock (Raft paper, section 5.1): each term has at most one leader. Zero is the term before the first
+/// election.
 /// </summary>
 /// <param name="Value">The number of the term.</param>
 public readonly record struct Term(ulong Value) : IComparable<Term>

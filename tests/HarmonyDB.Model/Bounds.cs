@@ -1,8 +1,8 @@
 namespace HarmonyDB.Model;
 
 /// <summary>
-/// How far the exploration goes. Within these bounds it takes every interleaving; what lies beyond one is not looked at. A fault that a budget
-/// bounds may happen so often on the way to any one state.
+/// How far the exploration goes. Within these bounds it takes every interleaving; what lies beyond one is not looked
+/// at. A fault that a budget bounds may happen so often on the way to any one state.
 /// </summary>
 internal sealed record Bounds
 {
@@ -22,8 +22,9 @@ internal sealed record Bounds
     public int ConfigurationChanges { get; init; } = 1;
 
     /// <summary>
-    /// The most faults in all: a crash with a restart (which is the same as a restart that comes later, while nothing reaches the member), a message
-    /// delivered twice, a message lost. One that is never delivered is as good as lost, and costs nothing.
+    /// The most faults in all: a crash with a restart (which is the same as a restart that comes later, while nothing
+    /// reaches the member), a message delivered twice, a message lost. One that is never delivered is as good as lost,
+    /// and costs nothing.
     /// </summary>
     public int Faults { get; init; } = 1;
 
@@ -33,16 +34,23 @@ internal sealed record Bounds
     /// <summary>The most times that a leader's clock runs to its next heartbeat.</summary>
     public int Heartbeats { get; init; } = 1;
 
-    /// <summary>The most times that a member discards its log up to what is applied, so that whoever needs more gets a snapshot.</summary>
+    /// <summary>
+    /// The most times that a member discards its log up to what is applied, so that whoever needs more gets a snapshot.
+    /// </summary>
     public int Compactions { get; init; }
 
     /// <summary>The most questions for a read index.</summary>
     public int Reads { get; init; } = 1;
 
-    /// <summary>The most messages in flight at once. When there is hardly room for more, losing one costs nothing.</summary>
+    /// <summary>
+    /// The most messages in flight at once. When there is hardly room for more, losing one costs nothing.
+    /// </summary>
     public int InFlight { get; init; } = 6;
 
-    /// <summary>Whether writes and the state machine take their time, so that other things happen meanwhile. Otherwise they are done at once.</summary>
+    /// <summary>
+    /// Whether writes and the state machine take their time, so that other things happen meanwhile. Otherwise they are
+    /// done at once.
+    /// </summary>
     public bool SlowDisks { get; init; } = true;
 
     /// <summary>Whether the members ask for pre-votes.</summary>

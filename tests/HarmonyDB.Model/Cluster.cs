@@ -43,7 +43,10 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
     }
 
     /// <summary>Lets something happen.</summary>
-    /// <returns>The state that it leads to, until the next call; null when that lies beyond the bounds or something is wrong with it.</returns>
+    /// <returns>
+    /// The state that it leads to, until the next call; null when that lies beyond the bounds or something is wrong
+    /// with it.
+    /// </returns>
     public ClusterState? Apply(ClusterState state, ClusterAction action)
     {
         Violation = null;
@@ -177,7 +180,8 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
     private bool IsCrowded(ClusterState state) => state.MessageCount + 2 > bounds.InFlight;
 
     private bool IsWithinBounds(int member) =>
-        _next.MessageCount <= bounds.InFlight && Members.View(_next.Member[member]).Term.Value <= (ulong)_next.Ledger.LastTerm;
+        _next.MessageCount <= bounds.InFlight
+        && Members.View(_next.Member[member]).Term.Value <= (ulong)_next.Ledger.LastTerm;
 
     // ---- What must hold
 
@@ -185,13 +189,15 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
     {
         var before = Members.View(state.Member[member]);
         var after = Members.View(transition.State);
-        return CheckElection(before, after) ?? CheckCommitted(after) ?? CheckLogMatching(member, after) ?? CheckReads(transition);
+        return CheckElection(before, after) ?? CheckCommitted(after) ?? CheckLogMatching(member, after)
+            ?? CheckReads(transition);
     }
 
     // Election Safety, and Leader Completeness: whoever is elected has everything committed in earlier terms.
     private string? CheckElection(MemberView before, MemberView after)
     {
-        if (after.Role != Role.Leader || (before.Role == Role.Leader && before.Term == after.Term) || after.Term.Value > Ledger.TermMaximum)
+        if (after.Role != Role.Leader || (before.Role == Role.Leader && before.Term == after.Term)
+            || after.Term.Value > Ledger.TermMaximum)
         {
             return null;
         }
@@ -205,9 +211,11 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
         for (var index = 1; index <= _next.Ledger.Committed; index++)
         {
             var committedIn = (int)(_next.CommittedIn >> (4 * (index - 1))) & 0xF;
-            if (committedIn < term && MemberView.EntryAt(_next.Committed, index) != MemberView.EntryAt(after.Log, index))
+            if (committedIn < term
+                && MemberView.EntryAt(_next.Committed, index) != MemberView.EntryAt(after.Log, index))
             {
-                return $"Leader Completeness: {after.Id} is elected in term {term} without entry {index}, which was committed in term {committedIn}";
+                return $"Leader Completeness: {after.Id} is elected in term {term} without entry {index}, "
+                    + $"which was committed in term {committedIn}";
             }
         }
         return null;
@@ -221,7 +229,8 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
         var common = Math.Min(known, commit);
         if (MemberView.Prefix(after.Log, common) != MemberView.Prefix(_next.Committed, common))
         {
-            return $"State Machine Safety: {after.Id} takes other entries for committed up to {commit} than were committed before";
+            return $"State Machine Safety: {after.Id} takes other entries for committed up to {commit} than were "
+                + $"committed before";
         }
         if (commit > known)
         {
@@ -269,7 +278,8 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
             }
             if (read.Index.Value < (ulong)committed)
             {
-                return $"stale read: read {read.RequestId} is answered at {read.Index}, but {committed} was committed when it was asked";
+                return $"stale read: read {read.RequestId} is answered at {read.Index}, "
+                    + $"but {committed} was committed when it was asked";
             }
             _next.Ledger = _next.Ledger.WithoutRead((int)read.RequestId);
         }

@@ -29,5 +29,8 @@ internal readonly record struct ClusterAction(ClusterActionKind Kind, int Member
 
     /// <summary>The action of a <see cref="Code"/>.</summary>
     public static ClusterAction FromCode(uint code) =>
-        new((ClusterActionKind)(code >> (ArgumentBits + 2)), (int)(code >> ArgumentBits) & 3, code & ((1u << ArgumentBits) - 1));
+        new(
+            (ClusterActionKind)(code >> (ArgumentBits + 2)),
+            (int)(code >> ArgumentBits) & 3,
+            code & ((1u << ArgumentBits) - 1));
 }

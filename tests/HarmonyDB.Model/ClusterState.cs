@@ -1,6 +1,9 @@
 namespace HarmonyDB.Model;
 
-/// <summary>A state of the cluster: three members, the messages in flight, and what the properties remember. Used over and over, for one state at a time.</summary>
+/// <summary>
+/// A state of the cluster: three members, the messages in flight, and what the properties remember. Used over and over,
+/// for one state at a time.
+/// </summary>
 internal sealed class ClusterState
 {
     /// <summary>How many members there are.</summary>
@@ -82,7 +85,8 @@ internal sealed class ClusterState
             words[1 + i] = (uint)Member[i];
         }
         var rest = words[(1 + Members)..];
-        (rest[0], rest[1], rest[2], rest[3]) = ((uint)(Committed >> 96), (uint)(Committed >> 64), (uint)(Committed >> 32), (uint)Committed);
+        (rest[0], rest[1], rest[2], rest[3]) =
+            ((uint)(Committed >> 96), (uint)(Committed >> 64), (uint)(Committed >> 32), (uint)Committed);
         (rest[4], rest[5]) = ((uint)(CommittedIn >> 32), (uint)CommittedIn);
         (rest[6], rest[7]) = ((uint)(Ledger.Bits >> 32), (uint)Ledger.Bits);
         for (var i = 0; i < MessageCount; i++)

@@ -38,14 +38,20 @@ internal sealed class ExplorationReport(TextWriter output)
         if (exploration.Violation is not null)
         {
             IsClean = false;
-            output.WriteLine($"FAILED: scenario {scenario.Name}, {exploration.Steps} steps, {exploration.States} states: {exploration.Violation}");
+            output.WriteLine(
+                $"FAILED: scenario {scenario.Name}, {exploration.Steps} steps, {exploration.States} states: "
+                + $"{exploration.Violation}");
             return false;
         }
         output.WriteLine(
-            $"{exploration.States} distinct states in {exploration.Elapsed.TotalSeconds:F1} s, made of {exploration.MemberStates} states of members and "
+            $"{exploration.States} distinct states in {exploration.Elapsed.TotalSeconds:F1} s, "
+            + $"made of {exploration.MemberStates} states of members and "
             + $"{exploration.Messages} messages; "
-            + (exploration.IsExhausted ? $"nothing within the bounds is left after {exploration.Depth} steps" : $"complete up to {exploration.Depth} steps"));
-        _figures.Add($"model-depth-{scenario.Name}", exploration.Depth, exploration.IsExhausted ? "steps-exhausted" : "steps");
+            + (exploration.IsExhausted
+                ? $"nothing within the bounds is left after {exploration.Depth} steps"
+                : $"complete up to {exploration.Depth} steps"));
+        _figures.Add(
+            $"model-depth-{scenario.Name}", exploration.Depth, exploration.IsExhausted ? "steps-exhausted" : "steps");
         return true;
     }
 

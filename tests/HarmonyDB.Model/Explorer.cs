@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace HarmonyDB.Model;
 
-/// <summary>Takes every interleaving within the bounds, breadth first: the first state found in which something is wrong is as near as any.</summary>
+/// <summary>
+/// Takes every interleaving within the bounds, breadth first: the first state found in which something is wrong is as
+/// near as any.
+/// </summary>
 internal sealed class Explorer
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(5);
@@ -98,7 +101,8 @@ internal sealed class Explorer
         }
     }
 
-    private bool IsOver(Exploration exploration) => exploration.Violation is not null || _visited.Count >= _bounds.States;
+    private bool IsOver(Exploration exploration) =>
+        exploration.Violation is not null || _visited.Count >= _bounds.States;
 
     private void Expand(ClusterState state, int number, Exploration exploration)
     {
@@ -127,7 +131,10 @@ internal sealed class Explorer
         }
     }
 
-    private void Tell(Exploration exploration, TimeSpan elapsed) => _output.WriteLine(
-        $"{elapsed.TotalSeconds:F0} s: depth {exploration.Depth + 1}, {_visited.Count} states, {_visited.Count / elapsed.TotalSeconds:F0} a second, "
-        + $"{_next.Count} at the next depth, {_cluster.Members.States} states of members, {_cluster.Members.Messages} messages");
+    private void Tell(Exploration exploration, TimeSpan elapsed) =>
+        _output.WriteLine(
+            $"{elapsed.TotalSeconds:F0} s: depth {exploration.Depth + 1}, {_visited.Count} states, "
+            + $"{_visited.Count / elapsed.TotalSeconds:F0} a second, "
+            + $"{_next.Count} at the next depth, {_cluster.Members.States} states of members, "
+            + $"{_cluster.Members.Messages} messages");
 }

@@ -26,8 +26,9 @@ internal enum Budget
 }
 
 /// <summary>
-/// What the properties need to remember of the past, and what of the budgets is spent, in 64 bits: 3 for each of 7 budgets, 2 for the leader of each of
-/// 10 terms, 5 for the number of committed entries, 6 for each of 2 reads, 4 for the last term.
+/// What the properties need to remember of the past, and what of the budgets is spent, in 64 bits: 3 for each of 7
+/// budgets, 2 for the leader of each of 10 terms, 5 for the number of committed entries, 6 for each of 2 reads, 4 for
+/// the last term.
 /// </summary>
 /// <param name="Bits">The bits.</param>
 internal readonly record struct Ledger(ulong Bits)
@@ -83,5 +84,6 @@ internal readonly record struct Ledger(ulong Bits)
 
     private int Get(int offset, int width) => (int)((Bits >> offset) & ((1UL << width) - 1));
 
-    private Ledger With(int offset, int width, int value) => new((Bits & ~(((1UL << width) - 1) << offset)) | ((ulong)value << offset));
+    private Ledger With(int offset, int width, int value) =>
+        new((Bits & ~(((1UL << width) - 1) << offset)) | ((ulong)value << offset));
 }

@@ -4,8 +4,9 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Model;
 
 /// <summary>
-/// One real <see cref="RaftNode"/> with its host: a disk on which writes complete one by one, in order, and a state machine. Everything the host
-/// does between the events of the model happens at once: Readys are taken as soon as there are any.
+/// One real <see cref="RaftNode"/> with its host: a disk on which writes complete one by one, in order, and a state
+/// machine. Everything the host does between the events of the model happens at once: Readys are taken as soon as there
+/// are any.
 /// </summary>
 internal sealed class Member
 {
@@ -76,7 +77,9 @@ internal sealed class Member
         get
         {
             var newest = Log.LastOrDefault(entry => entry.Kind == EntryKind.Configuration);
-            return newest is null ? _disk.Initial : Configuration.Decode(ModelConfigurationCodec.Instance, newest.Payload);
+            return newest is null
+                ? _disk.Initial
+                : Configuration.Decode(ModelConfigurationCodec.Instance, newest.Payload);
         }
     }
 
@@ -105,7 +108,9 @@ internal sealed class Member
         {
             case MemberActionKind.Step:
                 _incoming = (message as SnapshotMessage)?.Content;
-                Node.Step(message is SnapshotMessage snapshot ? snapshot.ForCore : message ?? throw new ArgumentNullException(nameof(message)));
+                Node.Step(message is SnapshotMessage snapshot
+                    ? snapshot.ForCore
+                    : message ?? throw new ArgumentNullException(nameof(message)));
                 break;
             case MemberActionKind.Tick:
                 Now = Node.NextDeadline > Now ? Node.NextDeadline : Now;
@@ -165,9 +170,12 @@ internal sealed class Member
         {
             Send(message, effects);
         }
-        var snapshot = ready.Snapshot is null ? null : _incoming ?? throw new InvalidOperationException("A snapshot is installed that did not arrive.");
+        var snapshot = ready.Snapshot is null
+            ? null
+            : _incoming ?? throw new InvalidOperationException("A snapshot is installed that did not arrive.");
         _handedOut = ready.Snapshot?.Index ?? _handedOut;
-        var write = new PendingWrite(ready.Number, snapshot, ready.HardState, ready.Entries, ready.MustFlush, ready.MessagesAfterFlush);
+        var write = new PendingWrite(
+            ready.Number, snapshot, ready.HardState, ready.Entries, ready.MustFlush, ready.MessagesAfterFlush);
         if (_writes.Count == 0 && (!ready.MustFlush || !_hasSlowDisk))
         {
             Complete(write, effects);
@@ -178,10 +186,13 @@ internal sealed class Member
         }
         foreach (var entry in ready.CommittedEntries)
         {
-            ModelViolationException.ThrowIf(entry.Index > _disk.LastIndex, $"R27: entry {entry.Index} is handed out before it is durable here");
-            ModelViolationException.ThrowIf(entry.Index != _handedOut.Next, $"entry {entry.Index} is handed out after {_handedOut}");
             ModelViolationException.ThrowIf(
-                !entry.Equals(_disk.Entries[(int)entry.Index.Value - 1]), $"entry {entry.Index} is handed out, but another one is on disk");
+                entry.Index > _disk.LastIndex, $"R27: entry {entry.Index} is handed out before it is durable here");
+            ModelViolationException.ThrowIf(
+                entry.Index != _handedOut.Next, $"entry {entry.Index} is handed out after {_handedOut}");
+            ModelViolationException.ThrowIf(
+                !entry.Equals(_disk.Entries[(int)entry.Index.Value - 1]),
+                $"entry {entry.Index} is handed out, but another one is on disk");
             _handedOut = entry.Index;
         }
         if (!_hasSlowDisk && _handedOut > Node.Applied)
@@ -240,11 +251,14 @@ internal sealed class Member
         var isDurable = message switch
         {
             RequestVote vote => durable.Term > vote.Term || (durable.Term == vote.Term && durable.Vote == vote.From),
-            RequestVoteResponse { VoteGranted: true } vote => durable.Term > vote.Term || (durable.Term == vote.Term && durable.Vote == vote.To),
-            AppendEntriesResponse { Success: true } append => append.MatchIndex <= _disk.LastIndex && durable.Term >= append.Term,
+            RequestVoteResponse { VoteGranted: true } vote =>
+                durable.Term > vote.Term || (durable.Term == vote.Term && durable.Vote == vote.To),
+            AppendEntriesResponse { Success: true } append =>
+                append.MatchIndex <= _disk.LastIndex && durable.Term >= append.Term,
             _ => true,
         };
-        ModelViolationException.ThrowIf(!isDurable, $"R26: {MessageText.Of(message)} leaves before what it asserts is durable");
+        ModelViolationException.ThrowIf(
+            !isDurable, $"R26: {MessageText.Of(message)} leaves before what it asserts is durable");
         effects.Messages.Add(message);
     }
 }

@@ -21,7 +21,9 @@ internal enum MemberActionKind
     /// <summary>A client asks for a read index; the argument is the number of the question.</summary>
     Read,
 
-    /// <summary>A client proposes another configuration; the argument has a bit for each voter that it is to have.</summary>
+    /// <summary>
+    /// A client proposes another configuration; the argument has a bit for each voter that it is to have.
+    /// </summary>
     ProposeConfiguration,
 
     /// <summary>Its log is discarded up to what is applied.</summary>
@@ -31,8 +33,8 @@ internal enum MemberActionKind
     Transfer,
 
     /// <summary>
-    /// It crashes and starts again. The argument: twice the number of unfinished writes that reached the disk all the same, plus one if what
-    /// was written without a flush reached it too.
+    /// It crashes and starts again. The argument: twice the number of unfinished writes that reached the disk all the
+    /// same, plus one if what was written without a flush reached it too.
     /// </summary>
     Crash,
 }
@@ -48,5 +50,6 @@ internal readonly record struct MemberAction(MemberActionKind Kind, int Argument
     public uint Code => ((uint)Kind << ArgumentBits) | (uint)Argument;
 
     /// <summary>The action of a <see cref="Code"/>.</summary>
-    public static MemberAction FromCode(uint code) => new((MemberActionKind)(code >> ArgumentBits), (int)(code & ((1 << ArgumentBits) - 1)));
+    public static MemberAction FromCode(uint code) =>
+        new((MemberActionKind)(code >> ArgumentBits), (int)(code & ((1 << ArgumentBits) - 1)));
 }

@@ -2,7 +2,9 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Model;
 
-/// <summary>What one member's disk holds: the log, and the state machine, which is the entries that it was given.</summary>
+/// <summary>
+/// What one member's disk holds: the log, and the state machine, which is the entries that it was given.
+/// </summary>
 internal sealed class MemberDisk
 {
     private readonly List<Entry> _entries;
@@ -23,7 +25,9 @@ internal sealed class MemberDisk
     /// <summary>The hard state last written.</summary>
     public HardState HardState { get; private set; }
 
-    /// <summary>The entries, from index 1: those in the log, and before them those that only the state machine still holds.</summary>
+    /// <summary>
+    /// The entries, from index 1: those in the log, and before them those that only the state machine still holds.
+    /// </summary>
     public IReadOnlyList<Entry> Entries => _entries;
 
     /// <summary>The first index in the log.</summary>
@@ -44,7 +48,8 @@ internal sealed class MemberDisk
     {
         if (write.Snapshot is { } snapshot)
         {
-            ModelViolationException.ThrowIf(snapshot.Count < (int)HardState.Commit.Value, "a snapshot takes back what is committed");
+            ModelViolationException.ThrowIf(
+                snapshot.Count < (int)HardState.Commit.Value, "a snapshot takes back what is committed");
             _entries.Clear();
             _entries.AddRange(snapshot);
             Applied = LastIndex;
@@ -55,18 +60,23 @@ internal sealed class MemberDisk
             ModelViolationException.ThrowIf(hardState.Term < HardState.Term, "the term on disk falls");
             ModelViolationException.ThrowIf(hardState.Commit < HardState.Commit, "the commit index on disk falls");
             ModelViolationException.ThrowIf(
-                hardState.Term == HardState.Term && !HardState.Vote.IsNone && hardState.Vote != HardState.Vote, "R25: the vote on disk changes within a term");
+                hardState.Term == HardState.Term && !HardState.Vote.IsNone && hardState.Vote != HardState.Vote,
+                "R25: the vote on disk changes within a term");
             HardState = hardState;
         }
         if (write.Entries.Count > 0)
         {
             var first = write.Entries[0].Index;
-            ModelViolationException.ThrowIf(first > LastIndex.Next || first < FirstIndex, $"writing {first} into a log from {FirstIndex} to {LastIndex}");
-            ModelViolationException.ThrowIf(first <= HardState.Commit, $"entry {first} is replaced on disk, though committed");
+            ModelViolationException.ThrowIf(
+                first > LastIndex.Next || first < FirstIndex,
+                $"writing {first} into a log from {FirstIndex} to {LastIndex}");
+            ModelViolationException.ThrowIf(
+                first <= HardState.Commit, $"entry {first} is replaced on disk, though committed");
             _entries.RemoveRange((int)first.Value - 1, _entries.Count - ((int)first.Value - 1));
             _entries.AddRange(write.Entries);
         }
-        ModelViolationException.ThrowIf(HardState.Commit > LastIndex, "R45: the commit index on disk lies beyond the log");
+        ModelViolationException.ThrowIf(
+            HardState.Commit > LastIndex, "R45: the commit index on disk lies beyond the log");
         if (write.MustFlush)
         {
             _flushed = HardState;
@@ -91,7 +101,8 @@ internal sealed class MemberDisk
     /// <summary>Entries that the core asks back.</summary>
     public IReadOnlyList<Entry> Read(LogRead read)
     {
-        ModelViolationException.ThrowIf(read.From < FirstIndex, $"entry {read.From} is asked back, but the log begins at {FirstIndex}");
+        ModelViolationException.ThrowIf(
+            read.From < FirstIndex, $"entry {read.From} is asked back, but the log begins at {FirstIndex}");
         var count = (int)(LogIndex.Min(read.ToExclusive, LastIndex.Next) - read.From);
         return _entries.GetRange((int)read.From.Value - 1, count);
     }
@@ -109,10 +120,13 @@ internal sealed class MemberDisk
             }
             if (entry.Kind == EntryKind.Configuration)
             {
-                configurations.Add((entry.Index, Configuration.Decode(ModelConfigurationCodec.Instance, entry.Payload)));
+                configurations.Add(
+                    (entry.Index, Configuration.Decode(ModelConfigurationCodec.Instance, entry.Payload)));
             }
         }
-        return new RaftRestore(HardState, FirstIndex, LastIndex, boundaries, configurations[^1].Configuration, configurations[^1].Index, Applied)
+        return new RaftRestore(
+            HardState, FirstIndex, LastIndex, boundaries, configurations[^1].Configuration, configurations[^1].Index,
+            Applied)
         {
             EarlierConfigurations = configurations[..^1],
         };

@@ -4,12 +4,14 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Model;
 
 /// <summary>
-/// All states that single members have been in so far and all messages, each once and numbered. The states of the cluster are far more, but each is
-/// made of few of these: so the core runs once for each thing that can happen to a member in a state, however many clusters have such a member.
+/// All states that single members have been in so far and all messages, each once and numbered. The states of the
+/// cluster are far more, but each is made of few of these: so the core runs once for each thing that can happen to a
+/// member in a state, however many clusters have such a member.
 /// </summary>
 /// <remarks>
-/// A state is remembered as what happened to the member since its start. When something new is to happen in it, that is done again with a fresh
-/// <see cref="RaftNode"/>: the core promises that the same calls have the same outcome, and needs no means to be copied.
+/// A state is remembered as what happened to the member since its start. When something new is to happen in it, that is
+/// done again with a fresh <see cref="RaftNode"/>: the core promises that the same calls have the same outcome, and
+/// needs no means to be copied.
 /// </remarks>
 internal sealed class MemberSpace
 {
@@ -63,16 +65,19 @@ internal sealed class MemberSpace
         {
             var effects = Do(member, action);
             return new Transition(
-                Number(member, state, action.Code), [.. effects.Messages.Select(Number)], [.. effects.ReadStates], [.. effects.ReadFailures], null);
+                Number(member, state, action.Code), [.. effects.Messages.Select(Number)], [.. effects.ReadStates],
+                [.. effects.ReadFailures], null);
         }
         catch (Exception exception) when (exception is ModelViolationException or InvariantViolationException)
         {
             return new Transition(state, [], [], [], exception.Message);
         }
-        catch (Exception exception) when (exception is ArgumentException or InvalidOperationException or NullReferenceException or OverflowException)
+        catch (Exception exception) when (exception
+            is ArgumentException or InvalidOperationException or NullReferenceException or OverflowException)
         {
             // Nothing that a host or a peer does here is misuse.
-            return new Transition(state, [], [], [], $"the core throws {exception.GetType().Name}: {exception.Message}");
+            return new Transition(
+                state, [], [], [], $"the core throws {exception.GetType().Name}: {exception.Message}");
         }
     }
 

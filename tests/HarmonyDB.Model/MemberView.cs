@@ -2,7 +2,9 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Model;
 
-/// <summary>What the properties to be checked, and the choice of what may happen next, need to know of a member.</summary>
+/// <summary>
+/// What the properties to be checked, and the choice of what may happen next, need to know of a member.
+/// </summary>
 internal sealed class MemberView
 {
     private const int EntryBits = 8;
@@ -26,10 +28,13 @@ internal sealed class MemberView
         IsInstalling = member.IsInstalling;
         foreach (var peer in node.Peers)
         {
-            ModelViolationException.ThrowIf(peer.Next <= peer.Match, $"R43: next {peer.Next} of {peer.Member} is not beyond match {peer.Match}");
+            ModelViolationException.ThrowIf(
+                peer.Next <= peer.Match, $"R43: next {peer.Next} of {peer.Member} is not beyond match {peer.Match}");
         }
         var log = member.Log;
-        ModelViolationException.ThrowIf(node.LastIndex.Value != (ulong)log.Count, $"the log ends at {node.LastIndex}, but was handed out up to {log.Count}");
+        ModelViolationException.ThrowIf(
+            node.LastIndex.Value != (ulong)log.Count,
+            $"the log ends at {node.LastIndex}, but was handed out up to {log.Count}");
         if (log.Count > EntriesMaximum)
         {
             throw new InvalidOperationException("The bounds allow logs longer than the model can hold.");
@@ -37,12 +42,14 @@ internal sealed class MemberView
         LastIndex = log.Count;
         var newest = member.NewestConfiguration;
         ModelViolationException.ThrowIf(
-            !newest.HasSameMembersAs(Configuration), $"{Configuration} is in force, but the newest in the log is {newest} (R2, R3, R7, R8)");
+            !newest.HasSameMembersAs(Configuration),
+            $"{Configuration} is in force, but the newest in the log is {newest} (R2, R3, R7, R8)");
         foreach (var entry in log)
         {
             // Its term, and what it is or who proposed it.
             var content = entry.Kind == EntryKind.Command ? entry.Payload.Span[0] : (byte)0x0F - (byte)entry.Kind;
-            Log |= (UInt128)(((uint)entry.Term.Value << 4) | (uint)content) << (EntryBits * (int)(entry.Index.Value - 1));
+            Log |= (UInt128)(((uint)entry.Term.Value << 4)
+                | (uint)content) << (EntryBits * (int)(entry.Index.Value - 1));
         }
     }
 
@@ -76,7 +83,8 @@ internal sealed class MemberView
     public UInt128 Log { get; }
 
     /// <summary>The first entries of a log.</summary>
-    public static UInt128 Prefix(UInt128 log, int count) => count >= EntriesMaximum ? log : log & ((UInt128.One << (EntryBits * count)) - 1);
+    public static UInt128 Prefix(UInt128 log, int count) =>
+        count >= EntriesMaximum ? log : log & ((UInt128.One << (EntryBits * count)) - 1);
 
     /// <summary>An entry.</summary>
     public static byte EntryAt(UInt128 log, int index) => (byte)(log >> (EntryBits * (index - 1)));
@@ -102,9 +110,11 @@ internal sealed class MemberView
     /// <exception cref="ModelViolationException">It does not.</exception>
     public void CheckAfter(MemberView before, bool isRestarted)
     {
-        ModelViolationException.ThrowIf(Commit.Value > (ulong)LastIndex, "the commit index lies beyond the end of the log");
         ModelViolationException.ThrowIf(
-            !IsInstalling && !Overlap(before.Configuration, Configuration), $"quorums of {before.Configuration} and {Configuration} need not meet");
+            Commit.Value > (ulong)LastIndex, "the commit index lies beyond the end of the log");
+        ModelViolationException.ThrowIf(
+            !IsInstalling && !Overlap(before.Configuration, Configuration),
+            $"quorums of {before.Configuration} and {Configuration} need not meet");
         ModelViolationException.ThrowIf(
             Role is Role.PreCandidate or Role.Candidate && HasConfiguration(Log, Applied, Commit),
             "R14: it stands for election with a committed configuration that it has not applied");
@@ -117,10 +127,13 @@ internal sealed class MemberView
         ModelViolationException.ThrowIf(Commit < before.Commit, "the commit index falls");
         ModelViolationException.ThrowIf(Applied < before.Applied, "the applied index falls");
         ModelViolationException.ThrowIf(
-            Prefix(Log, (int)before.Commit.Value) != Prefix(before.Log, (int)before.Commit.Value), "a committed entry is replaced");
+            Prefix(Log, (int)before.Commit.Value) != Prefix(before.Log, (int)before.Commit.Value),
+            "a committed entry is replaced");
         if (Role == Role.Leader && before.Role == Role.Leader && Term == before.Term)
         {
-            ModelViolationException.ThrowIf(Prefix(Log, before.LastIndex) != before.Log, "Leader Append-Only: a leader replaces an entry of its log");
+            ModelViolationException.ThrowIf(
+                Prefix(Log, before.LastIndex) != before.Log,
+                "Leader Append-Only: a leader replaces an entry of its log");
         }
     }
 
@@ -139,7 +152,8 @@ internal sealed class MemberView
     }
 
     private static bool IsQuorum(Configuration configuration, int set) =>
-        IsMajority(configuration.Voters, set) && (!configuration.IsJoint || IsMajority(configuration.VotersOutgoing, set));
+        IsMajority(configuration.Voters, set)
+        && (!configuration.IsJoint || IsMajority(configuration.VotersOutgoing, set));
 
     private static bool IsMajority(IReadOnlyCollection<MemberId> voters, int set) =>
         voters.Count(voter => (set & (1 << (int)(voter.Value - 1))) != 0) * 2 > voters.Count;

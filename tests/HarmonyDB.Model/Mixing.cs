@@ -5,7 +5,9 @@ namespace HarmonyDB.Model;
 /// <summary>Mixes numbers for hashes.</summary>
 internal static class Mixing
 {
-    /// <summary>The halves of the 128-bit product, folded: each bit of either operand reaches about half the bits of the result.</summary>
+    /// <summary>
+    /// The halves of the 128-bit product, folded: each bit of either operand reaches about half the bits of the result.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Mix(ulong left, ulong right)
     {

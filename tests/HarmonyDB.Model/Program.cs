@@ -4,18 +4,24 @@ using HarmonyDB.Testing;
 const string Usage = """
     usage: HarmonyDB.Model [OPTION N] ...
 
-      Takes three real members through every interleaving within bounds, breadth first, and checks the properties of Raft in each state.
+      Takes three real members through every interleaving within bounds, breadth first, and checks the properties
+      of Raft in each state.
 
       --scenario NAME,...     what to explore, one after the other (all of them)
       --states (10000000)     distinct states in each scenario, after which it ends
 
       These replace the bounds of the scenarios:
       --start NAME,...        blank, elected, diverged
-      --terms                 terms beyond those of the start          --entries               commands proposed
-      --faults                crashes, messages lost or doubled        --heartbeats            times that a leader's clock runs out
-      --reads                 questions for a read index               --configuration-changes changes of the voters
-      --compactions           logs discarded up to what is applied     --transfers             transfers of leadership
-      --in-flight             messages in flight at once               --pre-vote, --check-quorum, --slow-disks   1 with, 0 without
+      --terms                 terms beyond those of the start
+      --entries               commands proposed
+      --faults                crashes, and messages lost or duplicated
+      --heartbeats            heartbeat timeouts of a leader
+      --reads                 read index requests
+      --configuration-changes changes of the voters
+      --compactions           log compactions up to the applied index
+      --transfers             leadership transfers
+      --in-flight             messages in flight at once
+      --pre-vote, --check-quorum, --slow-disks   1 with, 0 without
     """;
 
 if (args is ["--help" or "-h" or "help", ..])
@@ -28,9 +34,11 @@ try
 {
     var arguments = new Arguments(
         ["explore", .. args],
-        "--scenario", "--states", "--start", "--terms", "--entries", "--faults", "--heartbeats", "--reads", "--configuration-changes", "--compactions",
+        "--scenario", "--states", "--start", "--terms", "--entries", "--faults", "--heartbeats", "--reads",
+        "--configuration-changes", "--compactions",
         "--transfers", "--in-flight", "--pre-vote", "--check-quorum", "--slow-disks");
-    var names = arguments.Text("--scenario", string.Join(',', Scenario.All.Select(scenario => scenario.Name))).Split(',');
+    var names = arguments.Text("--scenario", string.Join(',', Scenario.All.Select(scenario => scenario.Name)))
+        .Split(',');
     var report = new ExplorationReport(Console.Out);
     foreach (var scenario in names.Select(Scenario.Named).ToList())
     {

@@ -5,7 +5,8 @@ namespace HarmonyDB.Model;
 /// <summary>The states in which an exploration can begin.</summary>
 internal static class Starts
 {
-    private static readonly Configuration Everyone = Configuration.ForVoters(Enumerable.Range(1, ClusterState.Members).Select(id => new MemberId((ulong)id)));
+    private static readonly Configuration Everyone = Configuration.ForVoters(
+        Enumerable.Range(1, ClusterState.Members).Select(id => new MemberId((ulong)id)));
 
     /// <summary>The names of all.</summary>
     public static IReadOnlyList<string> Names { get; } = ["blank", "elected", "diverged"];
@@ -26,24 +27,30 @@ internal static class Starts
         for (var member = 0; member < ClusterState.Members; member++)
         {
             var id = new MemberId((ulong)member + 1);
-            state.Member[member] = cluster.Members.Start(() => new Member(Options(id, bounds), Disk(name, id), bounds.SlowDisks));
+            state.Member[member] = cluster.Members.Start(
+                () => new Member(Options(id, bounds), Disk(name, id), bounds.SlowDisks));
         }
         state.Ledger = state.Ledger.WithLastTerm(Ledger.TermMaximum);
         if (name != "diverged")
         {
             // Where all are alike it does not matter whose time runs out first.
-            Do(state, cluster, new ClusterAction(ClusterActionKind.Member, 0, new MemberAction(MemberActionKind.Tick, 0).Code));
+            Do(
+                state,
+                cluster,
+                new ClusterAction(ClusterActionKind.Member, 0, new MemberAction(MemberActionKind.Tick, 0).Code));
         }
         if (name == "elected")
         {
             Settle(state, cluster);
         }
-        var term = Enumerable.Range(0, ClusterState.Members).Max(member => (int)cluster.Members.View(state.Member[member]).Term.Value);
+        var term = Enumerable.Range(0, ClusterState.Members)
+            .Max(member => (int)cluster.Members.View(state.Member[member]).Term.Value);
         state.Ledger = state.Ledger.WithLastTerm(Math.Min(term + bounds.Terms, Ledger.TermMaximum));
         return state;
     }
 
-    // Long bounds on time in few steps: three heartbeats in an election timeout. One entry a message, so that any part of a log may arrive.
+    // Long bounds on time in few steps: three heartbeats in an election timeout. One entry a message, so that any part
+    // of a log may arrive.
     private static RaftOptions Options(MemberId id, Bounds bounds) => new()
     {
         Id = id,
@@ -73,7 +80,8 @@ internal static class Starts
         };
     }
 
-    private static Entry Noop(ulong term) => new(new LogIndex(1), new Term(term), EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
+    private static Entry Noop(ulong term) =>
+        new(new LogIndex(1), new Term(term), EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
 
     // Everything happens that can happen without anyone's clock or client.
     private static void Settle(ClusterState state, Cluster cluster)
@@ -92,6 +100,7 @@ internal static class Starts
         }
     }
 
-    private static void Do(ClusterState state, Cluster cluster, ClusterAction action) => state.CopyFrom(cluster.Apply(state, action)
-        ?? throw new ModelViolationException(cluster.Violation ?? "the start lies beyond the bounds"));
+    private static void Do(ClusterState state, Cluster cluster, ClusterAction action) =>
+        state.CopyFrom(cluster.Apply(state, action)
+            ?? throw new ModelViolationException(cluster.Violation ?? "the start lies beyond the bounds"));
 }

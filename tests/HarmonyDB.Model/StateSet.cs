@@ -3,8 +3,9 @@ using System.Numerics;
 namespace HarmonyDB.Model;
 
 /// <summary>
-/// The hashes of the states met so far: open addressing, eight bytes each, of a size fixed at the start. Two states with the same hash are taken for one:
-/// with ten million states that happens to any of them in about one run of 400,000.
+/// The hashes of the states met so far: open addressing, eight bytes each, of a size fixed at the start. Two states
+/// with the same hash are taken for one: with ten million states that happens to any of them in about one run of
+/// 400,000.
 /// </summary>
 internal sealed class StateSet
 {

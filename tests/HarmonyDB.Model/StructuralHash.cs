@@ -3,12 +3,13 @@ using System.Runtime.CompilerServices;
 namespace HarmonyDB.Model;
 
 /// <summary>
-/// A 128-bit hash of everything reachable from an object: the values of all fields, public or not, whatever type declares them. A field added to
-/// the core later is part of it without anyone thinking of it, so two states are never taken for one because the model forgot what tells them apart.
+/// A 128-bit hash of everything reachable from an object: the values of all fields, public or not, whatever type
+/// declares them. A field added to the core later is part of it without anyone thinking of it, so two states are never
+/// taken for one because the model forgot what tells them apart.
 /// </summary>
 /// <remarks>
-/// What does not tell states apart is left out by <see cref="StructuralRules"/>, and times count relative to the member's clock. Same seed, same
-/// values, same hash: nothing depends on addresses or on the process. Not thread-safe.
+/// What does not tell states apart is left out by <see cref="StructuralRules"/>, and times count relative to the
+/// member's clock. Same seed, same values, same hash: nothing depends on addresses or on the process. Not thread-safe.
 /// </remarks>
 internal sealed class StructuralHash
 {

@@ -8,8 +8,8 @@ namespace HarmonyDB.Model;
 /// <summary>What of a member's state does not tell states apart, and why. Everything else does.</summary>
 internal static class StructuralRules
 {
-    // Fields, or properties by their own name. Numbers that only name Readys, writes and questions: in each state those that are
-    // outstanding stand in their order, and a number given out once is never compared with anything else.
+    // Fields, or properties by their own name. Numbers that only name Readys, writes and questions: in each state those
+    // that are outstanding stand in their order, and a number given out once is never compared with anything else.
     private static readonly string[] IgnoredMembers =
     [
         "RaftNode._readyNumber", "DurableIndexTracker.Number", "Pending.Number",
@@ -27,10 +27,13 @@ internal static class StructuralRules
 
     /// <summary>Whether a type is left out: settings and code are the same in every state.</summary>
     public static bool IsIgnored(Type type) =>
-        type == typeof(RaftOptions) || typeof(IConfigurationCodec).IsAssignableFrom(type) || typeof(Delegate).IsAssignableFrom(type) || type == typeof(Bounds);
+        type == typeof(RaftOptions) || typeof(IConfigurationCodec).IsAssignableFrom(type)
+        || typeof(Delegate).IsAssignableFrom(type) || type == typeof(Bounds);
 
     /// <summary>Whether a type is hashed by its items.</summary>
-    /// <exception cref="NotSupportedException">Whether the order of its items means anything is not known here.</exception>
+    /// <exception cref="NotSupportedException">
+    /// Whether the order of its items means anything is not known here.
+    /// </exception>
     public static bool IsCollection(Type type)
     {
         if (type == typeof(string) || !typeof(IEnumerable).IsAssignableFrom(type))
@@ -42,12 +45,16 @@ internal static class StructuralRules
             return true;
         }
         // Collections that the compiler makes for a collection expression, and the empty ones of the framework.
-        return typeof(IList).IsAssignableFrom(type) ? true : throw new NotSupportedException($"How is {type} to be hashed?");
+        return typeof(IList).IsAssignableFrom(type)
+            ? true
+            : throw new NotSupportedException($"How is {type} to be hashed?");
     }
 
     /// <summary>Whether the order of the items means nothing.</summary>
     public static bool IsUnordered(Type type) =>
-        type.IsGenericType && (type.GetGenericTypeDefinition() == typeof(Dictionary<,>) || type.GetGenericTypeDefinition() == typeof(HashSet<>));
+        type.IsGenericType
+        && (type.GetGenericTypeDefinition() == typeof(Dictionary<,>)
+            || type.GetGenericTypeDefinition() == typeof(HashSet<>));
 
     private static bool IsOrdered(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() is var definition
@@ -58,8 +65,10 @@ internal static class StructuralRules
     private static FieldInfo Find(string name)
     {
         var (typeName, memberName) = (name.Split('.')[0], name.Split('.')[1]);
-        var type = typeof(RaftNode).Assembly.GetTypes().Concat(typeof(Member).Assembly.GetTypes()).SingleOrDefault(type => type.Name == typeName);
-        const BindingFlags flags = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+        var type = typeof(RaftNode).Assembly.GetTypes().Concat(typeof(Member).Assembly.GetTypes())
+            .SingleOrDefault(type => type.Name == typeName);
+        const BindingFlags flags =
+            BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
         return type?.GetField(memberName, flags) ?? type?.GetField($"<{memberName}>k__BackingField", flags)
             ?? throw new InvalidOperationException($"There is no {name}; {nameof(StructuralRules)} must follow.");
     }

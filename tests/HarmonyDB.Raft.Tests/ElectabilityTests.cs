@@ -9,18 +9,24 @@ public sealed class ElectabilityTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Some member reaches a majority, itself included, though others may reach hardly anybody. All logs are equal when the links break: one that
-    /// lacks what is committed cannot lead, whatever it reaches, and where only that one reaches a majority Raft has to wait for a repair.
+    /// Some member reaches a majority, itself included, though others may reach hardly anybody. All logs are equal when
+    /// the links break: one that lacks what is committed cannot lead, whatever it reaches, and where only that one
+    /// reaches a majority Raft has to wait for a repair.
     /// </summary>
     [Fact]
     public void R34_EveryGraphOfFiveMembersWithAConnectedQuorum_ElectsALeaderThatStays()
     {
-        (int, int)[] links = [.. from one in Enumerable.Range(1, Voters) from other in Enumerable.Range(one + 1, Voters - one) select (one, other)];
+        (int, int)[] links =
+        [
+            .. from one in Enumerable.Range(1, Voters) from other in Enumerable.Range(
+                one + 1, Voters - one) select (one, other),
+        ];
         var elected = 0;
         for (var graph = 0; graph < 1 << links.Length; graph++)
         {
             var broken = links.Where((_, link) => (graph & (1 << link)) == 0).ToList();
-            var degree = Enumerable.Range(1, Voters).Max(member => Voters - 1 - broken.Count(link => link.Item1 == member || link.Item2 == member));
+            var degree = Enumerable.Range(1, Voters)
+                .Max(member => Voters - 1 - broken.Count(link => link.Item1 == member || link.Item2 == member));
             if (1 + degree > Voters / 2)
             {
                 ElectsAndKeeps(graph, broken);
@@ -31,8 +37,9 @@ public sealed class ElectabilityTests
     }
 
     /// <summary>
-    /// A quorum of members whose terms and logs are as far apart as crashes and lost elections may leave them; the others are down. Whoever has the
-    /// longest log needs the vote of those whose terms are behind, and who has an old term must learn the current one (R33).
+    /// A quorum of members whose terms and logs are as far apart as crashes and lost elections may leave them; the
+    /// others are down. Whoever has the longest log needs the vote of those whose terms are behind, and who has an old
+    /// term must learn the current one (R33).
     /// </summary>
     [Fact]
     public void R33_QuorumWithAnyTermsAndLogs_ElectsALeader()
@@ -50,11 +57,14 @@ public sealed class ElectabilityTests
             {
                 cluster.Crash(new MemberId((ulong)down));
             }
-            Assert.True(cluster.Run(Limit, () => cluster.Leader is { } leader && leader.Node.Commit == leader.Node.LastIndex), $"Seed {seed}: no leader.");
+            Assert.True(
+                cluster.Run(Limit, () => cluster.Leader is { } leader && leader.Node.Commit == leader.Node.LastIndex),
+                $"Seed {seed}: no leader.");
         }
     }
 
-    // In each term one member may have led, with the log that it had, and told another; nobody committed anything. Some stood later and lost.
+    // In each term one member may have led, with the log that it had, and told another; nobody committed anything. Some
+    // stood later and lost.
     private static Dictionary<MemberId, TestDisk> DrawDisks(int voters, Func<int, int> next)
     {
         var terms = new ulong[voters];
@@ -72,7 +82,8 @@ public sealed class ElectabilityTests
             }
         }
         return Enumerable.Range(0, voters).ToDictionary(
-            member => new MemberId((ulong)member + 1), member => TestCluster.DiskWith(terms[member] + (ulong)next(4), logs[member]));
+            member => new MemberId((ulong)member + 1),
+            member => TestCluster.DiskWith(terms[member] + (ulong)next(4), logs[member]));
     }
 
     [Fact]
@@ -85,7 +96,9 @@ public sealed class ElectabilityTests
             var fallen = cluster.Leader!;
             fallen.Propose([1]);
             cluster.Isolate(fallen.Id.Value);
-            Assert.True(cluster.Run(Limit, () => cluster.Leader is { } leader && leader != fallen), $"Election {election} never ends.");
+            Assert.True(
+                cluster.Run(Limit, () => cluster.Leader is { } leader && leader != fallen),
+                $"Election {election} never ends.");
             cluster.Heal();
         }
         Assert.True(cluster.Leader!.Node.Term.Value >= 1000);
@@ -100,7 +113,8 @@ public sealed class ElectabilityTests
         Assert.All(cluster.Leader!.Node.Peers, peer => Assert.Equal((last, 0), (peer.Match, peer.InflightAppends)));
     }
 
-    // Those where every member reaches at most one other: no link, one link, or two that do not meet (10 and 15 of them).
+    // Those where every member reaches at most one other: no link, one link, or two that do not meet (10 and 15 of
+    // them).
     private const int GraphsWithoutConnectedQuorum = 1 + 10 + 15;
 
     private static void ElectsAndKeeps(int graph, List<(int, int)> broken)
@@ -136,9 +150,14 @@ public sealed class ElectabilityTests
         cluster.Run(TimeSpan.FromSeconds(1));
         var terms = cluster.Nodes.Values.Select(node => node.Node.Term).ToList();
         cluster.Run(TimeSpan.FromSeconds(2));
-        Assert.True(terms.SequenceEqual(cluster.Nodes.Values.Select(node => node.Node.Term)), $"Graph {graph}: the leader is not left in peace.");
-        Assert.True(cluster.Leader is { } leader && leader.Node.Commit == leader.Node.LastIndex, $"Graph {graph}: the leader lost its quorum.");
+        Assert.True(
+            terms.SequenceEqual(cluster.Nodes.Values.Select(node => node.Node.Term)),
+            $"Graph {graph}: the leader is not left in peace.");
+        Assert.True(
+            cluster.Leader is { } leader && leader.Node.Commit == leader.Node.LastIndex,
+            $"Graph {graph}: the leader lost its quorum.");
     }
 
-    private static TestCluster Cluster(int voters) => new(voters, options => options with { PreVote = true, CheckQuorum = true });
+    private static TestCluster Cluster(int voters) =>
+        new(voters, options => options with { PreVote = true, CheckQuorum = true });
 }

@@ -25,7 +25,8 @@ public sealed class ElectionTests
         cluster[1].HoldDisk = true;
         cluster[1].AdvanceToDeadline();
 
-        // The requests wait for its disk. Were its term to move on meanwhile, none of them would ever be answered in time.
+        // The requests wait for its disk. Were its term to move on meanwhile, none of them would ever be answered in
+        // time.
         cluster[1].Advance(TimeSpan.FromMilliseconds(900));
         Assert.Equal((Role.Candidate, new Term(1)), (cluster[1].Node.Role, cluster[1].Node.Term));
 
@@ -71,7 +72,8 @@ public sealed class ElectionTests
         cluster[1].AdvanceToDeadline();
         var requests = cluster.Take();
 
-        // Everybody refuses, so the candidate gives up within its term. Member 2, in the same term, then asks for the vote.
+        // Everybody refuses, so the candidate gives up within its term. Member 2, in the same term, then asks for the
+        // vote.
         foreach (var request in requests)
         {
             cluster.Deliver(new RequestVoteResponse(request.To, request.From, request.Term, false));
@@ -90,12 +92,14 @@ public sealed class ElectionTests
     [InlineData(9, 1, false)]
     public void R37_Vote_GoesToLogsAtLeastAsComplete(ulong lastIndex, ulong lastTerm, bool granted)
     {
-        var cluster = new TestCluster(Configuration.ForVoters(new MemberId(1), new MemberId(2)), disks: new Dictionary<MemberId, TestDisk>
-        {
-            [new MemberId(1)] = TestCluster.DiskWith(2, 1, 2),
-        });
+        var cluster = new TestCluster(
+            Configuration.ForVoters(new MemberId(1), new MemberId(2)), disks: new Dictionary<MemberId, TestDisk>
+            {
+                [new MemberId(1)] = TestCluster.DiskWith(2, 1, 2),
+            });
 
-        cluster.Deliver(new RequestVote(new MemberId(2), new MemberId(1), new Term(5), new LogIndex(lastIndex), new Term(lastTerm)));
+        cluster.Deliver(new RequestVote(
+            new MemberId(2), new MemberId(1), new Term(5), new LogIndex(lastIndex), new Term(lastTerm)));
 
         Assert.Equal(granted, Assert.IsType<RequestVoteResponse>(Assert.Single(cluster.Take())).VoteGranted);
     }
@@ -115,7 +119,8 @@ public sealed class ElectionTests
     {
         var sent = new List<RaftMessage>();
         var node = new TestNode(
-            new RaftOptions { Id = new MemberId(1), ConfigurationCodec = new TextConfigurationCodec() }, Configuration.Empty, sent.Add, []);
+            new RaftOptions { Id = new MemberId(1), ConfigurationCodec = new TextConfigurationCodec() },
+            Configuration.Empty, sent.Add, []);
 
         node.AdvanceToDeadline();
         node.Step(new RequestVote(new MemberId(2), new MemberId(1), new Term(1), LogIndex.Zero, Term.Zero));
@@ -160,11 +165,19 @@ public sealed class ElectionTests
         var options = new RaftOptions { Id = new MemberId(1), ConfigurationCodec = new TextConfigurationCodec() };
         var random = new SeededRandomSource(1);
         var deadlines = Enumerable.Range(0, 500)
-            .Select(_ => new RaftNode(options, RaftRestore.Blank(Configuration.ForVoters(options.Id)), random, TimeSpan.Zero).NextDeadline)
+            .Select(_ =>
+                new RaftNode(options, RaftRestore.Blank(Configuration.ForVoters(options.Id)), random, TimeSpan.Zero)
+                    .NextDeadline)
             .ToList();
 
-        Assert.InRange(deadlines.Min(), options.ElectionTimeoutMinimum, options.ElectionTimeoutMinimum + TimeSpan.FromMilliseconds(10));
-        Assert.InRange(deadlines.Max(), options.ElectionTimeoutMaximum - TimeSpan.FromMilliseconds(10), options.ElectionTimeoutMaximum);
+        Assert.InRange(
+            deadlines.Min(),
+            options.ElectionTimeoutMinimum,
+            options.ElectionTimeoutMinimum + TimeSpan.FromMilliseconds(10));
+        Assert.InRange(
+            deadlines.Max(),
+            options.ElectionTimeoutMaximum - TimeSpan.FromMilliseconds(10),
+            options.ElectionTimeoutMaximum);
     }
 
     [Fact]
@@ -192,6 +205,7 @@ public sealed class ElectionTests
         disk.HardState = disk.HardState with { Commit = new LogIndex(3) };
         var disks = new Dictionary<MemberId, TestDisk> { [new MemberId(1)] = disk };
 
-        Assert.Throws<InvariantViolationException>(() => new TestCluster(Configuration.ForVoters(new MemberId(1)), disks: disks));
+        Assert.Throws<InvariantViolationException>(
+            () => new TestCluster(Configuration.ForVoters(new MemberId(1)), disks: disks));
     }
 }

@@ -32,7 +32,8 @@ public sealed class LeaderLeaseTests
         var cluster = Cluster(3);
         cluster.Elect(1);
 
-        cluster.Deliver(new RequestVote(Three, Two, new Term(2), new LogIndex(9), new Term(1)) { IsLeadershipTransfer = true });
+        cluster.Deliver(
+            new RequestVote(Three, Two, new Term(2), new LogIndex(9), new Term(1)) { IsLeadershipTransfer = true });
 
         Assert.True(Assert.IsType<RequestVoteResponse>(Assert.Single(cluster.Take())).VoteGranted);
     }
@@ -84,7 +85,8 @@ public sealed class LeaderLeaseTests
     [Fact]
     public void CheckQuorum_LearnersAnswer_DoNotCount()
     {
-        var cluster = new TestCluster(new Configuration([One, Two, Three], [], [new MemberId(4), new MemberId(5)]), Defaults);
+        var cluster = new TestCluster(
+            new Configuration([One, Two, Three], [], [new MemberId(4), new MemberId(5)]), Defaults);
         var leader = cluster.Elect(1);
         cluster.Isolate(2);
         cluster.Isolate(3);
@@ -112,7 +114,9 @@ public sealed class LeaderLeaseTests
         leader.Propose([1]);
 
         Assert.False(cluster.Run(TimeSpan.FromSeconds(10), () => leader.Node.Role != Role.Leader));
-        Assert.True(leader.Node.IsDiskStalled && leader.Node.NextDeadline > leader.Now, "A deadline that is past for good would keep its host busy.");
+        Assert.True(
+            leader.Node.IsDiskStalled && leader.Node.NextDeadline > leader.Now,
+            "A deadline that is past for good would keep its host busy.");
     }
 
     [Fact]
@@ -139,10 +143,12 @@ public sealed class LeaderLeaseTests
         leader.Propose([1]);
 
         Assert.False(cluster.Run(TimeSpan.FromMilliseconds(990), () => cluster.Leader != leader));
-        Assert.True(cluster.Run(TimeSpan.FromMilliseconds(20), () => cluster.Leader is { } successor && successor != leader));
+        Assert.True(
+            cluster.Run(TimeSpan.FromMilliseconds(20), () => cluster.Leader is { } successor && successor != leader));
 
         // For as long as the disk stands still the member follows. Then it is one like any other.
-        Assert.False(cluster.Run(TimeSpan.FromSeconds(10), () => cluster.Leader == leader || leader.Node.Role != Role.Follower));
+        Assert.False(
+            cluster.Run(TimeSpan.FromSeconds(10), () => cluster.Leader == leader || leader.Node.Role != Role.Follower));
         leader.Flush();
         leader.HoldDisk = false;
         cluster.Crash(cluster.Leader!.Id);
@@ -157,7 +163,8 @@ public sealed class LeaderLeaseTests
         cluster[2].HoldDisk = true;
         leader.Propose([1]);
 
-        Assert.False(cluster.Run(TimeSpan.FromSeconds(3), () => cluster.Nodes.Values.Any(node => node.Node.Term > new Term(1))));
+        Assert.False(
+            cluster.Run(TimeSpan.FromSeconds(3), () => cluster.Nodes.Values.Any(node => node.Node.Term > new Term(1))));
         Assert.Equal(leader.Node.LastIndex, leader.Node.Commit);
     }
 
@@ -171,11 +178,13 @@ public sealed class LeaderLeaseTests
         cluster.Isolate(1);
         node.HoldDisk = true;
         node.Step(new Heartbeat(Two, One, new Term(3), LogIndex.Zero, 1));
-        Assert.True(cluster.Run(TimeSpan.FromMilliseconds(510), () => node.Node.Role == (preVote ? Role.PreCandidate : Role.Candidate)));
+        Assert.True(cluster.Run(
+            TimeSpan.FromMilliseconds(510), () => node.Node.Role == (preVote ? Role.PreCandidate : Role.Candidate)));
 
         Assert.True(cluster.Run(TimeSpan.FromSeconds(1), () => node.Node.Role == Role.Follower));
         var term = node.Node.Term;
-        Assert.False(cluster.Run(TimeSpan.FromSeconds(5), () => node.Node.Role != Role.Follower || node.Node.Term != term));
+        Assert.False(
+            cluster.Run(TimeSpan.FromSeconds(5), () => node.Node.Role != Role.Follower || node.Node.Term != term));
 
         node.HoldDisk = false;
         node.Flush();
@@ -202,8 +211,10 @@ public sealed class LeaderLeaseTests
     {
         var cluster = Cluster(3);
         cluster[2].HoldApplied = true;
-        var configuration = new Entry(new LogIndex(1), new Term(1), EntryKind.Configuration, TextConfigurationCodec.Encode("1 2 3"));
-        cluster.Deliver(new AppendEntries(One, Two, new Term(1), LogIndex.Zero, Term.Zero, [configuration], new LogIndex(1)));
+        var configuration = new Entry(
+            new LogIndex(1), new Term(1), EntryKind.Configuration, TextConfigurationCodec.Encode("1 2 3"));
+        cluster.Deliver(
+            new AppendEntries(One, Two, new Term(1), LogIndex.Zero, Term.Zero, [configuration], new LogIndex(1)));
         Assert.Equal(new LogIndex(1), cluster[2].Node.Commit);
 
         cluster[2].Advance(TimeSpan.FromSeconds(1));
@@ -244,7 +255,8 @@ public sealed class LeaderLeaseTests
         Assert.Equal(ProposeStatus.Accepted, leader.Propose(new byte[800]).Status);
         cluster.Settle(isAppend);
 
-        // It loses its place and wins it back, and still nobody takes its entries: the bound holds for all of them, not for each term.
+        // It loses its place and wins it back, and still nobody takes its entries: the bound holds for all of them, not
+        // for each term.
         leader.Step(new HeartbeatResponse(Two, One, new Term(2), 0));
         leader.AdvanceToDeadline();
         cluster.Settle(isAppend);

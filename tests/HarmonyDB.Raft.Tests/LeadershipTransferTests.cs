@@ -31,7 +31,8 @@ public sealed class LeadershipTransferTests
         var written = leader.Propose([1]).Index;
         cluster.Take(message => message is AppendEntries);
 
-        // The target lacks the entry, and what was sent is lost: the next heartbeat finds out, and brings it up to date.
+        // The target lacks the entry, and what was sent is lost: the next heartbeat finds out, and brings it up to
+        // date.
         Assert.Equal(TransferStatus.Started, leader.TransferLeadership(Two).Status);
         Assert.Equal(ProposeStatus.TransferInProgress, leader.Propose([2]).Status);
         Assert.True(cluster.Run(TimeSpan.FromMilliseconds(200), () => cluster.Leader!.Id == Two));

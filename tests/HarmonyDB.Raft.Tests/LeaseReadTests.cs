@@ -4,8 +4,9 @@ using HarmonyDB.Raft.Tests.Cluster;
 namespace HarmonyDB.Raft.Tests;
 
 /// <summary>
-/// Leases under clocks that run fast and slow, pauses, restarts, partitions and transfers: a read by lease must be as fresh as one by a quorum.
-/// True time is known here and nowhere else; each member sees only its own clock, when it ticks and before each message.
+/// Leases under clocks that run fast and slow, pauses, restarts, partitions and transfers: a read by lease must be as
+/// fresh as one by a quorum. True time is known here and nowhere else; each member sees only its own clock, when it
+/// ticks and before each message.
 /// </summary>
 public sealed class LeaseReadTests
 {
@@ -19,7 +20,8 @@ public sealed class LeaseReadTests
         {
             var run = new Run(seed, drift, drift);
             run.Execute();
-            Assert.True(run.StaleReads == 0, $"Seed {seed}: {run.StaleReads} reads by lease missed what was committed before.");
+            Assert.True(
+                run.StaleReads == 0, $"Seed {seed}: {run.StaleReads} reads by lease missed what was committed before.");
             total.Add(run);
         }
         Assert.True(total.LeaseReads > 5_000, $"Only {total.LeaseReads} reads by lease.");
@@ -28,7 +30,9 @@ public sealed class LeaseReadTests
         Assert.True(total.Restarts > 60, $"Only {total.Restarts} restarts.");
     }
 
-    /// <summary>The check can fail: clocks that drift by half, in a cluster that believes they do not, make reads stale.</summary>
+    /// <summary>
+    /// The check can fail: clocks that drift by half, in a cluster that believes they do not, make reads stale.
+    /// </summary>
     [Fact]
     public void R22_ClocksBeyondTheBound_SomeReadIsStale()
     {
@@ -100,7 +104,8 @@ public sealed class LeaseReadTests
         cluster.Elect(1);
         var voter = cluster[2];
 
-        // The heartbeat waited while it slept, and may have been sent just now: its own vote would break the promise as much as one for another.
+        // The heartbeat waited while it slept, and may have been sent just now: its own vote would break the promise as
+        // much as one for another.
         voter.SetTime(voter.Now + TimeSpan.FromSeconds(2));
         cluster.Deliver(new Heartbeat(new MemberId(1), new MemberId(2), new Term(1), LogIndex.Zero, 1));
         voter.Advance(TimeSpan.FromMilliseconds(249));
@@ -116,7 +121,8 @@ public sealed class LeaseReadTests
     [InlineData(true)]
     public void R22_LeaderFalls_AnotherLeadsWithinTheLongestElectionTimeout(bool leaseReads)
     {
-        var cluster = new TestCluster(3, options => options with { PreVote = true, CheckQuorum = true, LeaseReads = leaseReads });
+        var cluster = new TestCluster(
+            3, options => options with { PreVote = true, CheckQuorum = true, LeaseReads = leaseReads });
         Assert.True(RunByDeadlines(cluster, () => cluster.Leader is not null) <= 1000);
         for (var fall = 0; fall < 20; fall++)
         {
@@ -181,12 +187,14 @@ public sealed class LeaseReadTests
 
     private static TestCluster Cluster()
     {
-        var cluster = new TestCluster(3, options => options with { PreVote = true, CheckQuorum = true, LeaseReads = true });
+        var cluster = new TestCluster(
+            3, options => options with { PreVote = true, CheckQuorum = true, LeaseReads = true });
         cluster.Run(TimeSpan.FromMilliseconds(250));
         return cluster;
     }
 
-    // As a host does it: the time is told before each message, and the timer rings at deadlines only. Gives the milliseconds that passed.
+    // As a host does it: the time is told before each message, and the timer rings at deadlines only. Gives the
+    // milliseconds that passed.
     private static int RunByDeadlines(TestCluster cluster, Func<bool> until)
     {
         var passed = 0;
@@ -225,8 +233,13 @@ public sealed class LeaseReadTests
         public Run(ulong seed, double drift, double believedDrift)
         {
             _random = new SeededRandomSource(seed);
-            _cluster = new TestCluster(
-                3, options => options with { PreVote = seed % 2 == 0, CheckQuorum = true, LeaseReads = true, ClockDriftBound = believedDrift });
+            _cluster = new TestCluster(3, options => options with
+            {
+                PreVote = seed % 2 == 0,
+                CheckQuorum = true,
+                LeaseReads = true,
+                ClockDriftBound = believedDrift,
+            });
             foreach (var node in _cluster.Nodes.Values)
             {
                 // Either extreme, or anything between.

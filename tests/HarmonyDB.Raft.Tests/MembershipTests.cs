@@ -13,7 +13,8 @@ public sealed class MembershipTests
     [InlineData("1 2 3 9", ProposeStatus.NotCaughtUp)]
     [InlineData("1 2 3|9", ProposeStatus.Accepted)]
     [InlineData("1 2", ProposeStatus.Accepted)]
-    public void ProposeConfiguration_OneStepFromThreeVoters_IsAnsweredAsItDeserves(string target, ProposeStatus expected)
+    public void ProposeConfiguration_OneStepFromThreeVoters_IsAnsweredAsItDeserves(
+        string target, ProposeStatus expected)
     {
         var leader = new TestCluster(3).Elect(1);
 
@@ -39,7 +40,8 @@ public sealed class MembershipTests
     public void ProposeConfiguration_NoConfiguration_Throws()
     {
         var leader = new TestCluster(3).Elect(1);
-        Assert.Throws<FormatException>(() => leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode("one two")));
+        Assert.Throws<FormatException>(
+            () => leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode("one two")));
         Assert.Throws<FormatException>(() => leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode("1 1")));
     }
 
@@ -55,7 +57,8 @@ public sealed class MembershipTests
     [Fact]
     public void ProposeConfiguration_LaggingLearner_IsPromotedOnlyWhenItHasCaughtUp()
     {
-        var cluster = new TestCluster(TextConfigurationCodec.Parse("1 2|3"), options => options with { MaximumPromotionLagEntries = 2 });
+        var cluster = new TestCluster(
+            TextConfigurationCodec.Parse("1 2|3"), options => options with { MaximumPromotionLagEntries = 2 });
         var leader = cluster.Elect(1);
         cluster.Isolate(3);
         for (var i = 0; i < 3; i++)
@@ -63,11 +66,13 @@ public sealed class MembershipTests
             leader.Propose([1]);
         }
         cluster.Settle();
-        Assert.Equal(ProposeStatus.NotCaughtUp, leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode("1 2 3")).Status);
+        Assert.Equal(
+            ProposeStatus.NotCaughtUp, leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode("1 2 3")).Status);
 
         cluster.Heal();
         Assert.True(cluster.Run(TimeSpan.FromSeconds(1), () => cluster[3].Node.LastIndex == leader.Node.LastIndex));
-        Assert.Equal(ProposeStatus.Accepted, leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode("1 2 3")).Status);
+        Assert.Equal(
+            ProposeStatus.Accepted, leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode("1 2 3")).Status);
     }
 
     [Fact]
@@ -116,7 +121,8 @@ public sealed class MembershipTests
         {
             deposed.Propose([1]);
         }
-        Assert.Equal(ProposeStatus.Accepted, deposed.Node.ProposeConfiguration(TextConfigurationCodec.Encode("1 2 3|4")).Status);
+        Assert.Equal(
+            ProposeStatus.Accepted, deposed.Node.ProposeConfiguration(TextConfigurationCodec.Encode("1 2 3|4")).Status);
         cluster.Settle();
 
         var leader = cluster.Elect(1);
@@ -160,8 +166,10 @@ public sealed class MembershipTests
     public void Configuration_NextLearnerThatIsNoOutgoingVoter_Throws()
     {
         Assert.Throws<ArgumentException>(() => new Configuration([new MemberId(1)], [new MemberId(2)], [], [Three]));
-        Assert.Throws<ArgumentException>(() => new Configuration([new MemberId(1)], [new MemberId(1)], [], [new MemberId(1)]));
-        Assert.Equal("voters=1 outgoing=1,2 learners=3 learners-next=2", TextConfigurationCodec.Parse("1|2 3|1 2").ToString());
+        Assert.Throws<ArgumentException>(
+            () => new Configuration([new MemberId(1)], [new MemberId(1)], [], [new MemberId(1)]));
+        Assert.Equal(
+            "voters=1 outgoing=1,2 learners=3 learners-next=2", TextConfigurationCodec.Parse("1|2 3|1 2").ToString());
     }
 
     [Theory]
@@ -172,15 +180,19 @@ public sealed class MembershipTests
     [InlineData("1 2 3", "1 2 4", false)]
     [InlineData("1 2 3", "1", false)]
     [InlineData("1 2 3", "1 2 3 4 5", false)]
-    public void IsSimple_MoreThanOneVoterDiffers_TakesAJointConfiguration(string current, string target, bool isSimple) =>
-        Assert.Equal(isSimple, ConfigurationChange.IsSimple(TextConfigurationCodec.Parse(current), TextConfigurationCodec.Parse(target)));
+    public void IsSimple_MoreThanOneVoterDiffers_TakesAJointConfiguration(
+        string current, string target, bool isSimple) =>
+        Assert.Equal(
+            isSimple,
+            ConfigurationChange.IsSimple(TextConfigurationCodec.Parse(current), TextConfigurationCodec.Parse(target)));
 
     [Fact]
     public void Join_CodecThatEncodesSomethingElse_IsFoundOut()
     {
         var current = TextConfigurationCodec.Parse("1 2 3");
         var target = TextConfigurationCodec.Parse("3 4 5");
-        Assert.Throws<InvariantViolationException>(() => ConfigurationChange.Join(new ForgetfulCodec(), current, target));
+        Assert.Throws<InvariantViolationException>(
+            () => ConfigurationChange.Join(new ForgetfulCodec(), current, target));
         var joint = ConfigurationChange.Join(new TextConfigurationCodec(), current, target);
         Assert.Throws<InvariantViolationException>(() => ConfigurationChange.Leave(new ForgetfulCodec(), joint));
     }

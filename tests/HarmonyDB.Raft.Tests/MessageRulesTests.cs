@@ -21,8 +21,14 @@ public sealed class MessageRulesTests
         { "a vote for a position without a term", Vote(index: 1, term: 0) },
         { "a vote for an index beyond all", Vote(index: Highest + 1, term: 1) },
         { "a vote for a log of the future", Vote(index: 1, term: 4) },
-        { "a pre-vote for a term that is not the next", new RequestPreVote(One, Two, new Term(3), new Term(5), LogIndex.Zero, Term.Zero) },
-        { "a pre-vote for no position", new RequestPreVote(One, Two, new Term(3), new Term(4), LogIndex.Zero, new Term(1)) },
+        {
+            "a pre-vote for a term that is not the next",
+            new RequestPreVote(One, Two, new Term(3), new Term(5), LogIndex.Zero, Term.Zero)
+        },
+        {
+            "a pre-vote for no position",
+            new RequestPreVote(One, Two, new Term(3), new Term(4), LogIndex.Zero, new Term(1))
+        },
         { "a removal at an index beyond all", new MemberRemoved(One, Two, new Term(1), new LogIndex(Highest + 1)) },
         { "a match beyond all", Response(Highest + 1, 0) },
         { "a conflict beyond all", Response(0, Highest + 1) },
@@ -41,7 +47,10 @@ public sealed class MessageRulesTests
         { "a heartbeat", new Heartbeat(One, Two, new Term(Highest), LogIndex.Zero, 1) },
         { "a vote for an empty log", Vote(index: 0, term: 0) },
         { "a vote for a log of its own term", Vote(index: Highest, term: 3) },
-        { "a pre-vote before the first term", new RequestPreVote(One, Two, Term.Zero, new Term(1), LogIndex.Zero, Term.Zero) },
+        {
+            "a pre-vote before the first term",
+            new RequestPreVote(One, Two, Term.Zero, new Term(1), LogIndex.Zero, Term.Zero)
+        },
         { "its answer", new RequestPreVoteResponse(One, Two, Term.Zero, new Term(1), true) },
         { "a removal", new MemberRemoved(One, Two, new Term(1), new LogIndex(Highest)) },
         { "a match", Response(Highest, Highest) },
@@ -50,15 +59,19 @@ public sealed class MessageRulesTests
 
     [Theory]
     [MemberData(nameof(IllFormed))]
-    public void Message_ThatNobodyHonestSends_IsIllFormed(string what, RaftMessage message) => Assert.False(MessageRules.IsWellFormed(message), what);
+    public void Message_ThatNobodyHonestSends_IsIllFormed(string what, RaftMessage message) =>
+        Assert.False(MessageRules.IsWellFormed(message), what);
 
     [Theory]
     [MemberData(nameof(WellFormed))]
-    public void Message_OfAnHonestMember_IsWellFormed(string what, RaftMessage message) => Assert.True(MessageRules.IsWellFormed(message), what);
+    public void Message_OfAnHonestMember_IsWellFormed(string what, RaftMessage message) =>
+        Assert.True(MessageRules.IsWellFormed(message), what);
 
-    private static Entry Entry(ulong index, ulong term) => new(new LogIndex(index), new Term(term), EntryKind.Command, ReadOnlyMemory<byte>.Empty);
+    private static Entry Entry(ulong index, ulong term) =>
+        new(new LogIndex(index), new Term(term), EntryKind.Command, ReadOnlyMemory<byte>.Empty);
 
-    private static RequestVote Vote(ulong index, ulong term) => new(One, Two, new Term(3), new LogIndex(index), new Term(term));
+    private static RequestVote Vote(ulong index, ulong term) =>
+        new(One, Two, new Term(3), new LogIndex(index), new Term(term));
 
     private static AppendEntries Append(IReadOnlyList<Entry> entries, ulong index = 0, ulong term = 0) =>
         new(One, Two, new Term(3), new LogIndex(index), new Term(term), entries, LogIndex.Zero);

@@ -26,12 +26,14 @@ public sealed class PreVoteTests
     [InlineData(5, 9, true)]
     [InlineData(3, 9, false)]
     [InlineData(5, 1, false)]
-    public void PreVote_InTermFive_IsGrantedForATermThatIsNotOverAndALogAtLeastAsComplete(ulong askersTerm, ulong lastIndex, bool granted)
+    public void PreVote_InTermFive_IsGrantedForATermThatIsNotOverAndALogAtLeastAsComplete(
+        ulong askersTerm, ulong lastIndex, bool granted)
     {
         var disks = new Dictionary<MemberId, TestDisk> { [One] = TestCluster.DiskWith(5, 1, 2) };
         var cluster = new TestCluster(Configuration.ForVoters(One, Two, Three), Defaults, disks);
 
-        cluster.Deliver(new RequestPreVote(Two, One, new Term(askersTerm), new Term(askersTerm + 1), new LogIndex(lastIndex), new Term(2)));
+        cluster.Deliver(new RequestPreVote(
+            Two, One, new Term(askersTerm), new Term(askersTerm + 1), new LogIndex(lastIndex), new Term(2)));
 
         var answer = Assert.IsType<RequestPreVoteResponse>(Assert.Single(cluster.Take()));
         Assert.Equal(new RequestPreVoteResponse(One, Two, new Term(5), new Term(askersTerm + 1), granted), answer);
@@ -209,13 +211,16 @@ public sealed class PreVoteTests
     [InlineData(0b111)]
     public void R29_SomeMembersWithPreVote_ElectALeaderAgainAfterEachFailure(int withPreVote)
     {
-        var cluster = new TestCluster(3, options => Defaults(options) with { PreVote = (withPreVote & (1 << (int)(options.Id.Value - 1))) != 0 });
+        var cluster = new TestCluster(
+            3, options => Defaults(options) with { PreVote = (withPreVote & (1 << (int)(options.Id.Value - 1))) != 0 });
         for (var i = 0; i < 20; i++)
         {
-            Assert.True(cluster.Run(TimeSpan.FromSeconds(5), () => cluster.Leader is { } leader && leader.Node.Commit == leader.Node.LastIndex));
+            Assert.True(cluster.Run(TimeSpan.FromSeconds(5), () =>
+                cluster.Leader is { } leader && leader.Node.Commit == leader.Node.LastIndex));
             var cutOff = cluster.Leader!.Id.Value;
             cluster.Isolate(cutOff);
-            Assert.True(cluster.Run(TimeSpan.FromSeconds(5), () => cluster.Leader is { } leader && leader.Id.Value != cutOff));
+            Assert.True(
+                cluster.Run(TimeSpan.FromSeconds(5), () => cluster.Leader is { } leader && leader.Id.Value != cutOff));
             cluster.Heal();
         }
     }

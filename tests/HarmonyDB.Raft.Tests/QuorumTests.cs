@@ -52,7 +52,9 @@ public sealed class QuorumTests
     [InlineData("1+ 2+ 4- 5-", VoteOutcome.Lost)]
     public void Tally_JointConfiguration_NeedsBothMajorities(string votes, object expected)
     {
-        Assert.Equal((VoteOutcome)expected, Quorum.Tally(new Configuration(Members(1, 2, 3), Members(3, 4, 5), []), Votes(votes)));
+        Assert.Equal(
+            (VoteOutcome)expected,
+            Quorum.Tally(new Configuration(Members(1, 2, 3), Members(3, 4, 5), []), Votes(votes)));
     }
 
     [Fact]

@@ -3,9 +3,9 @@ using HarmonyDB.Raft.Tests.Cluster;
 namespace HarmonyDB.Raft.Tests;
 
 /// <summary>
-/// Clusters under random faults: messages lost, doubled and reordered, slow disks, crashes that lose what was not flushed, members that come and
-/// go. After every step the properties of figure 3 of the Raft paper must hold, and reads must be linearizable. A failing seed is printed and
-/// replays exactly.
+/// Clusters under random faults: messages lost, doubled and reordered, slow disks, crashes that lose what was not
+/// flushed, members that come and go. After every step the properties of figure 3 of the Raft paper must hold, and
+/// reads must be linearizable. A failing seed is printed and replays exactly.
 /// </summary>
 public sealed class RandomClusterTests
 {
@@ -45,7 +45,9 @@ public sealed class RandomClusterTests
         Assert.True(total.LogReads > Seeds, $"Only {total.LogReads} reads of the log.");
     }
 
-    /// <summary>What was applied anywhere stays, in the same place, whoever is added, removed or cut off meanwhile.</summary>
+    /// <summary>
+    /// What was applied anywhere stays, in the same place, whoever is added, removed or cut off meanwhile.
+    /// </summary>
     [Fact]
     public void R56_MembersChangeDuringPartitions_NothingIsLost()
     {

@@ -48,7 +48,8 @@ public sealed class ReplicationTests
             [One] = TestCluster.DiskWith(1, 1, 1, 1),
         });
 
-        // The leader of term 2 has other entries at 2 and 3: what this member has there must not be taken for committed.
+        // The leader of term 2 has other entries at 2 and 3: what this member has there must not be taken for
+        // committed.
         cluster[1].Step(new AppendEntries(Two, One, new Term(2), new LogIndex(1), new Term(1), [], new LogIndex(3)));
 
         Assert.Equal(new LogIndex(1), cluster[1].Node.Commit);
@@ -89,10 +90,14 @@ public sealed class ReplicationTests
     {
         var node = new RaftNode(
             new RaftOptions { Id = One, ConfigurationCodec = new TextConfigurationCodec() },
-            RaftRestore.Blank(Configuration.ForVoters(One, Two, new MemberId(3))), new SeededRandomSource(1), TimeSpan.Zero);
-        node.Step(new AppendEntries(Two, One, new Term(1), LogIndex.Zero, Term.Zero, [Command(1, 1), Command(2, 1)], LogIndex.Zero));
+            RaftRestore.Blank(Configuration.ForVoters(One, Two, new MemberId(3))),
+            new SeededRandomSource(1),
+            TimeSpan.Zero);
+        node.Step(new AppendEntries(
+            Two, One, new Term(1), LogIndex.Zero, Term.Zero, [Command(1, 1), Command(2, 1)], LogIndex.Zero));
         var overwritten = node.TakeReady();
-        node.Step(new AppendEntries(new MemberId(3), One, new Term(2), new LogIndex(1), new Term(1), [Command(2, 2)], LogIndex.Zero));
+        node.Step(new AppendEntries(
+            new MemberId(3), One, new Term(2), new LogIndex(1), new Term(1), [Command(2, 2)], LogIndex.Zero));
         var current = node.TakeReady();
         Assert.Equal(new LogIndex(2), Assert.Single(current.Entries).Index);
 
@@ -129,7 +134,8 @@ public sealed class ReplicationTests
         cluster.Settle();
         var match = leader.Node.LastIndex;
 
-        leader.Step(new AppendEntriesResponse(Two, One, leader.Node.Term, false, new LogIndex(1), LogIndex.Zero, Term.Zero));
+        leader.Step(
+            new AppendEntriesResponse(Two, One, leader.Node.Term, false, new LogIndex(1), LogIndex.Zero, Term.Zero));
 
         var peer = leader.Node.Peers.Single(status => status.Member == Two);
         Assert.Equal(match, peer.Match);
@@ -219,7 +225,8 @@ public sealed class ReplicationTests
         Assert.Equal(ProposeStatus.TooManyUnapplied, leader.Propose([]).Status);
         Assert.Equal((new LogIndex(11), new LogIndex(1)), (leader.Node.Commit, leader.Node.Applied));
         // One may be the remedy.
-        Assert.Equal(ProposeStatus.Accepted, leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode("1 2 3|4")).Status);
+        Assert.Equal(
+            ProposeStatus.Accepted, leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode("1 2 3|4")).Status);
 
         leader.ReportApplied();
         Assert.Equal(ProposeStatus.Accepted, leader.Propose([]).Status);
@@ -330,7 +337,8 @@ public sealed class ReplicationTests
     [Fact]
     public void Applying_SlowStateMachine_HoldsBackWhatItIsGiven()
     {
-        var cluster = new TestCluster(1, options => options with { MaximumCommittedBytesPerReady = 200, MaximumApplyingBytes = 400 });
+        var cluster = new TestCluster(
+            1, options => options with { MaximumCommittedBytesPerReady = 200, MaximumApplyingBytes = 400 });
         var leader = cluster.Elect(1);
         leader.HoldApplied = true;
         for (var i = 0; i < 20; i++)
@@ -349,9 +357,11 @@ public sealed class ReplicationTests
     public void Configuration_Appended_IsInForceUntilItIsTruncatedAway()
     {
         var cluster = new TestCluster(3);
-        var configuration = new Entry(new LogIndex(1), new Term(1), EntryKind.Configuration, TextConfigurationCodec.Encode("1 2 3 4"));
+        var configuration = new Entry(
+            new LogIndex(1), new Term(1), EntryKind.Configuration, TextConfigurationCodec.Encode("1 2 3 4"));
 
-        cluster[1].Step(new AppendEntries(Two, One, new Term(1), LogIndex.Zero, Term.Zero, [configuration], LogIndex.Zero));
+        cluster[1].Step(
+            new AppendEntries(Two, One, new Term(1), LogIndex.Zero, Term.Zero, [configuration], LogIndex.Zero));
         Assert.Equal(4, cluster[1].Node.Configuration.Voters.Length);
 
         // R3: it is in force after a restart too, committed or not.
@@ -359,7 +369,8 @@ public sealed class ReplicationTests
         cluster[1].Restart();
         Assert.Equal(4, cluster[1].Node.Configuration.Voters.Length);
 
-        cluster[1].Step(new AppendEntries(new MemberId(3), One, new Term(2), LogIndex.Zero, Term.Zero, [Command(1, 2)], LogIndex.Zero));
+        cluster[1].Step(new AppendEntries(
+            new MemberId(3), One, new Term(2), LogIndex.Zero, Term.Zero, [Command(1, 2)], LogIndex.Zero));
         Assert.Equal(3, cluster[1].Node.Configuration.Voters.Length);
     }
 
@@ -399,7 +410,13 @@ public sealed class ReplicationTests
             "term of nothing" => good with { PrevLogTerm = Term.Zero },
             "configuration" => good with { Entries = [unreadable] },
             "second leader" => good with { From = new MemberId(3) },
-            _ => good with { Term = new Term(2), PrevLogIndex = LogIndex.Zero, PrevLogTerm = Term.Zero, Entries = [Command(1, 2)] },
+            _ => good with
+            {
+                Term = new Term(2),
+                PrevLogIndex = LogIndex.Zero,
+                PrevLogTerm = Term.Zero,
+                Entries = [Command(1, 2)],
+            },
         };
 
         follower.Step(message);
@@ -454,5 +471,6 @@ public sealed class ReplicationTests
         Assert.Equal(new LogIndex(1), leader.Node.Commit);
     }
 
-    private static Entry Command(ulong index, ulong term) => new(new LogIndex(index), new Term(term), EntryKind.Command, new byte[] { 1 });
+    private static Entry Command(ulong index, ulong term) =>
+        new(new LogIndex(index), new Term(term), EntryKind.Command, new byte[] { 1 });
 }

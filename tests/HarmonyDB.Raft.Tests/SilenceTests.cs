@@ -3,7 +3,10 @@ using HarmonyDB.Raft.Tests.Cluster;
 
 namespace HarmonyDB.Raft.Tests;
 
-/// <summary>Silence counts only while a member could have heard something: what a pause of its host is not, and an election is not held for it (R37).</summary>
+/// <summary>
+/// Silence counts only while a member could have heard something: what a pause of its host is not, and an election is
+/// not held for it (R37).
+/// </summary>
 public sealed class SilenceTests
 {
     private static readonly MemberId One = new(1);
@@ -23,7 +26,9 @@ public sealed class SilenceTests
         follower.SetTime(heardAt);
         follower.Step(new Heartbeat(One, Two, follower.Term, LogIndex.Zero, 1));
 
-        Assert.True(follower.NextDeadline >= heardAt + TimeSpan.FromMilliseconds(250), $"It waits until {follower.NextDeadline} only.");
+        Assert.True(
+            follower.NextDeadline >= heardAt + TimeSpan.FromMilliseconds(250),
+            $"It waits until {follower.NextDeadline} only.");
     }
 
     [Fact]

@@ -2,7 +2,10 @@ using HarmonyDB.Raft.Tests.Cluster;
 
 namespace HarmonyDB.Raft.Tests;
 
-/// <summary>Disks on which a flush takes longer than an election timeout, but not so long that they count as stalled (R38): the cluster is slow, and goes on.</summary>
+/// <summary>
+/// Disks on which a flush takes longer than an election timeout, but not so long that they count as stalled (R38): the
+/// cluster is slow, and goes on.
+/// </summary>
 public sealed class SlowDiskTests
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
@@ -35,7 +38,8 @@ public sealed class SlowDiskTests
     }
 
     // A flush covers what is there when it begins, as on a node: what comes meanwhile waits for the next one.
-    private bool Run(TimeSpan time, int flushMilliseconds, ulong slow1, ulong slow2 = 0, ulong slow3 = 0, bool isLoaded = false)
+    private bool Run(
+        TimeSpan time, int flushMilliseconds, ulong slow1, ulong slow2 = 0, ulong slow3 = 0, bool isLoaded = false)
     {
         for (var passed = TimeSpan.Zero; passed < time; passed += Step)
         {
@@ -50,7 +54,8 @@ public sealed class SlowDiskTests
                 }
                 if (node.HoldDisk && node.Unflushed.Count > 0)
                 {
-                    _flushes.TryAdd(node.Id, (node.Now + TimeSpan.FromMilliseconds(flushMilliseconds), node.Unflushed.Count));
+                    _flushes.TryAdd(
+                        node.Id, (node.Now + TimeSpan.FromMilliseconds(flushMilliseconds), node.Unflushed.Count));
                 }
             }
             if (isLoaded)

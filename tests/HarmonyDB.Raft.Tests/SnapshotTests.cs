@@ -13,7 +13,8 @@ public sealed class SnapshotTests
     public void R45_Installation_CommitIndexIsSavedOnlyWhenItIsDurable()
     {
         var node = Node(RaftRestore.Blank(Members));
-        node.Step(new InstallSnapshot(Two, One, new Term(2), new SnapshotMetadata(new LogIndex(9), new Term(2), Members, LogIndex.Zero)));
+        node.Step(new InstallSnapshot(
+            Two, One, new Term(2), new SnapshotMetadata(new LogIndex(9), new Term(2), Members, LogIndex.Zero)));
 
         var install = node.TakeReady();
         Assert.Equal(new LogIndex(9), install.Snapshot!.Index);
@@ -29,9 +30,11 @@ public sealed class SnapshotTests
     public void R46_EntriesAfterAnInstallation_AreHandedOutOnlyWhenItIsDurable()
     {
         var node = Node(RaftRestore.Blank(Members));
-        node.Step(new InstallSnapshot(Two, One, new Term(2), new SnapshotMetadata(new LogIndex(9), new Term(2), Members, LogIndex.Zero)));
+        node.Step(new InstallSnapshot(
+            Two, One, new Term(2), new SnapshotMetadata(new LogIndex(9), new Term(2), Members, LogIndex.Zero)));
         var install = node.TakeReady();
-        node.Step(new AppendEntries(Two, One, new Term(2), new LogIndex(9), new Term(2), [Command(10)], new LogIndex(10)));
+        node.Step(
+            new AppendEntries(Two, One, new Term(2), new LogIndex(9), new Term(2), [Command(10)], new LogIndex(10)));
         var append = node.TakeReady();
         Assert.Empty(append.CommittedEntries);
 
@@ -49,7 +52,8 @@ public sealed class SnapshotTests
         node.Step(new AppendEntries(Two, One, new Term(2), LogIndex.Zero, Term.Zero, [Command(1)], new LogIndex(1)));
         node.Persisted(node.TakeReady().Number);
         Assert.Single(node.TakeReady().CommittedEntries);
-        node.Step(new InstallSnapshot(Two, One, new Term(2), new SnapshotMetadata(new LogIndex(9), new Term(2), Members, LogIndex.Zero)));
+        node.Step(new InstallSnapshot(
+            Two, One, new Term(2), new SnapshotMetadata(new LogIndex(9), new Term(2), Members, LogIndex.Zero)));
         node.Persisted(node.TakeReady().Number);
 
         node.AppliedTo(new LogIndex(1));
@@ -62,19 +66,23 @@ public sealed class SnapshotTests
     public void R47_SnapshotThatIsOlderThanTheStartOfTheLog_IsAnsweredWithWhatIsCommitted()
     {
         var node = Node(RaftRestore.Blank(Members));
-        node.Step(new InstallSnapshot(Two, One, new Term(2), new SnapshotMetadata(new LogIndex(9), new Term(2), Members, LogIndex.Zero)));
-        node.Step(new AppendEntries(Two, One, new Term(2), new LogIndex(9), new Term(2), [Command(10)], new LogIndex(10)));
+        node.Step(new InstallSnapshot(
+            Two, One, new Term(2), new SnapshotMetadata(new LogIndex(9), new Term(2), Members, LogIndex.Zero)));
+        node.Step(
+            new AppendEntries(Two, One, new Term(2), new LogIndex(9), new Term(2), [Command(10)], new LogIndex(10)));
         node.Persisted(node.TakeReady().Number);
         node.TakeReady();
 
         // The first of two snapshots was overtaken by the second, and by what followed it.
-        node.Step(new InstallSnapshot(Two, One, new Term(2), new SnapshotMetadata(new LogIndex(5), new Term(2), Members, LogIndex.Zero)));
+        node.Step(new InstallSnapshot(
+            Two, One, new Term(2), new SnapshotMetadata(new LogIndex(5), new Term(2), Members, LogIndex.Zero)));
 
         var ready = node.TakeReady();
         Assert.Null(ready.Snapshot);
         var answer = Assert.IsType<AppendEntriesResponse>(Assert.Single(ready.MessagesAfterFlush));
         Assert.Equal((true, new LogIndex(10)), (answer.Success, answer.MatchIndex));
-        Assert.Equal((new LogIndex(10), new LogIndex(10), new LogIndex(10)), (node.FirstIndex, node.LastIndex, node.Commit));
+        Assert.Equal(
+            (new LogIndex(10), new LogIndex(10), new LogIndex(10)), (node.FirstIndex, node.LastIndex, node.Commit));
     }
 
     [Fact]
@@ -86,16 +94,17 @@ public sealed class SnapshotTests
             new RaftRestore(default, new LogIndex(7), new LogIndex(9), boundaries, Members, LogIndex.Zero, applied)));
 
         // The log begins right after the snapshot, but nothing says with which term the snapshot ends (R42).
-        Assert.Throws<InvariantViolationException>(() => Node(
-            new RaftRestore(new HardState(new Term(1), MemberId.None, applied), new LogIndex(6), applied, [], Members, LogIndex.Zero, applied)));
+        Assert.Throws<InvariantViolationException>(() => Node(new RaftRestore(
+            new HardState(new Term(1), MemberId.None, applied), new LogIndex(6), applied, [], Members, LogIndex.Zero,
+            applied)));
     }
 
     [Fact]
     public void R42_AppendThatStartsBeforeACompactedLog_IsAnsweredWithWhatIsCommitted()
     {
         var node = Node(new RaftRestore(
-            new HardState(new Term(2), MemberId.None, new LogIndex(9)), new LogIndex(10), new LogIndex(9), [(new LogIndex(9), new Term(2))], Members,
-            LogIndex.Zero, new LogIndex(9)));
+            new HardState(new Term(2), MemberId.None, new LogIndex(9)), new LogIndex(10), new LogIndex(9),
+            [(new LogIndex(9), new Term(2))], Members, LogIndex.Zero, new LogIndex(9)));
 
         node.Step(new AppendEntries(Two, One, new Term(2), LogIndex.Zero, Term.Zero, [Command(1)], new LogIndex(9)));
 
@@ -119,7 +128,8 @@ public sealed class SnapshotTests
         cluster.Settle();
 
         // The joining member asks for everything; the answer from the disk comes when the log was compacted already.
-        leader.Node.Step(new AppendEntriesResponse(new MemberId(3), One, leader.Node.Term, false, new LogIndex(4), LogIndex.Zero, Term.Zero));
+        leader.Node.Step(new AppendEntriesResponse(
+            new MemberId(3), One, leader.Node.Term, false, new LogIndex(4), LogIndex.Zero, Term.Zero));
         var read = Assert.Single(leader.Node.TakeReady().LogReads);
         var entries = leader.Disk.Read(read);
         leader.Compact(new LogIndex(4));
@@ -147,10 +157,12 @@ public sealed class SnapshotTests
     public void Snapshot_OfWhatTheLogHolds_OnlyMovesTheCommitIndex()
     {
         var node = Node(RaftRestore.Blank(Members));
-        node.Step(new AppendEntries(Two, One, new Term(2), LogIndex.Zero, Term.Zero, [Command(1), Command(2), Command(3)], LogIndex.Zero));
+        node.Step(new AppendEntries(
+            Two, One, new Term(2), LogIndex.Zero, Term.Zero, [Command(1), Command(2), Command(3)], LogIndex.Zero));
         node.Persisted(node.TakeReady().Number);
 
-        node.Step(new InstallSnapshot(Two, One, new Term(2), new SnapshotMetadata(new LogIndex(2), new Term(2), Members, LogIndex.Zero)));
+        node.Step(new InstallSnapshot(
+            Two, One, new Term(2), new SnapshotMetadata(new LogIndex(2), new Term(2), Members, LogIndex.Zero)));
 
         var ready = node.TakeReady();
         Assert.Null(ready.Snapshot);
@@ -165,7 +177,8 @@ public sealed class SnapshotTests
         node.Step(new Heartbeat(Two, One, new Term(5), LogIndex.Zero, 1));
         node.TakeReady();
 
-        node.Step(new InstallSnapshot(Two, One, new Term(4), new SnapshotMetadata(new LogIndex(9), new Term(4), Members, LogIndex.Zero)));
+        node.Step(new InstallSnapshot(
+            Two, One, new Term(4), new SnapshotMetadata(new LogIndex(9), new Term(4), Members, LogIndex.Zero)));
 
         var answer = Assert.IsType<AppendEntriesResponse>(Assert.Single(node.TakeReady().MessagesAfterFlush));
         Assert.Equal((false, new Term(5)), (answer.Success, answer.Term));
@@ -186,7 +199,9 @@ public sealed class SnapshotTests
         Assert.False(leader.Node.TryDescribeSnapshot(new LogIndex(2), out _));
         cluster.Settle();
         Assert.True(leader.Node.TryDescribeSnapshot(new LogIndex(2), out snapshot));
-        Assert.Equal((new LogIndex(2), new LogIndex(2), "voters=1,2,3"), (snapshot.Index, snapshot.ConfigurationIndex, snapshot.Configuration.ToString()));
+        Assert.Equal(
+            (new LogIndex(2), new LogIndex(2), "voters=1,2,3"),
+            (snapshot.Index, snapshot.ConfigurationIndex, snapshot.Configuration.ToString()));
         Assert.False(leader.Node.TryDescribeSnapshot(new LogIndex(1), out _));
     }
 
@@ -232,7 +247,10 @@ public sealed class SnapshotTests
     }
 
     private static RaftNode Node(RaftRestore restore) =>
-        new(new RaftOptions { Id = One, ConfigurationCodec = new TextConfigurationCodec() }, restore, new SeededRandomSource(1), TimeSpan.Zero);
+        new(
+            new RaftOptions { Id = One, ConfigurationCodec = new TextConfigurationCodec() }, restore,
+            new SeededRandomSource(1), TimeSpan.Zero);
 
-    private static Entry Command(ulong index) => new(new LogIndex(index), new Term(2), EntryKind.Command, ReadOnlyMemory<byte>.Empty);
+    private static Entry Command(ulong index) =>
+        new(new LogIndex(index), new Term(2), EntryKind.Command, ReadOnlyMemory<byte>.Empty);
 }

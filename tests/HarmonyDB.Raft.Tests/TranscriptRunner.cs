@@ -6,24 +6,24 @@ using HarmonyDB.Raft.Tests.Cluster;
 namespace HarmonyDB.Raft.Tests;
 
 /// <summary>
-/// Runs a script of commands against a cluster and tells what happens. The commands:
+/// Runs a script of commands against a cluster and records what happens. The commands:
 /// <code>
 /// nodes 1 2 3|4             voters, and learners after the bar; every disk is empty
 /// disk 1 term=3 log=1,1,2   before nodes: what a member's disk holds, as the term of each entry
-/// option NAME=VALUE         before nodes: append-bytes, inflight, inflight-bytes, tail-bytes, uncommitted-bytes, uncommitted-entries,
-///                           and with 1 for on: pre-vote, check-quorum, lease-reads
+/// option NAME=VALUE         before nodes: append-bytes, inflight, inflight-bytes, tail-bytes, uncommitted-bytes,
+///                           uncommitted-entries, and with 1 for on: pre-vote, check-quorum, lease-reads
 /// option 3 NAME=VALUE       likewise, for one member
-/// timeout 1                 a member's time runs to its next deadline
-/// elect 1                   a member's time runs to its next deadline and everything is delivered, untold: for what comes before the matter at hand
-/// tick 1 50                 a member's time runs on by so many milliseconds; with all in place of the member, everybody's
-/// deliver                   everything under way, until nothing is
-/// deliver 1-&gt;2              what is under way on one link now, and nothing that follows from it
+/// timeout 1                 advances a member's time to its next deadline
+/// elect 1                   timeout, then deliver, without output: for setting up a test
+/// tick 1 50                 advances a member's time by so many milliseconds; "all" advances every member's
+/// deliver                   delivers messages until none is in flight
+/// deliver 1-&gt;2              delivers the messages now in flight on one link, but not their responses
 /// drop 1-&gt;2, duplicate 1-&gt;2 likewise; without a link, on all
-/// isolate 1, cut 1 2, heal  what a member sends or is sent, or what two say to each other, is lost on delivery
-/// propose 1 x, read 1 7     a command, a question for a read index
-/// lease-read 1 7            a question for a read index at a known time
-/// transfer 1 2, transfer 1  a leader is to hand over, to a member or to whom it likes
-/// hold 1, flush 1, flush 1 2 a member's writes stay under way; then they complete, or only the first of them
+/// isolate 1, cut 1 2, heal  a member's messages, or those between two members, are lost on delivery
+/// propose 1 x, read 1 7     a command, a read index request
+/// lease-read 1 7            a read index request at a known time
+/// transfer 1 2, transfer 1  transfers leadership to a given member, or to any
+/// hold 1, flush 1, flush 1 2 a member's writes stay in flight; then they complete, or only the first of them
 /// snapshot-failed 1 2       a member's host reports that a snapshot did not get to another
 /// join 4                    a member with an empty disk that knows of nobody
 /// configure 1 1 2 3|4       another configuration; a slash and a note may follow
@@ -64,7 +64,9 @@ internal sealed class TranscriptRunner
                 break;
             case "disk":
                 _disks[Member(words[0])] = Disk(words[1..]);
-                Say($"{words[0]} has a log of terms {string.Join(' ', _disks[Member(words[0])].Entries.Select(entry => entry.Term))}");
+                Say(
+                    $"{words[0]} has a log of terms "
+                    + $"{string.Join(' ', _disks[Member(words[0])].Entries.Select(entry => entry.Term))}");
                 break;
             case "option":
                 SetOption(words);
@@ -79,7 +81,9 @@ internal sealed class TranscriptRunner
                 Cluster.Nodes[Member(words[0])].AdvanceToDeadline();
                 DeliverAll();
                 _output.Clear();
-                Say($"{words[0]} is {Cluster.Nodes[Member(words[0])].Node.Role} in term {Cluster.Nodes[Member(words[0])].Node.Term}");
+                Say(
+                    $"{words[0]} is {Cluster.Nodes[Member(words[0])].Node.Role} in term "
+                    + $"{Cluster.Nodes[Member(words[0])].Node.Term}");
                 break;
             case "tick" when words[0] == "all":
                 foreach (var node in Cluster.Nodes.Values)
@@ -127,12 +131,18 @@ internal sealed class TranscriptRunner
                 node.Pump();
                 break;
             case "lease-read":
-                Say($"{node.Id} answers {node.Node.ReadIndex(ulong.Parse(words[0], CultureInfo.InvariantCulture), node.Now)}");
+                Say(
+                    $"{node.Id} answers "
+                    + $"{node.Node.ReadIndex(ulong.Parse(words[0], CultureInfo.InvariantCulture), node.Now)}");
                 node.Pump();
                 break;
             case "transfer":
-                var transfer = words.Length > 0 ? node.Node.TransferLeadership(Member(words[0])) : node.Node.TransferLeadership();
-                Say($"{node.Id} answers {transfer.Status}{(transfer.Target.IsNone ? string.Empty : $", to {transfer.Target}")}");
+                var transfer = words.Length > 0
+                    ? node.Node.TransferLeadership(Member(words[0]))
+                    : node.Node.TransferLeadership();
+                Say(
+                    $"{node.Id} answers "
+                    + $"{transfer.Status}{(transfer.Target.IsNone ? string.Empty : $", to {transfer.Target}")}");
                 node.Pump();
                 break;
             case "read":
@@ -183,7 +193,9 @@ internal sealed class TranscriptRunner
             case "flush":
                 var writes = words.Length > 0 ? int.Parse(words[0], CultureInfo.InvariantCulture) : int.MaxValue;
                 node.HoldDisk = words.Length > 0;
-                Say(words.Length > 0 ? $"{node.Id} completes {words[0]} of its writes" : $"{node.Id} completes its writes");
+                Say(words.Length > 0
+                    ? $"{node.Id} completes {words[0]} of its writes"
+                    : $"{node.Id} completes its writes");
                 node.Flush(writes);
                 break;
             case "crash":
@@ -203,7 +215,9 @@ internal sealed class TranscriptRunner
                 Say($"{node.Id} on disk: {Describe(node.Disk.Entries)}");
                 break;
             case "holds":
-                Say($"{node.Id} on disk: commit={node.Disk.HardState.Commit}, log from {node.Disk.FirstIndex} to {node.Disk.LastIndex}");
+                Say(
+                    $"{node.Id} on disk: commit={node.Disk.HardState.Commit}, log from {node.Disk.FirstIndex} to "
+                    + $"{node.Disk.LastIndex}");
                 break;
             case "log":
                 Say($"{node.Id} on disk: {Describe(node.Disk.Entries)}");
@@ -231,7 +245,8 @@ internal sealed class TranscriptRunner
         _configurations[node.Id] = node.Node.Configuration;
         node.ReadyTaken += OnReady;
         node.EntryApplied += (applier, entry) => Say($"{applier.Id} applies {Describe(entry)}");
-        node.ReadAnswered += (reader, state) => Say($"{reader.Id} may read {state.RequestId} when {state.Index} is applied");
+        node.ReadAnswered += (reader, state) =>
+            Say($"{reader.Id} may read {state.RequestId} when {state.Index} is applied");
         node.ReadFailed += (reader, requestId) => Say($"{reader.Id} fails read {requestId}");
     }
 
@@ -254,7 +269,9 @@ internal sealed class TranscriptRunner
         if (!node.Node.Configuration.HasSameMembersAs(_configurations[node.Id]))
         {
             _configurations[node.Id] = node.Node.Configuration;
-            Say($"{node.Id} follows {(node.Node.Configuration.IsEmpty ? "no configuration" : node.Node.Configuration)}");
+            Say(
+                $"{node.Id} follows "
+                + $"{(node.Node.Configuration.IsEmpty ? "no configuration" : node.Node.Configuration)}");
         }
     }
 
@@ -274,7 +291,8 @@ internal sealed class TranscriptRunner
 
     private RaftOptions Configure(RaftOptions options)
     {
-        int Value(string name, int otherwise) => _memberOptions.GetValueOrDefault((options.Id, name), _options.GetValueOrDefault(name, otherwise));
+        int Value(string name, int otherwise) =>
+            _memberOptions.GetValueOrDefault((options.Id, name), _options.GetValueOrDefault(name, otherwise));
         return options with
         {
             MaximumAppendBytes = Value("append-bytes", options.MaximumAppendBytes),
@@ -293,9 +311,11 @@ internal sealed class TranscriptRunner
     {
         var term = words.Single(word => word.StartsWith("term=", StringComparison.Ordinal))[5..];
         var log = words.Single(word => word.StartsWith("log=", StringComparison.Ordinal))[4..];
-        return TestCluster.DiskWith(
-            ulong.Parse(term, CultureInfo.InvariantCulture),
-            [.. log.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(value => ulong.Parse(value, CultureInfo.InvariantCulture))]);
+        return TestCluster.DiskWith(ulong.Parse(term, CultureInfo.InvariantCulture),
+        [
+            .. log.Split(',', StringSplitOptions.RemoveEmptyEntries)
+                .Select(value => ulong.Parse(value, CultureInfo.InvariantCulture)),
+        ]);
     }
 
     private void OnReady(TestNode node, Ready ready)
@@ -326,7 +346,9 @@ internal sealed class TranscriptRunner
         }
         foreach (var read in ready.LogReads)
         {
-            Say($"{node.Id} reads back from {read.From} to {read.ToExclusive.Previous} {(read.Peer.IsNone ? "to apply" : $"for {read.Peer}")}");
+            Say(
+                $"{node.Id} reads back from {read.From} to {read.ToExclusive.Previous} "
+                + $"{(read.Peer.IsNone ? "to apply" : $"for {read.Peer}")}");
         }
     }
 
@@ -344,7 +366,8 @@ internal sealed class TranscriptRunner
     private void Handle(string verb, string[] words)
     {
         var link = words.Length > 0 ? words[0].Split("->") : null;
-        var messages = Cluster.Take(message => link is null || (message.From == Member(link[0]) && message.To == Member(link[1])));
+        var messages = Cluster.Take(
+            message => link is null || (message.From == Member(link[0]) && message.To == Member(link[1])));
         foreach (var message in messages)
         {
             if (verb == "drop")
@@ -383,10 +406,14 @@ internal sealed class TranscriptRunner
                 continue;
             }
             var raft = node.Node;
-            Say($"{node.Id} {raft.Role} term={raft.Term} leader={raft.Leader} last={raft.LastIndex} commit={raft.Commit} applied={raft.Applied}");
+            Say(
+                $"{node.Id} {raft.Role} term={raft.Term} leader={raft.Leader} last={raft.LastIndex} "
+                + $"commit={raft.Commit} applied={raft.Applied}");
             foreach (var peer in raft.Peers)
             {
-                Say($"  {peer.Member} match={peer.Match} next={peer.Next} {Describe(peer.State)} inflight={peer.InflightAppends}");
+                Say(
+                    $"  {peer.Member} match={peer.Match} next={peer.Next} {Describe(peer.State)} "
+                    + $"inflight={peer.InflightAppends}");
             }
             foreach (var (reason, count) in raft.DroppedMessages.OrderBy(dropped => dropped.Key))
             {
@@ -421,21 +448,28 @@ internal sealed class TranscriptRunner
             RequestPreVote vote =>
                 $"RequestPreVote term={vote.Term} for={vote.CandidateTerm} last={vote.LastLogIndex}/{vote.LastLogTerm}",
             RequestPreVoteResponse vote =>
-                $"RequestPreVoteResponse term={vote.Term} for={vote.CandidateTerm} {(vote.VoteGranted ? "granted" : "refused")}",
+                $"RequestPreVoteResponse term={vote.Term} for={vote.CandidateTerm} "
+                + $"{(vote.VoteGranted ? "granted" : "refused")}",
             RequestVote vote => $"RequestVote term={vote.Term} last={vote.LastLogIndex}/{vote.LastLogTerm}" +
                 (vote.IsLeadershipTransfer ? " transfer" : string.Empty),
             TimeoutNow timeout => $"TimeoutNow term={timeout.Term}",
-            RequestVoteResponse vote => $"RequestVoteResponse term={vote.Term} {(vote.VoteGranted ? "granted" : "refused")}",
+            RequestVoteResponse vote =>
+                $"RequestVoteResponse term={vote.Term} {(vote.VoteGranted ? "granted" : "refused")}",
             AppendEntries append =>
-                $"AppendEntries term={append.Term} prev={append.PrevLogIndex}/{append.PrevLogTerm} {Describe(append.Entries)} commit={append.LeaderCommit}" +
-                (append.IsNotice ? " notice" : string.Empty),
-            AppendEntriesResponse { Success: true } response => $"AppendEntriesResponse term={response.Term} match={response.MatchIndex}",
-            AppendEntriesResponse response => $"AppendEntriesResponse term={response.Term} refused={response.MatchIndex}, " +
-                $"may agree at {response.ConflictIndex}/{response.ConflictTerm}",
-            Heartbeat heartbeat => $"Heartbeat term={heartbeat.Term} commit={heartbeat.LeaderCommit} round={heartbeat.Round}",
+                $"AppendEntries term={append.Term} prev={append.PrevLogIndex}/{append.PrevLogTerm} "
+                + $"{Describe(append.Entries)} commit={append.LeaderCommit}"
+                + (append.IsNotice ? " notice" : string.Empty),
+            AppendEntriesResponse { Success: true } response =>
+                $"AppendEntriesResponse term={response.Term} match={response.MatchIndex}",
+            AppendEntriesResponse response =>
+                $"AppendEntriesResponse term={response.Term} refused={response.MatchIndex}, "
+                + $"may agree at {response.ConflictIndex}/{response.ConflictTerm}",
+            Heartbeat heartbeat =>
+                $"Heartbeat term={heartbeat.Term} commit={heartbeat.LeaderCommit} round={heartbeat.Round}",
             HeartbeatResponse heartbeat => $"HeartbeatResponse term={heartbeat.Term} round={heartbeat.Round}",
             ReadIndexRequest read => $"ReadIndexRequest term={read.Term}",
-            ReadIndexResponse read => $"ReadIndexResponse term={read.Term} {(read.Rejected ? "rejected" : $"index={read.Index}")}",
+            ReadIndexResponse read =>
+                $"ReadIndexResponse term={read.Term} {(read.Rejected ? "rejected" : $"index={read.Index}")}",
             InstallSnapshot install => $"InstallSnapshot term={install.Term} {Describe(install.Snapshot)}",
             MemberRemoved removed => $"MemberRemoved configuration={removed.ConfigurationIndex}",
             _ => throw new InvalidOperationException($"Unknown message {message}."),

@@ -4,15 +4,19 @@ using System.Text;
 namespace HarmonyDB.Raft.Tests;
 
 /// <summary>
-/// Replays the scripts in <c>Transcripts/</c> and compares what happens with what they say happens. Run with the environment variable
-/// HARMONY_REWRITE=1 to write down what happens now instead, and review the difference.
+/// Replays the scripts in <c>Transcripts/</c> and compares what happens with what they say happens. Run with the
+/// environment variable HARMONY_REWRITE=1 to write down what happens now instead, and review the difference.
 /// </summary>
 public sealed class TranscriptTests
 {
     private const string Separator = "----";
 
     public static TheoryData<string> Scripts =>
-        [.. Directory.GetFiles(Folder(), "*.txt").Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal)];
+    [
+        .. Directory.GetFiles(Folder(), "*.txt")
+            .Select(file => Path.GetFileNameWithoutExtension(file))
+            .Order(StringComparer.Ordinal),
+    ];
 
     [Theory]
     [MemberData(nameof(Scripts))]
@@ -57,5 +61,6 @@ public sealed class TranscriptTests
         return text.ToString().TrimEnd('\n') + "\n";
     }
 
-    private static string Folder([CallerFilePath] string file = "") => Path.Combine(Path.GetDirectoryName(file)!, "Transcripts");
+    private static string Folder([CallerFilePath] string file = "") =>
+        Path.Combine(Path.GetDirectoryName(file)!, "Transcripts");
 }

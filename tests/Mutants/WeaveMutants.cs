@@ -6,7 +6,8 @@ using Microsoft.Build.Framework;
 using Microsoft.Build.Utilities;
 
 /// <summary>
-/// Puts a bank of mutants into copies of the sources that a project is about to compile. The sources themselves stay as they are.
+/// Puts a bank of mutants into copies of the sources that a project is about to compile. The sources themselves stay as
+/// they are.
 /// </summary>
 public sealed class WeaveMutants : Task
 {
@@ -45,14 +46,18 @@ public sealed class WeaveMutants : Task
             var position = text.IndexOf(edit.Old, StringComparison.Ordinal);
             if (position < 0 || text.IndexOf(edit.Old, position + 1, StringComparison.Ordinal) >= 0)
             {
-                Log.LogError("{0}: mutant {1} wants to replace a text that is not there exactly once: {2}", edit.File, edit.Id, edit.Old);
+                Log.LogError(
+                    "{0}: mutant {1} wants to replace a text that is not there exactly once: {2}", edit.File, edit.Id,
+                    edit.Old);
                 continue;
             }
             var replacement = edit.New.Replace("MUTANT", "global::HarmonyDB.Mutant.Is(\"" + edit.Id + "\")");
             texts[edit.File] = text.Substring(0, position) + replacement + text.Substring(position + edit.Old.Length);
         }
         Replaced = texts.Keys.Select(file => sources[file]).ToArray();
-        Woven = texts.Count == 0 ? new ITaskItem[0] : Write(texts).Select(file => (ITaskItem)new TaskItem(file)).ToArray();
+        Woven = texts.Count == 0
+            ? new ITaskItem[0]
+            : Write(texts).Select(file => (ITaskItem)new TaskItem(file)).ToArray();
         return !Log.HasLoggedErrors;
     }
 
@@ -67,7 +72,8 @@ public sealed class WeaveMutants : Task
         }
         var chosen = Path.Combine(Folder, "Mutant.cs");
         File.WriteAllText(chosen, "namespace HarmonyDB;\n\ninternal static class Mutant\n{\n"
-            + "    private static readonly string? Chosen = System.Environment.GetEnvironmentVariable(\"HARMONY_MUTANT\");\n\n"
+            + "    private static readonly string? Chosen = "
+            + "System.Environment.GetEnvironmentVariable(\"HARMONY_MUTANT\");\n\n"
             + "    internal static bool Is(string id) => id == Chosen;\n}\n");
         yield return chosen;
     }

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Hands committed entries to the state machine: in order, each once, only when they are durable here too (R27), and never more bytes than the
-/// state machine has fallen behind by allowance.
+/// Hands committed entries to the state machine: in order, each once, only when they are durable here too (R27), and
+/// never more bytes than the state machine has fallen behind by allowance.
 /// </summary>
 internal sealed class ApplyQueue(RaftOptions options, RaftLog log, LogIndex applied)
 {
@@ -51,7 +51,8 @@ internal sealed class ApplyQueue(RaftOptions options, RaftLog log, LogIndex appl
     public LogRead Read(ulong id)
     {
         var toExclusive = LogIndex.Min(log.TailFirstIndex, Target.Next);
-        _pendingRead = new LogRead(id, HandedOut.Next, toExclusive, options.MaximumCommittedBytesPerReady, MemberId.None);
+        _pendingRead = new LogRead(
+            id, HandedOut.Next, toExclusive, options.MaximumCommittedBytesPerReady, MemberId.None);
         return _pendingRead;
     }
 
@@ -69,7 +70,9 @@ internal sealed class ApplyQueue(RaftOptions options, RaftLog log, LogIndex appl
         _readBack = entries;
     }
 
-    /// <summary>A snapshot takes the place of everything up to here; what was handed out before it may still be reported.</summary>
+    /// <summary>
+    /// A snapshot takes the place of everything up to here; what was handed out before it may still be reported.
+    /// </summary>
     public void Replaced(LogIndex index)
     {
         HandedOut = index;

@@ -1,15 +1,17 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Knows what the disk holds, as far as the host has reported: each <see cref="Ready"/> under way remembers the last entry and the hard state
-/// that its completion will make durable.
+/// Knows what the disk holds, as far as the host has reported: each <see cref="Ready"/> under way remembers the last
+/// entry and the hard state that its completion will make durable.
 /// </summary>
 internal sealed class DurableIndexTracker(LogIndex lastIndex, HardState hardState)
 {
     private readonly List<Pending> _pending = [];
     private TimeSpan _completedAt;
 
-    /// <summary>The last index up to which the disk is known to hold exactly the entries of the log in memory.</summary>
+    /// <summary>
+    /// The last index up to which the disk is known to hold exactly the entries of the log in memory.
+    /// </summary>
     public LogIndex LastIndex { get; private set; } = lastIndex;
 
     /// <summary>The hard state that the disk is known to hold.</summary>
@@ -19,8 +21,8 @@ internal sealed class DurableIndexTracker(LogIndex lastIndex, HardState hardStat
     public ulong Number { get; private set; }
 
     /// <summary>
-    /// Since when a write that must be flushed has been under way without any being completed; null when none is. One that waited for the flush before it is not older than that:
-    /// a disk that is slow goes on.
+    /// Since when a write that must be flushed has been under way without any being completed; null when none is. One
+    /// that waited for the flush before it is not older than that: a disk that is slow goes on.
     /// </summary>
     public TimeSpan? FlushingSince
     {
@@ -41,13 +43,16 @@ internal sealed class DurableIndexTracker(LogIndex lastIndex, HardState hardStat
     /// <param name="number">Its number.</param>
     /// <param name="lastIndex">The last index of the log with it.</param>
     /// <param name="hardState">The hard state with it.</param>
-    /// <param name="flushingSince">The time, if the write must be flushed: one that need not be may be completed whenever the host likes.</param>
+    /// <param name="flushingSince">
+    /// The time, if the write must be flushed: one that need not be may be completed whenever the host likes.
+    /// </param>
     public void Taken(ulong number, LogIndex lastIndex, HardState hardState, TimeSpan? flushingSince) =>
         _pending.Add(new Pending(number, lastIndex, hardState, flushingSince));
 
     /// <summary>
-    /// Entries from this index on were replaced in memory. A write still under way may yet complete, but what it wrote from here on is no longer
-    /// in the log: its late acknowledgement must not count for the entries that took their place (R44).
+    /// Entries from this index on were replaced in memory. A write still under way may yet complete, but what it wrote
+    /// from here on is no longer in the log: its late acknowledgement must not count for the entries that took their
+    /// place (R44).
     /// </summary>
     public void Truncated(LogIndex index)
     {
@@ -73,5 +78,6 @@ internal sealed class DurableIndexTracker(LogIndex lastIndex, HardState hardStat
         _pending.RemoveRange(0, done);
     }
 
-    private readonly record struct Pending(ulong Number, LogIndex LastIndex, HardState HardState, TimeSpan? FlushingSince);
+    private readonly record struct Pending(
+        ulong Number, LogIndex LastIndex, HardState HardState, TimeSpan? FlushingSince);
 }

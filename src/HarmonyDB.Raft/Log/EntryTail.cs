@@ -1,6 +1,9 @@
 namespace HarmonyDB.Raft;
 
-/// <summary>The newest entries of the log, in memory: a queue that grows at the end, shrinks at the front and is cut when entries are replaced.</summary>
+/// <summary>
+/// The newest entries of the log, in memory: a queue that grows at the end, shrinks at the front and is cut when
+/// entries are replaced.
+/// </summary>
 internal sealed class EntryTail(LogIndex firstIndex)
 {
     private const int CompactionThreshold = 64;
@@ -23,7 +26,9 @@ internal sealed class EntryTail(LogIndex firstIndex)
     /// <summary>Adds the next entry.</summary>
     public void Append(Entry entry)
     {
-        Invariant.Check(entry.Index == FirstIndex + (ulong)Count, $"Entry {entry.Index} does not follow the tail from {FirstIndex}, {Count} entries long.");
+        Invariant.Check(
+            entry.Index == FirstIndex + (ulong)Count,
+            $"Entry {entry.Index} does not follow the tail from {FirstIndex}, {Count} entries long.");
         _entries.Add(entry);
         SizeBytes += entry.SizeBytes;
     }

@@ -8,6 +8,8 @@ namespace HarmonyDB.Raft;
 /// <param name="Id">Identifies the request; a response that is no longer needed is ignored.</param>
 /// <param name="From">The first index wanted.</param>
 /// <param name="ToExclusive">The index after the last one wanted.</param>
-/// <param name="MaximumBytes">The most bytes, counted by <see cref="Entry.SizeBytes"/>; a first entry that is larger comes alone.</param>
+/// <param name="MaximumBytes">
+/// The most bytes, counted by <see cref="Entry.SizeBytes"/>; a first entry that is larger comes alone.
+/// </param>
 /// <param name="Peer">For whom, or <see cref="MemberId.None"/> when the entries are to be applied here.</param>
 public sealed record LogRead(ulong Id, LogIndex From, LogIndex ToExclusive, long MaximumBytes, MemberId Peer);

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Raft;
 
-/// <summary>How many bytes of entries are under way: sent and not answered, handed out and not applied, or appended and not committed.</summary>
+/// <summary>
+/// How many bytes of entries are under way: sent and not answered, handed out and not applied, or appended and not
+/// committed.
+/// </summary>
 internal sealed class OutstandingEntries
 {
     private readonly Queue<(LogIndex LastIndex, long Bytes)> _batches = new();

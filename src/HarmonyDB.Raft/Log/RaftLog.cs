@@ -1,8 +1,9 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The replicated log as this member has it: a tail of entries in memory, the terms of all entries, and how far it is handed to the disk,
-/// durable and committed. Always: first - 1 &lt;= commit &lt;= last, durable &lt;= emitted &lt;= last.
+/// The replicated log as this member has it: a tail of entries in memory, the terms of all entries, and how far it is
+/// handed to the disk, durable and committed. Always: first - 1 &lt;= commit &lt;= last, durable &lt;= emitted &lt;=
+/// last.
 /// </summary>
 internal sealed class RaftLog
 {
@@ -15,18 +16,21 @@ internal sealed class RaftLog
     {
         Invariant.Check(restore.FirstIndex > LogIndex.Zero && restore.LastIndex >= restore.FirstIndex.Previous,
             $"The log on disk runs from {restore.FirstIndex} to {restore.LastIndex}.");
-        // A commit or applied index beyond the log means that the disk lost entries it had flushed. Going on could lose a committed write, so
-        // the member must not start; it can be replaced by one with a new identity (R41, R58).
+        // A commit or applied index beyond the log means that the disk lost entries it had flushed. Going on could lose
+        // a committed write, so the member must not start; it can be replaced by one with a new identity (R41, R58).
         Invariant.Check(restore.HardState.Commit <= restore.LastIndex,
             $"Entries up to {restore.HardState.Commit} were committed, but the log ends at {restore.LastIndex}.");
-        Invariant.Check(restore.Applied <= restore.LastIndex, $"Entries up to {restore.Applied} were applied, but the log ends at {restore.LastIndex}.");
+        Invariant.Check(
+            restore.Applied <= restore.LastIndex,
+            $"Entries up to {restore.Applied} were applied, but the log ends at {restore.LastIndex}.");
         Invariant.Check(restore.Applied >= restore.FirstIndex.Previous,
             $"The log begins at {restore.FirstIndex}, beyond what comes after the applied index {restore.Applied}.");
         foreach (var (index, term) in restore.TermBoundaries)
         {
             _terms.Append(index, term);
         }
-        // Without that term nothing could be compared at the start of the log, and a gap between a snapshot and the log would go unnoticed (R42, R48).
+        // Without that term nothing could be compared at the start of the log, and a gap between a snapshot and the log
+        // would go unnoticed (R42, R48).
         Invariant.Check(restore.FirstIndex == new LogIndex(1) || _terms.TermAt(restore.FirstIndex.Previous) > Term.Zero,
             $"The log begins at {restore.FirstIndex}, but the term of the entry before it is not known.");
         _tail = new EntryTail(restore.LastIndex.Next);
@@ -34,10 +38,13 @@ internal sealed class RaftLog
         FirstIndex = restore.FirstIndex;
         LastIndex = restore.LastIndex;
         EmittedIndex = restore.LastIndex;
-        // Only committed entries are ever applied, and the commit index is saved lazily: the state machine may know better.
+        // Only committed entries are ever applied, and the commit index is saved lazily: the state machine may know
+        // better.
         Commit = LogIndex.Max(restore.HardState.Commit, restore.Applied);
         Durability = new DurableIndexTracker(restore.LastIndex, restore.HardState);
-        Invariant.Check(LastTerm <= restore.HardState.Term, $"The log holds term {LastTerm}, beyond the saved term {restore.HardState.Term}.");
+        Invariant.Check(
+            LastTerm <= restore.HardState.Term,
+            $"The log holds term {LastTerm}, beyond the saved term {restore.HardState.Term}.");
     }
 
     /// <summary>The first index that can be read.</summary>
@@ -85,11 +92,17 @@ internal sealed class RaftLog
     /// <summary>Whether the log has an entry of this term at this index.</summary>
     public bool Matches(LogIndex index, Term term) => TryTermAt(index, out var own) && own == term;
 
-    /// <summary>The highest index not beyond this one at which a log that has this term there may still agree with this log.</summary>
-    public LogIndex HighestPossibleMatch(LogIndex index, Term term) => _terms.HighestAtOrBelow(LogIndex.Min(index, LastIndex), term);
+    /// <summary>
+    /// The highest index not beyond this one at which a log that has this term there may still agree with this log.
+    /// </summary>
+    public LogIndex HighestPossibleMatch(LogIndex index, Term term) =>
+        _terms.HighestAtOrBelow(LogIndex.Min(index, LastIndex), term);
 
-    /// <summary>Whether a log that ends like this is at least as complete as this one (Raft paper, section 5.4.1).</summary>
-    public bool IsUpToDate(LogIndex lastIndex, Term lastTerm) => lastTerm > LastTerm || (lastTerm == LastTerm && lastIndex >= LastIndex);
+    /// <summary>
+    /// Whether a log that ends like this is at least as complete as this one (Raft paper, section 5.4.1).
+    /// </summary>
+    public bool IsUpToDate(LogIndex lastIndex, Term lastTerm) =>
+        lastTerm > LastTerm || (lastTerm == LastTerm && lastIndex >= LastIndex);
 
     /// <summary>Adds an entry at the end.</summary>
     public void Append(Entry entry)
@@ -105,7 +118,9 @@ internal sealed class RaftLog
     /// <summary>Removes the entries from this index on, to be replaced. Committed entries are never removed.</summary>
     public void TruncateFrom(LogIndex index)
     {
-        Invariant.Check(index > Commit && index <= LastIndex, $"Truncating from {index}, with commit {Commit} and last {LastIndex}.");
+        Invariant.Check(
+            index > Commit && index <= LastIndex,
+            $"Truncating from {index}, with commit {Commit} and last {LastIndex}.");
         for (var lost = LogIndex.Max(index, DurableIndex.Next); lost <= LastIndex; lost = lost.Next)
         {
             UndurableBytes -= _tail[lost].SizeBytes;
@@ -117,10 +132,15 @@ internal sealed class RaftLog
         EmittedIndex = LogIndex.Min(EmittedIndex, LastIndex);
     }
 
-    /// <summary>Entries up to this index are gone from the disk. The term of the last of them is kept, to compare logs where this one begins.</summary>
+    /// <summary>
+    /// Entries up to this index are gone from the disk. The term of the last of them is kept, to compare logs where
+    /// this one begins.
+    /// </summary>
     public void CompactTo(LogIndex index)
     {
-        Invariant.Check(index <= Commit && index <= DurableIndex, $"Compacting to {index}, with commit {Commit} and durable {DurableIndex}.");
+        Invariant.Check(
+            index <= Commit && index <= DurableIndex,
+            $"Compacting to {index}, with commit {Commit} and durable {DurableIndex}.");
         if (index < FirstIndex)
         {
             return;
@@ -134,8 +154,8 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Replaces the whole log by what a snapshot includes (Raft paper, figure 13). Until the installation is durable the disk holds what it held, of which
-    /// only what is committed still counts.
+    /// Replaces the whole log by what a snapshot includes (Raft paper, figure 13). Until the installation is durable
+    /// the disk holds what it held, of which only what is committed still counts.
     /// </summary>
     public void Replace(LogIndex index, Term term)
     {
@@ -179,12 +199,15 @@ internal sealed class RaftLog
         {
             UndurableBytes -= _tail[index].SizeBytes;
         }
-        Invariant.Check(DurableIndex <= EmittedIndex, $"Entries up to {DurableIndex} are durable, but only those up to {EmittedIndex} were written.");
+        Invariant.Check(
+            DurableIndex <= EmittedIndex,
+            $"Entries up to {DurableIndex} are durable, but only those up to {EmittedIndex} were written.");
         Evict();
     }
 
     /// <summary>Entries held in memory, as many as fit.</summary>
-    public IReadOnlyList<Entry> Slice(LogIndex from, LogIndex toExclusive, long maximumBytes) => _tail.Slice(from, toExclusive, maximumBytes);
+    public IReadOnlyList<Entry> Slice(LogIndex from, LogIndex toExclusive, long maximumBytes) =>
+        _tail.Slice(from, toExclusive, maximumBytes);
 
     /// <summary>Checks entries that were read back from the disk against the terms that they must have.</summary>
     public void CheckRead(LogRead request, IReadOnlyList<Entry> entries)
@@ -192,15 +215,20 @@ internal sealed class RaftLog
         for (var i = 0; i < entries.Count; i++)
         {
             var expected = request.From + (ulong)i;
-            Invariant.Check(entries[i].Index == expected && expected < request.ToExclusive && Matches(expected, entries[i].Term),
+            Invariant.Check(
+                entries[i].Index == expected && expected < request.ToExclusive && Matches(expected, entries[i].Term),
                 $"Reading {expected} gave entry {entries[i].Index} of term {entries[i].Term}.");
         }
     }
 
-    /// <summary>Lets go of entries in memory that nobody is known to need any more, until no more than so many bytes are left. They can be read back.</summary>
+    /// <summary>
+    /// Lets go of entries in memory that nobody is known to need any more, until no more than so many bytes are left.
+    /// They can be read back.
+    /// </summary>
     public void Release(LogIndex through, long keptBytes) => Evict(LogIndex.Min(through, DurableIndex), keptBytes);
 
-    // What is not durable stays, whatever the bound: it cannot be read back. Its own bounds are the leader's and the peers' limits on bytes under way.
+    // What is not durable stays, whatever the bound: it cannot be read back. Its own bounds are the leader's and the
+    // peers' limits on bytes under way.
     private void Evict() => Evict(DurableIndex, _maximumTailBytes);
 
     private void Evict(LogIndex through, long keptBytes)

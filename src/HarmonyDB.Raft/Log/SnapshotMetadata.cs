@@ -6,6 +6,11 @@ namespace HarmonyDB.Raft;
 /// </summary>
 /// <param name="Index">The last entry that the state includes.</param>
 /// <param name="Term">The term of that entry.</param>
-/// <param name="Configuration">The configuration in force at <paramref name="Index"/>, read with <see cref="Configuration.Decode"/>.</param>
-/// <param name="ConfigurationIndex">Where that configuration stood in the log; zero when it did not come from there.</param>
-public sealed record SnapshotMetadata(LogIndex Index, Term Term, Configuration Configuration, LogIndex ConfigurationIndex);
+/// <param name="Configuration">
+/// The configuration in force at <paramref name="Index"/>, read with <see cref="Configuration.Decode"/>.
+/// </param>
+/// <param name="ConfigurationIndex">
+/// Where that configuration stood in the log; zero when it did not come from there.
+/// </param>
+public sealed record SnapshotMetadata(
+    LogIndex Index, Term Term, Configuration Configuration, LogIndex ConfigurationIndex);

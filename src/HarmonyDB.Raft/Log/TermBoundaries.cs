@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The term of every entry of the log, kept as the first index of each term. Terms change rarely, so this stays in memory whole, and neither
-/// a vote nor a conflict ever has to read the log.
+/// The term of every entry of the log, kept as the first index of each term. Terms change rarely, so this stays in
+/// memory whole, and neither a vote nor a conflict ever has to read the log.
 /// </summary>
 internal sealed class TermBoundaries
 {
@@ -14,7 +14,9 @@ internal sealed class TermBoundaries
         if (_boundaries.Count > 0)
         {
             var last = _boundaries[^1];
-            Invariant.Check(index > last.FirstIndex && term >= last.Term, $"Entry {index} of term {term} follows term {last.Term} at {last.FirstIndex}.");
+            Invariant.Check(
+                index > last.FirstIndex && term >= last.Term,
+                $"Entry {index} of term {term} follows term {last.Term} at {last.FirstIndex}.");
             if (term == last.Term)
             {
                 return;
@@ -57,8 +59,9 @@ internal sealed class TermBoundaries
     }
 
     /// <summary>
-    /// The highest index not beyond <paramref name="index"/> whose term is not above <paramref name="term"/>. Where two logs differ, every entry
-    /// that this skips differs too, so one refusal skips whole terms (Raft paper, end of section 5.3).
+    /// The highest index not beyond <paramref name="index"/> whose term is not above <paramref name="term"/>. Where two
+    /// logs differ, every entry that this skips differs too, so one refusal skips whole terms (Raft paper, end of
+    /// section 5.3).
     /// </summary>
     public LogIndex HighestAtOrBelow(LogIndex index, Term term)
     {

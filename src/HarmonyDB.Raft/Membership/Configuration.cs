@@ -13,12 +13,18 @@ public sealed class Configuration
     /// <param name="voters">The voters, or the incoming ones of a joint configuration.</param>
     /// <param name="votersOutgoing">The outgoing voters of a joint configuration, otherwise empty.</param>
     /// <param name="learners">Members that receive the log but neither vote nor count.</param>
-    /// <param name="learnersNext">Outgoing voters that become learners when the joint configuration is left; none when omitted.</param>
+    /// <param name="learnersNext">
+    /// Outgoing voters that become learners when the joint configuration is left; none when omitted.
+    /// </param>
     /// <exception cref="ArgumentException">
-    /// A member is <see cref="MemberId.None"/>, named twice in a list, or both learner and voter; or a next learner is no outgoing voter or stays one.
+    /// A member is <see cref="MemberId.None"/>, named twice in a list, or both learner and voter; or a next learner is
+    /// no outgoing voter or stays one.
     /// </exception>
     public Configuration(
-        IEnumerable<MemberId> voters, IEnumerable<MemberId> votersOutgoing, IEnumerable<MemberId> learners, IEnumerable<MemberId>? learnersNext = null)
+        IEnumerable<MemberId> voters,
+        IEnumerable<MemberId> votersOutgoing,
+        IEnumerable<MemberId> learners,
+        IEnumerable<MemberId>? learnersNext = null)
     {
         Voters = Sorted(voters, nameof(voters));
         VotersOutgoing = Sorted(votersOutgoing, nameof(votersOutgoing));
@@ -55,13 +61,14 @@ public sealed class Configuration
     public ImmutableArray<MemberId> Learners { get; }
 
     /// <summary>
-    /// The outgoing voters of a joint configuration that stay as learners, ascending. Until it is left they still vote, so they cannot be learners
-    /// yet (the LearnersNext of etcd's joint configurations).
+    /// The outgoing voters of a joint configuration that stay as learners, ascending. Until it is left they still vote,
+    /// so they cannot be learners yet (the LearnersNext of etcd's joint configurations).
     /// </summary>
     public ImmutableArray<MemberId> LearnersNext { get; }
 
     /// <summary>
-    /// The encoded form that this was read from by <see cref="Decode"/>, for the log and for snapshots; empty when it was made in memory.
+    /// The encoded form that this was read from by <see cref="Decode"/>, for the log and for snapshots; empty when it
+    /// was made in memory.
     /// </summary>
     public ReadOnlyMemory<byte> Payload { get; private init; }
 
@@ -79,8 +86,9 @@ public sealed class Configuration
     public static Configuration ForVoters(params IEnumerable<MemberId> voters) => new(voters, [], []);
 
     /// <summary>
-    /// Reads a configuration and keeps a copy of its encoded form with it. This is how a host reads the ones that it gives to
-    /// <see cref="RaftRestore"/> and <see cref="SnapshotMetadata"/>: leaving a joint configuration needs the encoded form.
+    /// Reads a configuration and keeps a copy of its encoded form with it. This is how a host reads the ones that it
+    /// gives to <see cref="RaftRestore"/> and <see cref="SnapshotMetadata"/>: leaving a joint configuration needs the
+    /// encoded form.
     /// </summary>
     /// <exception cref="FormatException">The payload is not a configuration.</exception>
     public static Configuration Decode(IConfigurationCodec codec, ReadOnlyMemory<byte> payload)
@@ -89,12 +97,17 @@ public sealed class Configuration
         try
         {
             var decoded = codec.Decode(payload);
-            // Copied, because the payload may be a slice of a whole message that would be kept alive for as long as the configuration.
-            return new Configuration(decoded.Voters, decoded.VotersOutgoing, decoded.Learners, decoded.LearnersNext) { Payload = payload.ToArray() };
+            // Copied, because the payload may be a slice of a whole message that would be kept alive for as long as the
+            // configuration.
+            return new Configuration(decoded.Voters, decoded.VotersOutgoing, decoded.Learners, decoded.LearnersNext)
+            {
+                Payload = payload.ToArray(),
+            };
         }
         catch (ArgumentException impossible)
         {
-            // Well encoded, but no configuration: a member twice, for example. What a peer sends must not look like a mistake made here.
+            // Well encoded, but no configuration: a member twice, for example. What a peer sends must not look like a
+            // mistake made here.
             throw new FormatException("The payload is not a valid configuration.", impossible);
         }
     }
@@ -103,8 +116,10 @@ public sealed class Configuration
     public bool HasSameMembersAs(Configuration other)
     {
         ArgumentNullException.ThrowIfNull(other);
-        return Voters.AsSpan().SequenceEqual(other.Voters.AsSpan()) && VotersOutgoing.AsSpan().SequenceEqual(other.VotersOutgoing.AsSpan()) &&
-            Learners.AsSpan().SequenceEqual(other.Learners.AsSpan()) && LearnersNext.AsSpan().SequenceEqual(other.LearnersNext.AsSpan());
+        return Voters.AsSpan().SequenceEqual(other.Voters.AsSpan())
+            && VotersOutgoing.AsSpan().SequenceEqual(other.VotersOutgoing.AsSpan())
+            && Learners.AsSpan().SequenceEqual(other.Learners.AsSpan())
+            && LearnersNext.AsSpan().SequenceEqual(other.LearnersNext.AsSpan());
     }
 
     /// <summary>Whether the member's vote counts, in either half of a joint configuration.</summary>

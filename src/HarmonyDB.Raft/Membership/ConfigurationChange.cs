@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The steps from one configuration to another. Changes of one voter at most go in one step (Raft dissertation, section 4.1), for then every
-/// majority of the old meets every majority of the new; all others go through a joint configuration (Raft paper, section 6).
+/// The steps from one configuration to another. Changes of one voter at most go in one step (Raft dissertation, section
+/// 4.1), for then every majority of the old meets every majority of the new; all others go through a joint
+/// configuration (Raft paper, section 6).
 /// </summary>
 internal static class ConfigurationChange
 {
@@ -22,7 +23,8 @@ internal static class ConfigurationChange
             current.Voters,
             target.Learners.Where(learner => !current.Voters.Contains(learner)),
             target.Learners.Where(learner => current.Voters.Contains(learner)));
-        Invariant.Check(joint.HasSameMembersAs(expected), $"The codec encodes {joint} for the step from {current} to {target}.");
+        Invariant.Check(
+            joint.HasSameMembersAs(expected), $"The codec encodes {joint} for the step from {current} to {target}.");
         return joint;
     }
 
@@ -37,10 +39,11 @@ internal static class ConfigurationChange
     }
 
     /// <summary>
-    /// Reads the configurations among the entries from a position on, in their order; null when there are none, which is nearly always. False when
-    /// one cannot be read.
+    /// Reads the configurations among the entries from a position on, in their order; null when there are none, which
+    /// is nearly always. False when one cannot be read.
     /// </summary>
-    public static bool TryDecode(IConfigurationCodec codec, IReadOnlyList<Entry> entries, int from, out Queue<Configuration>? configurations)
+    public static bool TryDecode(
+        IConfigurationCodec codec, IReadOnlyList<Entry> entries, int from, out Queue<Configuration>? configurations)
     {
         configurations = null;
         for (var i = from; i < entries.Count; i++)

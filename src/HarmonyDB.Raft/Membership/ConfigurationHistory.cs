@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The configuration in force, which is the newest in the log, committed or not (Raft paper, section 6), those that come back when it is truncated
-/// away (R2, R3, R7), and the one that a snapshot of what is applied has to name.
+/// The configuration in force, which is the newest in the log, committed or not (Raft paper, section 6), those that
+/// come back when it is truncated away (R2, R3, R7), and the one that a snapshot of what is applied has to name.
 /// </summary>
 internal sealed class ConfigurationHistory
 {
@@ -32,7 +32,9 @@ internal sealed class ConfigurationHistory
     /// <summary>Where it stands in the log; zero when it did not come from there.</summary>
     public LogIndex CurrentIndex => _history[^1].Index;
 
-    /// <summary>The configuration that was in force at an index, and where it stands; false when that is no longer known.</summary>
+    /// <summary>
+    /// The configuration that was in force at an index, and where it stands; false when that is no longer known.
+    /// </summary>
     public bool TryGetAt(LogIndex index, out LogIndex configurationIndex, out Configuration configuration)
     {
         for (var i = _history.Count - 1; i >= 0; i--)
@@ -60,7 +62,9 @@ internal sealed class ConfigurationHistory
         return false;
     }
 
-    /// <summary>Where the oldest configuration stands that names a member; false when none does that is still known.</summary>
+    /// <summary>
+    /// Where the oldest configuration stands that names a member; false when none does that is still known.
+    /// </summary>
     public bool TryFindOldestWith(MemberId member, out LogIndex index)
     {
         foreach (var (configurationIndex, configuration) in _history)
@@ -75,17 +79,22 @@ internal sealed class ConfigurationHistory
         return false;
     }
 
-    /// <summary>The name of a snapshot of what is applied up to an index; null when that is not known any more.</summary>
+    /// <summary>
+    /// The name of a snapshot of what is applied up to an index; null when that is not known any more.
+    /// </summary>
     public SnapshotMetadata? Describe(LogIndex index, RaftLog log) =>
-        index > LogIndex.Zero && log.TryTermAt(index, out var term) && TryGetAt(index, out var configurationIndex, out var configuration) &&
-        !configuration.IsEmpty
+        index > LogIndex.Zero && log.TryTermAt(index, out var term)
+            && TryGetAt(index, out var configurationIndex, out var configuration)
+        && !configuration.IsEmpty
             ? new SnapshotMetadata(index, term, configuration, configurationIndex)
             : null;
 
     /// <summary>Takes a configuration into force.</summary>
     public void Append(LogIndex index, Configuration configuration)
     {
-        Invariant.Check(_history.Count == 0 || index > CurrentIndex, $"A configuration at {index} does not follow the one at {CurrentIndex}.");
+        Invariant.Check(
+            _history.Count == 0 || index > CurrentIndex,
+            $"A configuration at {index} does not follow the one at {CurrentIndex}.");
         _history.Add((index, configuration));
     }
 
@@ -106,7 +115,10 @@ internal sealed class ConfigurationHistory
         _history.Add((index, configuration));
     }
 
-    /// <summary>Entries up to this index are applied, hence committed: what was replaced by then can neither come back nor be asked for.</summary>
+    /// <summary>
+    /// Entries up to this index are applied, hence committed: what was replaced by then can neither come back nor be
+    /// asked for.
+    /// </summary>
     public void AppliedTo(LogIndex index)
     {
         while (_history.Count > 1 && _history[1].Index <= index)

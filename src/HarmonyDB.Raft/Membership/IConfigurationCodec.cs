@@ -8,7 +8,9 @@ namespace HarmonyDB.Raft;
 public interface IConfigurationCodec
 {
     /// <summary>Reads a configuration.</summary>
-    /// <exception cref="FormatException">The payload is not a configuration. Raft then drops the message that carried it.</exception>
+    /// <exception cref="FormatException">
+    /// The payload is not a configuration. Raft then drops the message that carried it.
+    /// </exception>
     Configuration Decode(ReadOnlyMemory<byte> payload);
 
     /// <summary>
@@ -23,8 +25,8 @@ public interface IConfigurationCodec
     ReadOnlyMemory<byte> EncodeJoint(Configuration current, Configuration target);
 
     /// <summary>
-    /// The encoded form of the configuration that remains when a joint one is left: without the outgoing voters, and with the next learners as
-    /// learners.
+    /// The encoded form of the configuration that remains when a joint one is left: without the outgoing voters, and
+    /// with the next learners as learners.
     /// </summary>
     /// <param name="joint">The joint configuration in force, with its <see cref="Configuration.Payload"/>.</param>
     ReadOnlyMemory<byte> EncodeFinal(Configuration joint);

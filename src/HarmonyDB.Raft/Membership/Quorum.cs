@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The arithmetic of majorities. In a joint configuration a majority of each half is needed (Raft paper, section 6); without voters nothing is
-/// ever decided.
+/// The arithmetic of majorities. In a joint configuration a majority of each half is needed (Raft paper, section 6);
+/// without voters nothing is ever decided.
 /// </summary>
 internal static class Quorum
 {
@@ -10,7 +10,8 @@ internal static class Quorum
     public static int Majority(int voters) => (voters / 2) + 1;
 
     /// <summary>The highest value that a quorum has reached, given the value that each voter has reached.</summary>
-    public static ulong Reached<TState>(Configuration configuration, TState state, Func<TState, MemberId, ulong> valueOf)
+    public static ulong Reached<TState>(
+        Configuration configuration, TState state, Func<TState, MemberId, ulong> valueOf)
     {
         var incoming = ReachedByMajority(configuration.Voters.AsSpan(), state, valueOf);
         return configuration.IsJoint
@@ -30,7 +31,8 @@ internal static class Quorum
         return incoming == VoteOutcome.Won && outgoing == VoteOutcome.Won ? VoteOutcome.Won : VoteOutcome.Pending;
     }
 
-    private static ulong ReachedByMajority<TState>(ReadOnlySpan<MemberId> voters, TState state, Func<TState, MemberId, ulong> valueOf)
+    private static ulong ReachedByMajority<TState>(
+        ReadOnlySpan<MemberId> voters, TState state, Func<TState, MemberId, ulong> valueOf)
     {
         if (voters.IsEmpty)
         {

@@ -1,7 +1,8 @@
 namespace HarmonyDB.Raft.Messages;
 
 /// <summary>
-/// A leader sends entries, or asks where the logs agree (Raft paper, section 5.3). May leave before the leader's own flush.
+/// A leader sends entries, or asks where the logs agree (Raft paper, section 5.3). May leave before the leader's own
+/// flush.
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
@@ -11,7 +12,13 @@ namespace HarmonyDB.Raft.Messages;
 /// <param name="Entries">Contiguous entries from <paramref name="PrevLogIndex"/> on; may be empty.</param>
 /// <param name="LeaderCommit">The leader's commit index, which may be beyond the entries.</param>
 public sealed record AppendEntries(
-    MemberId From, MemberId To, Term Term, LogIndex PrevLogIndex, Term PrevLogTerm, IReadOnlyList<Entry> Entries, LogIndex LeaderCommit)
+    MemberId From,
+    MemberId To,
+    Term Term,
+    LogIndex PrevLogIndex,
+    Term PrevLogTerm,
+    IReadOnlyList<Entry> Entries,
+    LogIndex LeaderCommit)
     : RaftMessage(From, To, Term)
 {
     /// <summary>

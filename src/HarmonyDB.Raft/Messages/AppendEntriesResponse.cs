@@ -19,5 +19,6 @@ namespace HarmonyDB.Raft.Messages;
 /// <param name="ConflictTerm">
 /// The follower's term at <paramref name="ConflictIndex"/>: the leader continues down to where its own is not above it.
 /// </param>
-public sealed record AppendEntriesResponse(MemberId From, MemberId To, Term Term, bool Success, LogIndex MatchIndex, LogIndex ConflictIndex, Term ConflictTerm)
+public sealed record AppendEntriesResponse(
+    MemberId From, MemberId To, Term Term, bool Success, LogIndex MatchIndex, LogIndex ConflictIndex, Term ConflictTerm)
     : RaftMessage(From, To, Term);

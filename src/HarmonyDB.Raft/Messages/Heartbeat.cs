@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft.Messages;
 
 /// <summary>
-/// A leader proves that it is alive (Raft paper, section 5.2, where that is an empty AppendEntries), and asks the receiver to confirm that it still leads (Raft
-/// dissertation, section 6.4). Needs no flush.
+/// A leader proves that it is alive (Raft paper, section 5.2, where that is an empty AppendEntries), and asks the
+/// receiver to confirm that it still leads (Raft dissertation, section 6.4). Needs no flush.
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>

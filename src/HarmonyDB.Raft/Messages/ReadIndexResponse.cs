@@ -7,5 +7,6 @@ namespace HarmonyDB.Raft.Messages;
 /// <param name="RequestId">The id of the request.</param>
 /// <param name="Index">What must be applied before reading; zero when rejected.</param>
 /// <param name="Rejected">Whether the sender does not lead and so cannot respond.</param>
-public sealed record ReadIndexResponse(MemberId From, MemberId To, Term Term, ulong RequestId, LogIndex Index, bool Rejected)
+public sealed record ReadIndexResponse(
+    MemberId From, MemberId To, Term Term, ulong RequestId, LogIndex Index, bool Rejected)
     : RaftMessage(From, To, Term);

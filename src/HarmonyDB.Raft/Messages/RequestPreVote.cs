@@ -10,5 +10,6 @@ namespace HarmonyDB.Raft.Messages;
 /// <param name="CandidateTerm">The term in which the sender would stand: the one after <paramref name="Term"/>.</param>
 /// <param name="LastLogIndex">The last index of the sender's log.</param>
 /// <param name="LastLogTerm">The term of that entry.</param>
-public sealed record RequestPreVote(MemberId From, MemberId To, Term Term, Term CandidateTerm, LogIndex LastLogIndex, Term LastLogTerm)
+public sealed record RequestPreVote(
+    MemberId From, MemberId To, Term Term, Term CandidateTerm, LogIndex LastLogIndex, Term LastLogTerm)
     : RaftMessage(From, To, Term);

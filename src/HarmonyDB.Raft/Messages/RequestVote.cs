@@ -1,6 +1,8 @@
 namespace HarmonyDB.Raft.Messages;
 
-/// <summary>A candidate asks for a vote (Raft paper, section 5.2). Leaves after the candidate's own vote is durable.</summary>
+/// <summary>
+/// A candidate asks for a vote (Raft paper, section 5.2). Leaves after the candidate's own vote is durable.
+/// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Term">The term in which the sender stands.</param>
@@ -10,8 +12,8 @@ public sealed record RequestVote(MemberId From, MemberId To, Term Term, LogIndex
     : RaftMessage(From, To, Term)
 {
     /// <summary>
-    /// Whether the leader itself asked the sender to stand: then voters that hear from that leader need not protect it (Raft dissertation,
-    /// sections 3.10 and 4.2.3).
+    /// Whether the leader itself asked the sender to stand: then voters that hear from that leader need not protect it
+    /// (Raft dissertation, sections 3.10 and 4.2.3).
     /// </summary>
     public bool IsLeadershipTransfer { get; init; }
 }

@@ -1,8 +1,9 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Reads that wait for a read index. They gather until a round starts and then share its answer; rounds are numbered, never repeated (R18), and
-/// the answer to a round answers all before it as well, so a lost message delays nobody beyond the next round (R21).
+/// Reads that wait for a read index. They gather until a round starts and then share its answer; rounds are numbered,
+/// never repeated (R18), and the answer to a round answers all before it as well, so a lost message delays nobody
+/// beyond the next round (R21).
 /// </summary>
 internal sealed class ReadIndexQueue(int maximumRequests)
 {
@@ -24,7 +25,8 @@ internal sealed class ReadIndexQueue(int maximumRequests)
     {
         if (!request.From.IsNone)
         {
-            // A follower numbers its questions upwards, and the answer to a later one answers those before it: only the last needs a place.
+            // A follower numbers its questions upwards, and the answer to a later one answers those before it: only the
+            // last needs a place.
             for (var i = 0; i < _waiting.Count; i++)
             {
                 if (_waiting[i].From == request.From)
@@ -71,7 +73,9 @@ internal sealed class ReadIndexQueue(int maximumRequests)
         return true;
     }
 
-    /// <summary>Gives up: all reads that were asked here fail. Members that forwarded theirs learn of the new leader themselves.</summary>
+    /// <summary>
+    /// Gives up: all reads that were asked here fail. Members that forwarded theirs learn of the new leader themselves.
+    /// </summary>
     public void FailAll(Outbox outbox)
     {
         while (TryComplete(ulong.MaxValue, out _, out var requests))

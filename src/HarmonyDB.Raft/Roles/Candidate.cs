@@ -23,8 +23,10 @@ internal sealed class Candidate(RaftNode node, bool isLeadershipTransfer) : Role
         _electionTimer.Restart(_electionTimeout);
         foreach (var voter in OtherVoters)
         {
-            Node.Outbox.SendAfterFlush(
-                new RequestVote(Node.Id, voter, Node.Term, Log.LastIndex, Log.LastTerm) { IsLeadershipTransfer = isLeadershipTransfer });
+            Node.Outbox.SendAfterFlush(new RequestVote(Node.Id, voter, Node.Term, Log.LastIndex, Log.LastTerm)
+            {
+                IsLeadershipTransfer = isLeadershipTransfer,
+            });
         }
     }
 
@@ -37,7 +39,8 @@ internal sealed class Candidate(RaftNode node, bool isLeadershipTransfer) : Role
         }
         if (!_isVoteDurable && !Node.IsDiskStalled)
         {
-            // Nobody was asked yet. Going on to the next term would throw away each election that a slow disk is about to let begin.
+            // Nobody was asked yet. Going on to the next term would throw away each election that a slow disk is about
+            // to let begin.
             _electionTimer.Restart(_electionTimeout);
         }
         else if (!Node.TryStandForElection())

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Raft.Roles;
 
-/// <summary>How long a member waits for others before it acts on their silence: an election timeout, drawn afresh each time (Raft paper, section 5.2).</summary>
+/// <summary>
+/// How long a member waits for others before it acts on their silence: an election timeout, drawn afresh each time
+/// (Raft paper, section 5.2).
+/// </summary>
 internal sealed class ElectionTimer(RaftNode node)
 {
     private bool _wasExtended;
@@ -19,8 +22,8 @@ internal sealed class ElectionTimer(RaftNode node)
     }
 
     /// <summary>
-    /// Whether it has elapsed. Where the host could not run, what others said in time may not have been taken yet: then it lasts two more heartbeat intervals, but
-    /// once only, or a member that is always late would wait for ever.
+    /// Whether it has elapsed. Where the host could not run, what others said in time may not have been taken yet: then
+    /// it lasts two more heartbeat intervals, but once only, or a member that is always late would wait for ever.
     /// </summary>
     public bool HasElapsed(bool isLate)
     {

@@ -2,7 +2,10 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Raft.Roles;
 
-/// <summary>Grants votes, takes entries from the leader of the term, forwards reads to it, and stands for election when it falls silent.</summary>
+/// <summary>
+/// Grants votes, takes entries from the leader of the term, forwards reads to it, and stands for election when it falls
+/// silent.
+/// </summary>
 internal sealed class Follower(RaftNode node) : RoleBehavior(node)
 {
     private readonly ReadIndexQueue _reads = new(node.Options.MaximumPendingReads);
@@ -15,7 +18,8 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     public override Role Role => Role.Follower;
 
     /// <inheritdoc/>
-    public override TimeSpan Deadline => _reads.HasRound && _forwardDeadline < _electionTimer.Deadline ? _forwardDeadline : _electionTimer.Deadline;
+    public override TimeSpan Deadline =>
+        _reads.HasRound && _forwardDeadline < _electionTimer.Deadline ? _forwardDeadline : _electionTimer.Deadline;
 
     /// <inheritdoc/>
     public override void Enter() => _electionTimer.Restart();
@@ -103,7 +107,8 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     {
         if (!Node.Ballot.CanStand)
         {
-            // A leader that its own change removes says this right after it told of the commit, and then no more (R15): it must not be lost because that is not applied yet.
+            // A leader that its own change removes says this right after it told of the commit, and then no more (R15):
+            // it must not be lost because that is not applied yet.
             _standsWhenApplied = Node.HasUnappliedConfiguration;
             if (!_standsWhenApplied)
             {
@@ -111,7 +116,8 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             }
             return;
         }
-        // The leader has given up its claim: neither its followers' patience nor a pre-vote stands between it and its successor.
+        // The leader has given up its claim: neither its followers' patience nor a pre-vote stands between it and its
+        // successor.
         Node.Campaign(isLeadershipTransfer: true);
     }
 
@@ -149,7 +155,8 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             return;
         }
         var known = CountKnown(message.Entries);
-        if (!ConfigurationChange.TryDecode(Node.Options.ConfigurationCodec, message.Entries, known, out var configurations))
+        if (!ConfigurationChange.TryDecode(
+            Node.Options.ConfigurationCodec, message.Entries, known, out var configurations))
         {
             Node.Drop(DropReason.UnreadableConfiguration);
             return;
@@ -169,7 +176,9 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             }
             for (var i = known; i < message.Entries.Count; i++)
             {
-                Node.Append(message.Entries[i], message.Entries[i].Kind == EntryKind.Configuration ? configurations!.Dequeue() : null);
+                Node.Append(
+                    message.Entries[i],
+                    message.Entries[i].Kind == EntryKind.Configuration ? configurations!.Dequeue() : null);
             }
         }
         // Only up to the entries of this message are the logs known to agree (Raft paper, figure 2).
@@ -180,7 +189,8 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         }
     }
 
-    // A late or duplicate message may bring what is here already, followed by more: truncating that would lose what came after it (R40).
+    // A late or duplicate message may bring what is here already, followed by more: truncating that would lose what
+    // came after it (R40).
     private int CountKnown(IReadOnlyList<Entry> entries)
     {
         var known = 0;
@@ -198,7 +208,8 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         {
             if (Log.Matches(snapshot.Index, snapshot.Term))
             {
-                // The log holds everything that the snapshot includes, and more may follow: nothing has to be replaced (Raft paper, figure 13, step 6).
+                // The log holds everything that the snapshot includes, and more may follow: nothing has to be replaced
+                // (Raft paper, figure 13, step 6).
                 Node.CommitTo(snapshot.Index);
             }
             else
@@ -221,15 +232,16 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         }
         var conflict = Log.HighestPossibleMatch(message.PrevLogIndex, message.PrevLogTerm);
         Log.TryTermAt(conflict, out var conflictTerm);
-        Node.Outbox.SendAfterFlush(
-            new AppendEntriesResponse(Node.Id, message.From, Node.Term, false, message.PrevLogIndex, conflict, conflictTerm));
+        Node.Outbox.SendAfterFlush(new AppendEntriesResponse(
+            Node.Id, message.From, Node.Term, false, message.PrevLogIndex, conflict, conflictTerm));
     }
 
     private void OnHeartbeat(Heartbeat message)
     {
         if (message.LeaderCommit > Log.LastIndex)
         {
-            // The leader heard from this member that it holds these entries, and they are gone. Confirming anything more would be a lie (R41).
+            // The leader heard from this member that it holds these entries, and they are gone. Confirming anything
+            // more would be a lie (R41).
             Node.Drop(DropReason.CommitBeyondLast);
             return;
         }

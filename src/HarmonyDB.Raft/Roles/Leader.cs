@@ -2,7 +2,10 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Raft.Roles;
 
-/// <summary>Orders entries, replicates them, decides what is committed, and answers for its leadership when somebody wants to read.</summary>
+/// <summary>
+/// Orders entries, replicates them, decides what is committed, and answers for its leadership when somebody wants to
+/// read.
+/// </summary>
 internal sealed class Leader : RoleBehavior
 {
     private readonly Replication _replication;
@@ -67,12 +70,15 @@ internal sealed class Leader : RoleBehavior
     {
         _replication.Reconfigure();
         _heartbeatDeadline = Node.Now + Node.Options.HeartbeatInterval;
-        // What it holds of earlier terms counts too, as far as it is in memory: leading again and again without a commit must not add up (R59).
-        foreach (var entry in Log.Slice(LogIndex.Max(Log.Commit.Next, Log.TailFirstIndex), Log.LastIndex.Next, long.MaxValue))
+        // What it holds of earlier terms counts too, as far as it is in memory: leading again and again without a
+        // commit must not add up (R59).
+        foreach (var entry in Log.Slice(
+            LogIndex.Max(Log.Commit.Next, Log.TailFirstIndex), Log.LastIndex.Next, long.MaxValue))
         {
             _uncommitted.Add(entry.Index, entry.SizeBytes);
         }
-        // Earlier terms' entries are committed only along with one of this term (Raft paper, section 5.4.2, R28), so it needs one at once.
+        // Earlier terms' entries are committed only along with one of this term (Raft paper, section 5.4.2, R28), so it
+        // needs one at once.
         Append(EntryKind.Noop, ReadOnlyMemory<byte>.Empty, null);
     }
 
@@ -135,9 +141,11 @@ internal sealed class Leader : RoleBehavior
     public override ProposeResult Propose(ReadOnlyMemory<byte> payload)
     {
         var refusal = Refusal(payload);
-        if (refusal == ProposeStatus.Accepted && Log.Commit.Value - Node.Applied.Value >= (ulong)Node.Options.MaximumUnappliedEntries)
+        if (refusal == ProposeStatus.Accepted
+            && Log.Commit.Value - Node.Applied.Value >= (ulong)Node.Options.MaximumUnappliedEntries)
         {
-            // Whoever proposes waits for it to be applied, behind all that. Changes of membership are taken: one may be the remedy.
+            // Whoever proposes waits for it to be applied, behind all that. Changes of membership are taken: one may be
+            // the remedy.
             refusal = ProposeStatus.TooManyUnapplied;
         }
         return refusal == ProposeStatus.Accepted
@@ -158,7 +166,9 @@ internal sealed class Leader : RoleBehavior
             return Refuse(refusal);
         }
         var current = Node.Configuration;
-        var next = ConfigurationChange.IsSimple(current, target) ? target : ConfigurationChange.Join(Node.Options.ConfigurationCodec, current, target);
+        var next = ConfigurationChange.IsSimple(current, target)
+            ? target
+            : ConfigurationChange.Join(Node.Options.ConfigurationCodec, current, target);
         return new ProposeResult(ProposeStatus.Accepted, AppendConfiguration(next), Node.Term, Node.Id);
     }
 
@@ -170,7 +180,8 @@ internal sealed class Leader : RoleBehavior
     {
         if (mayUseLease && HasCommittedInOwnTerm && _lease.HasLease)
         {
-            // Whatever was acknowledged before this moment was committed by this member: nobody else can have led since.
+            // Whatever was acknowledged before this moment was committed by this member: nobody else can have led
+            // since.
             Node.Outbox.Answer(new ReadState(requestId, Log.Commit));
             return ReadIndexStatus.Accepted;
         }
@@ -195,7 +206,8 @@ internal sealed class Leader : RoleBehavior
     public override void Persisted() => AdvanceCommit();
 
     /// <inheritdoc/>
-    public override void EntriesRead(LogRead request, IReadOnlyList<Entry> entries) => _replication.EntriesRead(request, entries);
+    public override void EntriesRead(LogRead request, IReadOnlyList<Entry> entries) =>
+        _replication.EntriesRead(request, entries);
 
     /// <inheritdoc/>
     public override void SnapshotSent(MemberId peer, LogIndex index) => _replication.Find(peer)?.SnapshotSent(index);
@@ -209,7 +221,8 @@ internal sealed class Leader : RoleBehavior
         _replication.Send();
         if (_hasLostVote)
         {
-            // The change that took this member's vote is committed, and the others are being told: it has no more business leading (R15).
+            // The change that took this member's vote is committed, and the others are being told: it has no more
+            // business leading (R15).
             HandOver();
         }
     }
@@ -228,12 +241,14 @@ internal sealed class Leader : RoleBehavior
         {
             return ProposeStatus.TransferInProgress;
         }
-        // One proposal always fits, or a large one could never be made. What waits for this member's own disk is bounded too: with a slow disk
-        // here and fast ones elsewhere, entries are committed long before they may leave memory.
+        // One proposal always fits, or a large one could never be made. What waits for this member's own disk is
+        // bounded too: with a slow disk here and fast ones elsewhere, entries are committed long before they may leave
+        // memory.
         var bytes = (long)payload.Length + Entry.OverheadBytes;
         var maximum = Node.Options.MaximumUncommittedBytes;
         var tooMany = Log.LastIndex.Value - Log.Commit.Value >= (ulong)Node.Options.MaximumUncommittedEntries;
-        return tooMany || (_uncommitted.Bytes > 0 && _uncommitted.Bytes + bytes > maximum) || Log.UndurableBytes > maximum
+        return tooMany || (_uncommitted.Bytes > 0 && _uncommitted.Bytes + bytes > maximum)
+            || Log.UndurableBytes > maximum
             ? ProposeStatus.TooManyUncommitted
             : ProposeStatus.Accepted;
     }
@@ -244,7 +259,8 @@ internal sealed class Leader : RoleBehavior
         {
             return ProposeStatus.IllegalConfiguration;
         }
-        // An earlier term's change may still be lost or come back; only a commit in the own term settles which configuration this one replaces (R1).
+        // An earlier term's change may still be lost or come back; only a commit in the own term settles which
+        // configuration this one replaces (R1).
         if (!HasCommittedInOwnTerm)
         {
             return ProposeStatus.NoCommitInOwnTerm;
@@ -290,9 +306,10 @@ internal sealed class Leader : RoleBehavior
 
     private void AdvanceCommit()
     {
-        var reached = new LogIndex(Quorum.Reached(Node.Configuration, this, static (leader, member) => leader.DurableAt(member).Value));
-        // Counting replicas commits entries of the own term only; those before follow along (R28). An entry of an earlier term may be on a
-        // majority and still be replaced by a leader that never saw it.
+        var reached = new LogIndex(
+            Quorum.Reached(Node.Configuration, this, static (leader, member) => leader.DurableAt(member).Value));
+        // Counting replicas commits entries of the own term only; those before follow along (R28). An entry of an
+        // earlier term may be on a majority and still be replaced by a leader that never saw it.
         if (reached <= Log.Commit || !Log.Matches(reached, Node.Term))
         {
             return;
@@ -304,8 +321,8 @@ internal sealed class Leader : RoleBehavior
         StartReadRound();
     }
 
-    // A joint configuration is left as soon as it is committed, whoever proposed it, and not before: only then is no majority of the old voters
-    // enough any more (Raft paper, section 6, R4).
+    // A joint configuration is left as soon as it is committed, whoever proposed it, and not before: only then is no
+    // majority of the old voters enough any more (Raft paper, section 6, R4).
     private void FollowConfiguration()
     {
         if (Node.ConfigurationIndex > Log.Commit)
@@ -322,7 +339,8 @@ internal sealed class Leader : RoleBehavior
         }
     }
 
-    private LogIndex DurableAt(MemberId member) => member == Node.Id ? Log.DurableIndex : _replication.Find(member)?.CountedMatch ?? LogIndex.Zero;
+    private LogIndex DurableAt(MemberId member) =>
+        member == Node.Id ? Log.DurableIndex : _replication.Find(member)?.CountedMatch ?? LogIndex.Zero;
 
     // ---- Heartbeats and reads
 
@@ -393,8 +411,9 @@ internal sealed class Leader : RoleBehavior
 
     // ---- Giving up
 
-    // Because the disk has not completed a write for so long that this member holds up everybody (R38), or because it is no voter any more (R15).
-    // Whoever is best prepared takes over at once instead of after an election timeout; if nobody is, the timeouts decide.
+    // Because the disk has not completed a write for so long that this member holds up everybody (R38), or because it
+    // is no voter any more (R15). Whoever is best prepared takes over at once instead of after an election timeout; if
+    // nobody is, the timeouts decide.
     private void HandOver()
     {
         var successor = _transfer.FindSuccessor();

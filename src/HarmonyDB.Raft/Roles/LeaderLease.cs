@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// What entitles a leader to act for the cluster: which heartbeat rounds a quorum has confirmed, when a quorum was last heard from (Raft
-/// dissertation, section 6.2), and the lease that follows from it (section 6.4.1).
+/// What entitles a leader to act for the cluster: which heartbeat rounds a quorum has confirmed, when a quorum was last
+/// heard from (Raft dissertation, section 6.2), and the lease that follows from it (section 6.4.1).
 /// </summary>
 internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
 {
@@ -11,7 +11,9 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
     private bool _leaseForfeited;
     private (TimeSpan HeardAt, TimeSpan Until) _extension = (TimeSpan.MinValue, TimeSpan.MinValue);
 
-    /// <summary>The number of the last round of heartbeats; rounds count up from 1 and are never repeated (R18).</summary>
+    /// <summary>
+    /// The number of the last round of heartbeats; rounds count up from 1 and are never repeated (R18).
+    /// </summary>
     public ulong Round { get; private set; }
 
     /// <summary>The last round that a quorum has confirmed, this member included.</summary>
@@ -20,9 +22,13 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
 
     /// <summary>The last moment by which a quorum had been heard from, this member included.</summary>
     public TimeSpan QuorumHeardAt =>
-        TimeSpan.FromTicks((long)Quorum.Reached(node.Configuration, this, static (authority, member) => authority.HeardFrom(member)));
+        TimeSpan.FromTicks(
+            (long)Quorum.Reached(node.Configuration, this, static (authority, member) => authority.HeardFrom(member)));
 
-    /// <summary>When a leader that hears from nobody any more must give up: by then each of its followers will have stood for election itself.</summary>
+    /// <summary>
+    /// When a leader that hears from nobody any more must give up: by then each of its followers will have stood for
+    /// election itself.
+    /// </summary>
     public TimeSpan LostAt
     {
         get
@@ -37,17 +43,19 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
     public bool IsConfirmedOfLate => node.Now - QuorumHeardAt < node.Options.ElectionTimeoutMinimum;
 
     /// <summary>
-    /// Whether no other leader can exist now: a quorum that answered heartbeats sent at some moment withholds its votes for the minimum election
-    /// timeout from then on, and that has not passed even if the clocks drift apart as far as they may.
+    /// Whether no other leader can exist now: a quorum that answered heartbeats sent at some moment withholds its votes
+    /// for the minimum election timeout from then on, and that has not passed even if the clocks drift apart as far as
+    /// they may.
     /// </summary>
     public bool HasLease => LeaseUntil is { } until && node.Now < until;
 
     /// <summary>When the lease ends unless it is extended; null when there is none.</summary>
-    public TimeSpan? LeaseUntil => _leaseFrom is { } from && !_leaseForfeited ? from + node.Options.LeaseDuration : null;
+    public TimeSpan? LeaseUntil =>
+        _leaseFrom is { } from && !_leaseForfeited ? from + node.Options.LeaseDuration : null;
 
     /// <summary>
-    /// Whether no quorum was heard for too long. A host that could not run may not have taken yet what a quorum said in time: then, once, it listens
-    /// for two more heartbeat intervals.
+    /// Whether no quorum was heard for too long. A host that could not run may not have taken yet what a quorum said in
+    /// time: then, once, it listens for two more heartbeat intervals.
     /// </summary>
     public bool IsLost(bool isLate)
     {
@@ -69,7 +77,10 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
         }
     }
 
-    /// <summary>Peers have answered: extends the lease to what the last confirmed round allows, counted from when that round was sent.</summary>
+    /// <summary>
+    /// Peers have answered: extends the lease to what the last confirmed round allows, counted from when that round was
+    /// sent.
+    /// </summary>
     public void Confirmed()
     {
         var confirmed = ConfirmedRound;
@@ -81,13 +92,14 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
     }
 
     /// <summary>
-    /// A member is asked to stand for election against this one: from now on votes are not withheld. For good, because the message that asks it
-    /// may arrive long after the transfer was given up here.
+    /// A member is asked to stand for election against this one: from now on votes are not withheld. For good, because
+    /// the message that asks it may arrive long after the transfer was given up here.
     /// </summary>
     public void ForfeitLease() => _leaseForfeited = true;
 
     /// <summary>
-    /// Another configuration is in force. Rounds sent before do not extend the lease any more: those who confirm them need not be a quorum of it.
+    /// Another configuration is in force. Rounds sent before do not extend the lease any more: those who confirm them
+    /// need not be a quorum of it.
     /// </summary>
     public void Reconfigured()
     {

@@ -3,8 +3,9 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// Hands leadership to another voter (Raft dissertation, section 3.10): proposals stop, the target is brought up to date, then told to stand for
-/// election at once. If it has not taken over within an election timeout the leader leads on (R12).
+/// Hands leadership to another voter (Raft dissertation, section 3.10): proposals stop, the target is brought up to
+/// date, then told to stand for election at once. If it has not taken over within an election timeout the leader leads
+/// on (R12).
 /// </summary>
 internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, LeaderLease authority)
 {
@@ -18,7 +19,9 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
 
     /// <summary>Begins.</summary>
     /// <param name="target">To whom it shall go.</param>
-    /// <param name="mayLag">Whether it may lack much of the log, because it is the best there is and this member has to go.</param>
+    /// <param name="mayLag">
+    /// Whether it may lack much of the log, because it is the best there is and this member has to go.
+    /// </param>
     public TransferResult Start(MemberId target, bool mayLag)
     {
         var status = Check(target, mayLag);
@@ -46,7 +49,10 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
         }
     }
 
-    /// <summary>The peer has answered: if it is the target and holds the whole log it is told to stand, again if it was told before.</summary>
+    /// <summary>
+    /// The peer has answered: if it is the target and holds the whole log it is told to stand, again if it was told
+    /// before.
+    /// </summary>
     public void Urge(Progress peer)
     {
         if (peer.Member == Target && peer.Match == node.LastIndex)
@@ -84,12 +90,16 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
         {
             return TransferStatus.InProgress;
         }
-        return peers.Any(peer => peer.Member == target && IsReady(peer) && (mayLag || !IsLagging(peer))) ? TransferStatus.Started : TransferStatus.NotReady;
+        return peers.Any(peer => peer.Member == target && IsReady(peer) && (mayLag || !IsLagging(peer)))
+            ? TransferStatus.Started
+            : TransferStatus.NotReady;
     }
 
     // Until it has everything nobody can propose anything.
-    private bool IsLagging(Progress peer) => peer.Match + (ulong)node.Options.MaximumPromotionLagEntries < node.LastIndex;
+    private bool IsLagging(Progress peer) =>
+        peer.Match + (ulong)node.Options.MaximumPromotionLagEntries < node.LastIndex;
 
     private bool IsReady(Progress peer) =>
-        peer.IsReplicating && node.Configuration.Voters.Contains(peer.Member) && node.Now - peer.HeardAt < node.Options.ElectionTimeoutMinimum;
+        peer.IsReplicating && node.Configuration.Voters.Contains(peer.Member)
+        && node.Now - peer.HeardAt < node.Options.ElectionTimeoutMinimum;
 }

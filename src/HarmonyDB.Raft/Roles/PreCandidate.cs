@@ -3,8 +3,8 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// Asks whether it would win an election before it leaves its term for one (Raft dissertation, section 9.6). It knows no leader, or it would
-/// refuse the very votes that the next one needs (R30).
+/// Asks whether it would win an election before it leaves its term for one (Raft dissertation, section 9.6). It knows
+/// no leader, or it would refuse the very votes that the next one needs (R30).
 /// </summary>
 internal sealed class PreCandidate(RaftNode node) : RoleBehavior(node)
 {
@@ -25,18 +25,23 @@ internal sealed class PreCandidate(RaftNode node) : RoleBehavior(node)
         _askedAt = Node.Now;
         foreach (var voter in OtherVoters)
         {
-            Node.Outbox.Send(new RequestPreVote(Node.Id, voter, Node.Term, Node.Term.Next, Log.LastIndex, Log.LastTerm));
+            Node.Outbox.Send(
+                new RequestPreVote(Node.Id, voter, Node.Term, Node.Term.Next, Log.LastIndex, Log.LastTerm));
         }
         // Its own answer asserts nothing, so unlike a vote it counts at once.
         Count(Node.Id, true);
     }
 
-    // Two that ask each other at once would both be encouraged, and both then vote for themselves. Where the logs do not decide, the lower id goes first; but not
-    // for longer than an answer may take, or one that nobody else hears could stop one that could win.
+    // Two that ask each other at once would both be encouraged, and both then vote for themselves. Where the logs do
+    // not decide, the lower id goes first; but not for longer than an answer may take, or one that nobody else hears
+    // could stop one that could win.
     /// <inheritdoc/>
     public override bool Precedes(RequestPreVote message) =>
-        message.CandidateTerm == Node.Term.Next && message.LastLogIndex == Log.LastIndex && message.LastLogTerm == Log.LastTerm
-        && Node.Id.Value < message.From.Value && Node.Now < _askedAt + Node.Options.HeartbeatInterval;
+        message.CandidateTerm == Node.Term.Next
+        && message.LastLogIndex == Log.LastIndex
+        && message.LastLogTerm == Log.LastTerm
+        && Node.Id.Value < message.From.Value
+        && Node.Now < _askedAt + Node.Options.HeartbeatInterval;
 
     /// <inheritdoc/>
     public override void Yield() => Node.BecomeFollower();

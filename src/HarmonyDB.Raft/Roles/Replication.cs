@@ -3,8 +3,8 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// A leader brings its peers forward: what each is sent next, and what its answers say (Raft paper, sections 5.3 and 7). The peers are the members of
-/// the configuration in force, and for a while those that it removed.
+/// A leader brings its peers forward: what each is sent next, and what its answers say (Raft paper, sections 5.3 and
+/// 7). The peers are the members of the configuration in force, and for a while those that it removed.
 /// </summary>
 internal sealed class Replication(RaftNode node)
 {
@@ -22,7 +22,10 @@ internal sealed class Replication(RaftNode node)
             for (var i = 0; i < statuses.Length; i++)
             {
                 var peer = _peers[i];
-                statuses[i] = new PeerStatus(peer.Member, peer.Match, peer.Next, peer.State, peer.InflightAppends, peer.InflightBytes) { HeardAt = peer.HeardAt };
+                statuses[i] = new PeerStatus(
+                    peer.Member, peer.Match, peer.Next, peer.State, peer.InflightAppends,
+                    peer.InflightBytes)
+                { HeardAt = peer.HeardAt };
             }
             return statuses;
         }
@@ -87,12 +90,15 @@ internal sealed class Replication(RaftNode node)
     }
 
     /// <summary>
-    /// Whether a member may become a voter: it follows closely (Raft dissertation, section 4.2.1), and is there. One that is gone would make the quorum larger
-    /// without adding to it, perhaps for good.
+    /// Whether a member may become a voter: it follows closely (Raft dissertation, section 4.2.1), and is there. One
+    /// that is gone would make the quorum larger without adding to it, perhaps for good.
     /// </summary>
     public bool HasCaughtUp(MemberId member) =>
-        member == node.Id || (Find(member) is { IsReplicating: true } peer && peer.RemovedAt == LogIndex.Zero &&
-            node.Now - peer.HeardAt < node.Options.ElectionTimeoutMaximum && peer.Match + (ulong)node.Options.MaximumPromotionLagEntries >= Log.LastIndex);
+        member == node.Id
+        || (Find(member) is { IsReplicating: true } peer
+            && peer.RemovedAt == LogIndex.Zero
+            && node.Now - peer.HeardAt < node.Options.ElectionTimeoutMaximum
+            && peer.Match + (ulong)node.Options.MaximumPromotionLagEntries >= Log.LastIndex);
 
     /// <summary>A peer answered an AppendEntries.</summary>
     /// <returns>Whether it holds more than it was known to.</returns>
@@ -106,7 +112,8 @@ internal sealed class Replication(RaftNode node)
         if (!message.Success)
         {
             var refused = message.MatchIndex;
-            if (peer.State == ProgressState.Probe && refused == peer.Match && peer.Next == peer.Match.Next && peer.Match > LogIndex.Zero)
+            if (peer.State == ProgressState.Probe && refused == peer.Match && peer.Next == peer.Match.Next
+                && peer.Match > LogIndex.Zero)
             {
                 node.Drop(DropReason.AssertedEntriesLost);
                 peer.Lost();
@@ -124,9 +131,11 @@ internal sealed class Replication(RaftNode node)
     public void Confirmed(Progress peer, ulong round)
     {
         peer.Confirmed(round);
-        // Sending is at most once, so anything may be missing at a peer that is behind. If there is nothing new to send, an empty AppendEntries
-        // after the last one sent makes it either assert that it has all of them or refuse.
-        if (peer.Match < Log.LastIndex && !TrySendEntries(peer) && peer.PendingRead is null && peer.State != ProgressState.Snapshot)
+        // Sending is at most once, so anything may be missing at a peer that is behind. If there is nothing new to
+        // send, an empty AppendEntries after the last one sent makes it either assert that it has all of them or
+        // refuse.
+        if (peer.Match < Log.LastIndex && !TrySendEntries(peer) && peer.PendingRead is null
+            && peer.State != ProgressState.Snapshot)
         {
             SendAppend(peer, []);
         }
@@ -215,7 +224,8 @@ internal sealed class Replication(RaftNode node)
         {
             if (peer.Next < Log.TailFirstIndex)
             {
-                peer.PendingRead = new LogRead(node.Numbers.NextLogRead(), peer.Next, Log.TailFirstIndex, allowance, peer.Member);
+                peer.PendingRead = new LogRead(
+                    node.Numbers.NextLogRead(), peer.Next, Log.TailFirstIndex, allowance, peer.Member);
                 node.Outbox.Read(peer.PendingRead);
                 return false;
             }
@@ -236,12 +246,16 @@ internal sealed class Replication(RaftNode node)
         // Without the term of the entry before nothing can be compared, and term zero would match anything (R42).
         if (Log.TryTermAt(peer.Next.Previous, out var previousTerm))
         {
-            node.Outbox.Send(new AppendEntries(node.Id, peer.Member, node.Term, peer.Next.Previous, previousTerm, entries, Log.Commit) { IsNotice = isNotice });
+            node.Outbox.Send(new AppendEntries(
+                node.Id, peer.Member, node.Term, peer.Next.Previous, previousTerm, entries,
+                Log.Commit)
+            { IsNotice = isNotice });
             peer.Sent(entries, Log.Commit);
         }
     }
 
-    // A member that was removed needs no state; it learns of its removal when it asks for votes. And before a sign of life a probe is on its way.
+    // A member that was removed needs no state; it learns of its removal when it asks for votes. And before a sign of
+    // life a probe is on its way.
     private void RequestSnapshot(Progress peer)
     {
         if (peer.RemovedAt == LogIndex.Zero && !peer.IsProbeSent)

@@ -3,8 +3,8 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// What a member does while it has a role. <see cref="RaftNode"/> holds one at a time and gives it only well-formed messages of the current
-/// term; a change of role or term makes a new one.
+/// What a member does while it has a role. <see cref="RaftNode"/> holds one at a time and gives it only well-formed
+/// messages of the current term; a change of role or term makes a new one.
 /// </summary>
 internal abstract class RoleBehavior(RaftNode node)
 {
@@ -17,7 +17,10 @@ internal abstract class RoleBehavior(RaftNode node)
     /// <summary>Whether <see cref="PrepareReady"/> has something to do.</summary>
     public virtual bool HasWork => false;
 
-    /// <summary>Whether this member leads with a quorum behind it, and so need not let itself be deposed (Raft dissertation, section 4.2.3).</summary>
+    /// <summary>
+    /// Whether this member leads with a quorum behind it, and so need not let itself be deposed (Raft dissertation,
+    /// section 4.2.3).
+    /// </summary>
     public virtual bool LeadsWithQuorum => false;
 
     /// <summary>Up to where this member need not send entries to anybody.</summary>
@@ -30,7 +33,8 @@ internal abstract class RoleBehavior(RaftNode node)
     protected RaftLog Log => Node.Log;
 
     /// <summary>Whom this member asks when it stands for election.</summary>
-    protected IEnumerable<MemberId> OtherVoters => Node.Configuration.Members.Where(member => member != Node.Id && Node.Configuration.IsVoter(member));
+    protected IEnumerable<MemberId> OtherVoters =>
+        Node.Configuration.Members.Where(member => member != Node.Id && Node.Configuration.IsVoter(member));
 
     /// <summary>Begins the role.</summary>
     public abstract void Enter();
@@ -41,10 +45,16 @@ internal abstract class RoleBehavior(RaftNode node)
     }
 
     /// <summary>Time passed.</summary>
-    /// <param name="isLate">Whether the host could not run when it should have: whoever is about to act on others' silence then listens a little longer.</param>
+    /// <param name="isLate">
+    /// Whether the host could not run when it should have: whoever is about to act on others' silence then listens a
+    /// little longer.
+    /// </param>
     public abstract void Tick(bool isLate);
 
-    /// <summary>Whether this member stands for the same election and goes before the one that asks: of two whose questions cross, one must.</summary>
+    /// <summary>
+    /// Whether this member stands for the same election and goes before the one that asks: of two whose questions
+    /// cross, one must.
+    /// </summary>
     public virtual bool Precedes(RequestPreVote message) => false;
 
     /// <summary>A pre-vote was granted to another.</summary>
@@ -99,12 +109,15 @@ internal abstract class RoleBehavior(RaftNode node)
     {
     }
 
-    /// <summary>The host is about to take a Ready: everything decided since the last one can now be sent in few messages.</summary>
+    /// <summary>
+    /// The host is about to take a Ready: everything decided since the last one can now be sent in few messages.
+    /// </summary>
     public virtual void PrepareReady()
     {
     }
 
     /// <summary>Refuses a forwarded read: this member does not lead.</summary>
     protected void RefuseRead(ReadIndexRequest message) =>
-        Node.Outbox.Send(new ReadIndexResponse(Node.Id, message.From, Node.Term, message.RequestId, LogIndex.Zero, true));
+        Node.Outbox.Send(
+            new ReadIndexResponse(Node.Id, message.From, Node.Term, message.RequestId, LogIndex.Zero, true));
 }

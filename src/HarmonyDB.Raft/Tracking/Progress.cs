@@ -1,9 +1,9 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// What a leader knows of one peer's log. While probing it sends one AppendEntries and waits, to find where the logs agree; once they do it
-/// replicates: sends ahead without waiting, within the bounds on what may be unanswered. A peer that needs what the log no longer holds
-/// waits for a snapshot (Raft paper, sections 5.3 and 7; etcd's Progress).
+/// What a leader knows of one peer's log. While probing it sends one AppendEntries and waits, to find where the logs
+/// agree; once they do it replicates: sends ahead without waiting, within the bounds on what may be unanswered. A peer
+/// that needs what the log no longer holds waits for a snapshot (Raft paper, sections 5.3 and 7; etcd's Progress).
 /// </summary>
 internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
 {
@@ -18,7 +18,10 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     /// <summary>The last index that the peer asserted in this term to hold durably.</summary>
     public LogIndex Match { get; private set; }
 
-    /// <summary>What the peer counts for when a commit is decided: <see cref="Match"/>, or nothing once it has lost some of that (R41).</summary>
+    /// <summary>
+    /// What the peer counts for when a commit is decided: <see cref="Match"/>, or nothing once it has lost some of that
+    /// (R41).
+    /// </summary>
     public LogIndex CountedMatch => _hasLostEntries ? LogIndex.Zero : Match;
 
     /// <summary>The next index to send. Always beyond <see cref="Match"/> (R43).</summary>
@@ -31,7 +34,8 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     public bool IsReplicating => State == ProgressState.Replicate;
 
     /// <summary>
-    /// Where the configuration stands that removed this peer; zero while it is a member. It is sent entries until it knows that it is out (R5).
+    /// Where the configuration stands that removed this peer; zero while it is a member. It is sent entries until it
+    /// knows that it is out (R5).
     /// </summary>
     public LogIndex RemovedAt { get; set; }
 
@@ -73,7 +77,10 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         return full ? 0 : Math.Clamp(options.MaximumInflightBytes - InflightBytes, 0, options.MaximumAppendBytes);
     }
 
-    /// <summary>Whether these entries fit the bounds on what may be unanswered; a single entry larger than a bound waits until nothing is.</summary>
+    /// <summary>
+    /// Whether these entries fit the bounds on what may be unanswered; a single entry larger than a bound waits until
+    /// nothing is.
+    /// </summary>
     public bool CanSend(IReadOnlyList<Entry> entries, RaftOptions options) =>
         _inflight.Count == 0 || InflightBytes + Entry.SizeOf(entries) <= options.MaximumInflightBytes;
 
@@ -83,7 +90,9 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     /// <summary>Whether a message without entries would tell the peer of more that is committed.</summary>
     public bool CanLearn(LogIndex commit) => IsReplicating && LogIndex.Min(commit, Next.Previous) > _toldCommit;
 
-    /// <summary>A message left that tells the peer what is committed. If it is lost, the next heartbeat tells again.</summary>
+    /// <summary>
+    /// A message left that tells the peer what is committed. If it is lost, the next heartbeat tells again.
+    /// </summary>
     public void Told(LogIndex commit) => _toldCommit = LogIndex.Max(_toldCommit, commit);
 
     /// <summary>An AppendEntries left.</summary>
@@ -115,8 +124,8 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         _hasLostEntries &= match < Match;
         Match = LogIndex.Max(Match, match);
         Next = LogIndex.Max(Next, Match.Next);
-        // One that waits for a snapshot goes on as soon as the log can continue from where it stands, however it got there. One that is installing
-        // it may still answer something earlier.
+        // One that waits for a snapshot goes on as soon as the log can continue from where it stands, however it got
+        // there. One that is installing it may still answer something earlier.
         var isBehind = State == ProgressState.Snapshot ? match.Next < firstIndex : _isInstalling && match.Next < Next;
         if (!IsReplicating && match >= Match && !isBehind)
         {
@@ -158,7 +167,8 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         var next = LogIndex.Max(LogIndex.Min(refused, possibleMatch.Next), Match.Next);
         if (next >= Next)
         {
-            // It refuses what it asserted to hold: its disk went back in time (R41). Asking the same again at once would never end.
+            // It refuses what it asserted to hold: its disk went back in time (R41). Asking the same again at once
+            // would never end.
             return false;
         }
         Probe(next);
@@ -166,8 +176,8 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     }
 
     /// <summary>
-    /// The peer refuses what it asserted in this term to hold. Until it asserts as much again, which one that only answered late soon does, it is none of those who
-    /// make an entry safe.
+    /// The peer refuses what it asserted in this term to hold. Until it asserts as much again, which one that only
+    /// answered late soon does, it is none of those who make an entry safe.
     /// </summary>
     public void Lost() => _hasLostEntries = true;
 
@@ -183,7 +193,10 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         ReadBack = [];
     }
 
-    /// <summary>The peer's host has all of a snapshot up to this index; without an answer from the peer itself this is worth a probe.</summary>
+    /// <summary>
+    /// The peer's host has all of a snapshot up to this index; without an answer from the peer itself this is worth a
+    /// probe.
+    /// </summary>
     public void SnapshotSent(LogIndex index)
     {
         if (State == ProgressState.Snapshot)

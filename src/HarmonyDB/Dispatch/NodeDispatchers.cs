@@ -1,6 +1,8 @@
 namespace HarmonyDB.Dispatch;
 
-/// <summary>Paths of the dispatchers in the configuration: one pinned thread for each actor that must not wait for another.</summary>
+/// <summary>
+/// Paths of the dispatchers in the configuration: one pinned thread for each actor that must not wait for another.
+/// </summary>
 internal static class NodeDispatchers
 {
     /// <summary>For RaftActor.</summary>
@@ -45,7 +47,8 @@ internal static class NodeDispatchers
         }
         """;
 
-    // Not the default of the system, to which an application may have given an order of its own: here it is that in which messages come.
+    // Not the default of the system, to which an application may have given an order of its own: here it is that in
+    // which messages come.
     private const string Unbounded = "\"Akka.Dispatch.UnboundedMailbox, Akka\"";
 
     private const string Pinned = "\"HarmonyDB.Dispatch.PinnedThreadConfigurator, HarmonyDB\"";

@@ -5,10 +5,14 @@ using Akka.Remote;
 namespace HarmonyDB.Dispatch;
 
 /// <summary>
-/// Takes a connection for lost when nothing came through it for <c>acceptable-heartbeat-pause</c> in which this process could run. Akka.NET's own detector also counts the time in which the
-/// process, or its whole machine, stood still: when that goes on, it gives up all connections at once, and a healthy leader loses its followers.
+/// Takes a connection for lost when nothing came through it for <c>acceptable-heartbeat-pause</c> in which this process
+/// could run. Akka.NET's own detector also counts the time in which the process, or its whole machine, stood still:
+/// when that goes on, it gives up all connections at once, and a healthy leader loses its followers.
 /// </summary>
-/// <remarks>Asked every <c>heartbeat-interval</c>; what passes between two questions beyond twice that is no silence of the peer's. Only the actor of the connection uses it.</remarks>
+/// <remarks>
+/// Asked every <c>heartbeat-interval</c>; what passes between two questions beyond twice that is no silence of the
+/// peer's. Only the actor of the connection uses it.
+/// </remarks>
 internal sealed class RunningTimeFailureDetector : FailureDetector
 {
     private readonly TimeProvider _time;
@@ -22,7 +26,10 @@ internal sealed class RunningTimeFailureDetector : FailureDetector
     /// <param name="config">The section <c>akka.remote.transport-failure-detector</c>.</param>
     /// <param name="events">Not used; Akka.Remote gives it to every detector.</param>
     public RunningTimeFailureDetector(Config config, EventStream events)
-        : this(config.GetTimeSpan("heartbeat-interval"), config.GetTimeSpan("acceptable-heartbeat-pause"), TimeProvider.System)
+        : this(
+            config.GetTimeSpan("heartbeat-interval"),
+            config.GetTimeSpan("acceptable-heartbeat-pause"),
+            TimeProvider.System)
     {
     }
 

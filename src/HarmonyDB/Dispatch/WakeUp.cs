@@ -3,8 +3,9 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Dispatch;
 
 /// <summary>
-/// Lets threads sleep until they are woken, one for each call. On Linux this is the system's own semaphore: a monitor makes three to five system calls and often
-/// two switches of threads of each, and a message passes a dozen threads on its way through a node.
+/// Lets threads sleep until they are woken, one for each call. On Linux this is the system's own semaphore: a monitor
+/// makes three to five system calls and often two switches of threads of each, and a message passes a dozen threads on
+/// its way through a node.
 /// </summary>
 internal sealed class WakeUp
 {

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Leases;
 
 /// <summary>
-/// Leases by when to look at them: a binary heap whose elements know their place, so that a lease that ends early leaves at once and the queue is never
-/// longer than there are leases.
+/// Leases by when to look at them: a binary heap whose elements know their place, so that a lease that ends early
+/// leaves at once and the queue is never longer than there are leases.
 /// </summary>
 internal sealed class LeaseQueue
 {

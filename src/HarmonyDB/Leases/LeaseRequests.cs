@@ -4,8 +4,9 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Leases;
 
 /// <summary>
-/// What the leader is asked about leases, by whom, and what it may answer when: a question that came before a proof of leadership was begun may be answered
-/// when that succeeds, and a renewal only when the replicated state does not say less than is promised. Pure.
+/// What the leader is asked about leases, by whom, and what it may answer when: a question that came before a proof of
+/// leadership was begun may be answered when that succeeds, and a renewal only when the replicated state does not say
+/// less than is promised. Pure.
 /// </summary>
 /// <typeparam name="TAsker">Who asks.</typeparam>
 internal sealed class LeaseRequests<TAsker>
@@ -21,7 +22,9 @@ internal sealed class LeaseRequests<TAsker>
 
     /// <summary>Creates it without questions.</summary>
     /// <param name="lessor">Counts the time; its owner promotes it and demotes it.</param>
-    /// <param name="questionsMaximum">Most questions that wait for a proof, and most renewals that wait for the replicated state; at least 1.</param>
+    /// <param name="questionsMaximum">
+    /// Most questions that wait for a proof, and most renewals that wait for the replicated state; at least 1.
+    /// </param>
     public LeaseRequests(Lessor lessor, int questionsMaximum)
     {
         _lessor = lessor;
@@ -105,7 +108,10 @@ internal sealed class LeaseRequests<TAsker>
         }
     }
 
-    /// <summary>What became of the last proposal, as for <see cref="Lessor.Settled"/>: renewals need not wait for one that was refused.</summary>
+    /// <summary>
+    /// What became of the last proposal, as for <see cref="Lessor.Settled"/>: renewals need not wait for one that was
+    /// refused.
+    /// </summary>
     public void Settled(bool isTaken, TimeSpan now)
     {
         _lessor.Settled(isTaken, now);
@@ -126,7 +132,10 @@ internal sealed class LeaseRequests<TAsker>
         _underProof = 0;
     }
 
-    /// <summary>Takes the answers gathered since the last call, by whom they are for, in messages that every frame can take (A1).</summary>
+    /// <summary>
+    /// Takes the answers gathered since the last call, by whom they are for, in messages that every frame can take
+    /// (A1).
+    /// </summary>
     public IReadOnlyList<(TAsker Asker, LeaseAnswers Answers)> TakeAnswers()
     {
         if (_answers.Count == 0)
@@ -134,12 +143,17 @@ internal sealed class LeaseRequests<TAsker>
             return [];
         }
 
-        (TAsker, LeaseAnswers)[] answers = [.. _answers.SelectMany(a => a.Value.Chunk(LeaseAnswers.Maximum), (a, part) => (a.Key, new LeaseAnswers(part)))];
+        (TAsker, LeaseAnswers)[] answers =
+        [
+            .. _answers.SelectMany(
+                a => a.Value.Chunk(LeaseAnswers.Maximum), (a, part) => (a.Key, new LeaseAnswers(part))),
+        ];
         _answers.Clear();
         return answers;
     }
 
-    // While nothing can be written these only become more, though most have given up: the older half makes way. Whoever still waits asks again.
+    // While nothing can be written these only become more, though most have given up: the older half makes way. Whoever
+    // still waits asks again.
     private void AwaitState(TAsker asker, LeaseQuestion question)
     {
         if (_renewing.Count >= _questionsMaximum)
@@ -175,7 +189,8 @@ internal sealed class LeaseRequests<TAsker>
         }
     }
 
-    private void AnswerNotFound(TAsker asker, LeaseQuestion question) => Answer(asker, new LeaseAnswer(question.Id, LeaseOutcome.NotFound, 0, default));
+    private void AnswerNotFound(TAsker asker, LeaseQuestion question) =>
+        Answer(asker, new LeaseAnswer(question.Id, LeaseOutcome.NotFound, 0, default));
 
     private void Answer(TAsker asker, LeaseAnswer answer)
     {

@@ -4,18 +4,21 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Leases;
 
 /// <summary>
-/// Counts the time of leases, on the leader only. It proposes the end of those that ran out and, from time to time, what is left of the long ones, so that
-/// the next leader need not give them all of it again. Pure: time comes with each call, what was decided comes with <see cref="Apply"/>.
+/// Counts the time of leases, on the leader only. It proposes the end of those that ran out and, from time to time,
+/// what is left of the long ones, so that the next leader need not give them all of it again. Pure: time comes with
+/// each call, what was decided comes with <see cref="Apply"/>.
 /// </summary>
 /// <remarks>
 /// <para>
-/// Never early: a lease is ended no sooner than its time to live after it was granted or last renewed, whoever led in between. A new leader begins
-/// with what the replicated state says is left and counts from its own promotion, which is later than whatever its predecessor could confirm; what is left is
-/// replicated rounded up; and a renewal is confirmed only once the replicated state does not say less (<see cref="RenewalStatus.Waits"/>).
+/// Never early: a lease is ended no sooner than its time to live after it was granted or last renewed, whoever led in
+/// between. A new leader begins with what the replicated state says is left and counts from its own promotion, which is
+/// later than whatever its predecessor could confirm; what is left is replicated rounded up; and a renewal is confirmed
+/// only once the replicated state does not say less (<see cref="RenewalStatus.Waits"/>).
 /// </para>
 /// <para>
-/// A leader that was deposed and does not know it can do no harm (R39): its proposals are for its own term and reach no quorum, and the caller proves leadership before
-/// each <see cref="Renew"/> and <see cref="TakeProposal"/>. Not thread-safe. Renewing and looking allocate nothing.
+/// A leader that was deposed and does not know it can do no harm (R39): its proposals are for its own term and reach no
+/// quorum, and the caller proves leadership before each <see cref="Renew"/> and <see cref="TakeProposal"/>. Not
+/// thread-safe. Renewing and looking allocate nothing.
 /// </para>
 /// </remarks>
 internal sealed class Lessor
@@ -57,7 +60,8 @@ internal sealed class Lessor
     }
 
     /// <summary>
-    /// This node leads, has proved it, and has applied all that was committed before: from now on it counts, beginning with what is left of each lease.
+    /// This node leads, has proved it, and has applied all that was committed before: from now on it counts, beginning
+    /// with what is left of each lease.
     /// </summary>
     /// <param name="leases">All leases of the replicated state.</param>
     /// <param name="now">The time.</param>
@@ -93,7 +97,8 @@ internal sealed class Lessor
         }
         else if (!_leases.TryGetValue(change.Id, out LeaseTimer? lease))
         {
-            throw new InvalidOperationException($"Lease {change.Id:x} was changed, but the lessor of the leader does not know it.");
+            throw new InvalidOperationException(
+                $"Lease {change.Id:x} was changed, but the lessor of the leader does not know it.");
         }
         else if (change.Kind == LeaseChangeKind.Revoked)
         {
@@ -107,7 +112,8 @@ internal sealed class Lessor
             lease.IsCheckpointed = change.Record.Checkpointed != 0;
             if (lease is { NeedsReset: true, IsCheckpointed: true })
             {
-                // It was renewed while the checkpoint was on its way: now that it is replicated, it has to be taken back.
+                // It was renewed while the checkpoint was on its way: now that it is replicated, it has to be taken
+                // back.
                 _resets.Enqueue(lease);
             }
             else
@@ -119,13 +125,17 @@ internal sealed class Lessor
         }
     }
 
-    /// <summary>Leadership is to be handed over: what is left of each lease is due to be replicated now, so that the next leader need not give it all of its time again.</summary>
+    /// <summary>
+    /// Leadership is to be handed over: what is left of each lease is due to be replicated now, so that the next leader
+    /// need not give it all of its time again.
+    /// </summary>
     public void CheckpointAll(TimeSpan now)
     {
         foreach (LeaseTimer lease in _leases.Values)
         {
             // What is left is replicated in whole seconds: of the others nothing would be gained.
-            if (lease is { UnderWay: LeaseProposal.None, NeedsReset: false } && lease.Expiry > now && lease.Expiry - now <= lease.TimeToLive - TimeSpan.FromSeconds(1))
+            if (lease is { UnderWay: LeaseProposal.None, NeedsReset: false } && lease.Expiry > now
+                && lease.Expiry - now <= lease.TimeToLive - TimeSpan.FromSeconds(1))
             {
                 lease.CheckpointAt = now;
                 _queue.Move(lease, now);
@@ -153,7 +163,10 @@ internal sealed class Lessor
         return false;
     }
 
-    /// <summary>A holder wants to renew a lease and waits for this node to prove that it leads: meanwhile the lease does not end.</summary>
+    /// <summary>
+    /// A holder wants to renew a lease and waits for this node to prove that it leads: meanwhile the lease does not
+    /// end.
+    /// </summary>
     public void Defer(long id, TimeSpan now)
     {
         if (_leases.TryGetValue(id, out LeaseTimer? lease) && lease.Expiry < now + _options.FailoverExtension)
@@ -164,7 +177,9 @@ internal sealed class Lessor
 
     /// <summary>Gives a lease its whole time to live again, from now on.</summary>
     /// <param name="id">The lease.</param>
-    /// <param name="now">The time, after which the caller has been proved to lead at some moment since the renewal was asked for.</param>
+    /// <param name="now">
+    /// The time, after which the caller has been proved to lead at some moment since the renewal was asked for.
+    /// </param>
     public RenewalStatus Renew(long id, TimeSpan now)
     {
         if (!_leases.TryGetValue(id, out LeaseTimer? lease) || lease.UnderWay == LeaseProposal.Revoke)
@@ -216,8 +231,9 @@ internal sealed class Lessor
     }
 
     /// <summary>
-    /// What to propose now, if anything is due: the end of leases that ran out, what is left of others, and that renewed ones have all of their time again. One
-    /// proposal is under way at a time; <see cref="Settled"/> says what became of it.
+    /// What to propose now, if anything is due: the end of leases that ran out, what is left of others, and that
+    /// renewed ones have all of their time again. One proposal is under way at a time; <see cref="Settled"/> says what
+    /// became of it.
     /// </summary>
     /// <param name="now">The time, after which the caller has just been proved to lead.</param>
     /// <returns>Commands for one log entry, or null.</returns>
@@ -247,8 +263,8 @@ internal sealed class Lessor
 
     /// <summary>What became of the last proposal.</summary>
     /// <param name="isTaken">
-    /// False when it is certain that it is not in the log: then it is proposed again, a little later. Otherwise it is applied in time, or this node stops to lead; whether leases end by it
-    /// is for <see cref="PutOffEnds"/>.
+    /// False when it is certain that it is not in the log: then it is proposed again, a little later. Otherwise it is
+    /// applied in time, or this node stops to lead; whether leases end by it is for <see cref="PutOffEnds"/>.
     /// </param>
     /// <param name="now">The time.</param>
     public void Settled(bool isTaken, TimeSpan now)
@@ -282,10 +298,14 @@ internal sealed class Lessor
     }
 
     /// <summary>
-    /// The last proposal did not end its leases, as far as is known: their ends are proposed again. To be called before <see cref="Settled"/>; what else was proposed is not affected.
+    /// The last proposal did not end its leases, as far as is known: their ends are proposed again. To be called before
+    /// <see cref="Settled"/>; what else was proposed is not affected.
     /// </summary>
     /// <param name="until">When to propose them again.</param>
-    /// <param name="mayStillEnd">Whether they may end by the last proposal yet, so that they cannot be renewed. Otherwise it was applied, and they were kept.</param>
+    /// <param name="mayStillEnd">
+    /// Whether they may end by the last proposal yet, so that they cannot be renewed. Otherwise it was applied, and
+    /// they were kept.
+    /// </param>
     public void PutOffEnds(TimeSpan until, bool mayStillEnd)
     {
         foreach (LeaseTimer lease in _proposed)
@@ -310,7 +330,8 @@ internal sealed class Lessor
         {
             if (lease.NeedsReset && lease.UnderWay == LeaseProposal.None)
             {
-                checkpoints.Leases.Add(new LeaseCheckpoint { Id = lease.Id, GrantedAt = lease.GrantedAt, Remaining = 0 });
+                checkpoints.Leases.Add(
+                    new LeaseCheckpoint { Id = lease.Id, GrantedAt = lease.GrantedAt, Remaining = 0 });
                 Begin(lease, LeaseProposal.Checkpoint);
             }
         }
@@ -323,10 +344,14 @@ internal sealed class Lessor
         {
             if (lease.Expiry <= now && batch.Commands.Count < _options.RevokesMaximum)
             {
-                batch.Commands.Add(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = lease.Id, GrantedAt = lease.GrantedAt } });
+                batch.Commands.Add(new Command
+                {
+                    LeaseRevoke = new LeaseRevokeCommand { Id = lease.Id, GrantedAt = lease.GrantedAt },
+                });
                 Begin(lease, LeaseProposal.Revoke);
             }
-            else if (lease.Expiry > now && lease.CheckpointAt <= now && checkpoints.Leases.Count < _options.CheckpointsMaximum)
+            else if (lease.Expiry > now && lease.CheckpointAt <= now
+                && checkpoints.Leases.Count < _options.CheckpointsMaximum)
             {
                 checkpoints.Leases.Add(new LeaseCheckpoint
                 {
@@ -359,7 +384,11 @@ internal sealed class Lessor
 
     private void Add(long id, LeaseRecord record, TimeSpan now, TimeSpan expiry)
     {
-        var lease = new LeaseTimer(id, record.GrantedAt, TimeSpan.FromSeconds(record.TimeToLive)) { Expiry = expiry, IsCheckpointed = record.Checkpointed != 0 };
+        var lease = new LeaseTimer(id, record.GrantedAt, TimeSpan.FromSeconds(record.TimeToLive))
+        {
+            Expiry = expiry,
+            IsCheckpointed = record.Checkpointed != 0,
+        };
         lease.CheckpointAt = CheckpointTime(lease, now);
         lease.Due = Min(lease.Expiry, lease.CheckpointAt);
         _leases.Add(id, lease);
@@ -394,6 +423,8 @@ internal enum RenewalStatus
     /// <summary>It has its whole time to live again.</summary>
     Renewed,
 
-    /// <summary>It has, but the replicated state must say so before its holder hears of it: see <see cref="Lessor.IsRenewed"/>.</summary>
+    /// <summary>
+    /// It has, but the replicated state must say so before its holder hears of it: see <see cref="Lessor.IsRenewed"/>.
+    /// </summary>
     Waits,
 }

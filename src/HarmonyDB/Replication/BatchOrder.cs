@@ -2,22 +2,24 @@
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// The leader's half of the order of writes. A node hands over several batches without waiting for answers, and one of them can get lost or be refused while the next ones
-/// arrive: taken, these would overtake it. So each batch names the one that it stands behind, and is taken only if that one was. As that holds for every batch, the newest number
-/// of each node is all there is to remember. What is refused comes again in order: <c>ProposalOrder</c> sees to that.
-/// Pure.
+/// The leader's half of write ordering. A node forwards several batches without waiting for responses. If one is lost
+/// or rejected, accepting the later ones would reorder the writes. So each batch names its predecessor, and is accepted
+/// only if the predecessor was. That holds for every batch, so only each node's newest number is stored.
+/// <c>ProposalOrder</c> resends rejected batches in order. Pure.
 /// </summary>
 internal sealed class BatchOrder
 {
-    // Restarts included. A node that is forgotten hands over again what is under way.
+    // Each restart counts as a new origin. A node that is evicted resends its batches in flight.
     private const int OriginsMaximum = 1024;
 
     private readonly Dictionary<object, ulong> _newest = [];
 
-    /// <summary>Whether the batch that this one stands behind has passed.</summary>
+    /// <summary>Whether this batch's predecessor has passed.</summary>
     public bool Allows(BatchPlace? place) => place is null || place.After <= _newest.GetValueOrDefault(place.Origin);
 
-    /// <summary>A batch was taken, or is sure not to come again: the next one may be taken.</summary>
+    /// <summary>
+    /// Records that a batch was accepted or will never be resent, so that its successor may be accepted.
+    /// </summary>
     public void Pass(BatchPlace? place)
     {
         if (place is not null)
@@ -31,16 +33,21 @@ internal sealed class BatchOrder
         }
     }
 
-    /// <summary>The leadership is over: what it took may be lost.</summary>
+    /// <summary>Forgets all batches when leadership ends, since those that it accepted may be lost.</summary>
     public void Clear() => _newest.Clear();
 }
 
-/// <summary>Where a batch stands among those of the same node.</summary>
-/// <param name="Origin">The node, as long as it runs.</param>
-/// <param name="Number">The batch's number there, higher than those of all before it.</param>
-/// <param name="After">The number of the one that it stands behind: the newest before it that it could overtake; 0 for none.</param>
+/// <summary>A batch's position among the batches of the same node.</summary>
+/// <param name="Origin">Identifies the sending node until it restarts.</param>
+/// <param name="Number">The batch's number on that node. Numbers increase.</param>
+/// <param name="After">
+/// The number of its predecessor: the newest earlier batch that it must not overtake; 0 for none.
+/// </param>
 internal sealed record BatchPlace(object Origin, ulong Number, ulong After)
 {
-    /// <summary>Whether it comes from the leader's own node, which hears every answer: a batch that is refused does not come again.</summary>
+    /// <summary>
+    /// Whether the batch comes from the leader's own node, which gets every response and so never resends a rejected
+    /// batch.
+    /// </summary>
     public bool IsOwn { get; init; }
 }

@@ -3,7 +3,7 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Replication;
 
-/// <summary>The batches and reads of clients that the core has taken: each is answered once. Pure.</summary>
+/// <summary>The client batches and reads that the core has accepted. Each gets exactly one response. Pure.</summary>
 internal sealed class ClientRequests
 {
     private const int ReadsMaximum = 1024;
@@ -15,24 +15,28 @@ internal sealed class ClientRequests
     private readonly IndexTimes _committed = new();
     private readonly List<(ReadState State, TimeSpan KnownAt)> _reads = [];
 
-    /// <summary>Creates it without requests.</summary>
-    /// <param name="emit">Takes effects.</param>
+    /// <summary>Creates an empty set of requests.</summary>
+    /// <param name="emit">Receives the effects.</param>
     public ClientRequests(Action<ReplicaEffect> emit)
     {
         _emit = emit;
     }
 
-    /// <summary>Whether a batch is under way.</summary>
+    /// <summary>Whether any batch is in flight.</summary>
     public bool AnyBatch => _batches.Count > 0;
 
-    /// <summary>A batch of commands for the log.</summary>
-    /// <param name="batchId">Its number, for the answer.</param>
+    /// <summary>Proposes a batch of commands.</summary>
+    /// <param name="batchId">Identifies the response.</param>
     /// <param name="payload">The commands.</param>
-    /// <param name="node">The core; null before birth.</param>
-    /// <param name="onlyIn">The term that it must lead in; none for whichever it is. What one leadership decided must not be proposed by another (R39).</param>
-    /// <param name="place">Where it stands among the batches of its node; null if that does not matter.</param>
-    /// <param name="now">The time.</param>
-    public void Propose(ulong batchId, ReadOnlyMemory<byte> payload, RaftNode? node, Term onlyIn, BatchPlace? place, TimeSpan now)
+    /// <param name="node">The Raft core; null before the bootstrap.</param>
+    /// <param name="onlyIn">
+    /// The term in which this node must lead; none for any term. A decision made in one term must not be proposed in
+    /// another (R39).
+    /// </param>
+    /// <param name="place">Its position among its node's batches; null if the order does not matter.</param>
+    /// <param name="now">The current time.</param>
+    public void Propose(
+        ulong batchId, ReadOnlyMemory<byte> payload, RaftNode? node, Term onlyIn, BatchPlace? place, TimeSpan now)
     {
         bool mayTake = (onlyIn == default || node?.Term == onlyIn) && _order.Allows(place);
         ProposeResult? result = mayTake ? node?.Propose(payload) : null;
@@ -43,7 +47,8 @@ internal sealed class ClientRequests
                 _order.Pass(place);
                 break;
             case ProposeStatus.TooManyUncommitted or ProposeStatus.TooManyUnapplied:
-                // Another node may not hear of it, and hand it over again: nothing may overtake it. This one does, and what is behind it is refused, too, instead of queued (S22).
+                // A remote node may miss the rejection and resend the batch, so nothing may overtake it. The local node
+                // always gets the rejection, so the batches behind this one are rejected too, instead of queued (S22).
                 if (place is { IsOwn: true })
                 {
                     _order.Pass(place);
@@ -52,7 +57,7 @@ internal sealed class ClientRequests
                 _emit(new AnswerBatchEffect(batchId, BatchOutcome.Overloaded, []));
                 break;
             case ProposeStatus.TooLarge:
-                // It comes from a node with higher limits. One by one its commands may fit.
+                // The sender has higher limits than this node. The commands may fit one at a time.
                 _emit(new AnswerBatchEffect(batchId, BatchOutcome.Invalid, []));
                 break;
             default:
@@ -61,7 +66,7 @@ internal sealed class ClientRequests
         }
     }
 
-    /// <summary>Notes how far the log has come, for the batches that are under way.</summary>
+    /// <summary>Records the log's progress, to time the batches in flight.</summary>
     public void Observe(RaftNode node, TimeSpan now)
     {
         if (_batches.Count > 0)
@@ -71,7 +76,7 @@ internal sealed class ClientRequests
         }
     }
 
-    /// <summary>A read was put to the core; one that it did not take is refused at once.</summary>
+    /// <summary>Records a read that was passed to the core. Rejects it at once if the core did.</summary>
     public void Accept(ulong requestId, ReadIndexStatus? status)
     {
         if (status != ReadIndexStatus.Accepted)
@@ -80,14 +85,15 @@ internal sealed class ClientRequests
         }
     }
 
-    /// <summary>The core says from when on reads are linearizable, or that it cannot.</summary>
+    /// <summary>Processes the read indexes that the core has confirmed or rejected.</summary>
     public void Take(Ready ready, TimeSpan now)
     {
         for (int i = 0; i < ready.ReadStates.Count; i++)
         {
             if (_reads.Count == ReadsMaximum)
             {
-                // The store stands still, and whoever asked has asked again since: the answer to that counts for what waited before, too.
+                // The store is stalled, and the client has retried since. The response to the retry also covers the
+                // older reads.
                 _emit(new AnswerReadEffect(_reads[0].State.RequestId, false));
                 _reads.RemoveAt(0);
             }
@@ -101,7 +107,7 @@ internal sealed class ClientRequests
         }
     }
 
-    /// <summary>Entries are applied: their batches are done.</summary>
+    /// <summary>Completes the batches of the applied entries.</summary>
     public void Applied(IReadOnlyList<AppliedEntry> entries)
     {
         foreach (AppliedEntry entry in entries)
@@ -111,14 +117,15 @@ internal sealed class ClientRequests
                 _emit(batch.Term == entry.Term
                     ? new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, entry.Results)
                     {
-                        Times = new BatchTimes(batch.ProposedAt, _durable.TakeThrough(entry.Index), _committed.TakeThrough(entry.Index)),
+                        Times = new BatchTimes(
+                            batch.ProposedAt, _durable.TakeThrough(entry.Index), _committed.TakeThrough(entry.Index)),
                     }
                     : new AnswerBatchEffect(batch.BatchId, BatchOutcome.Unknown, []));
             }
         }
     }
 
-    /// <summary>Lets the reads go on whose index is applied.</summary>
+    /// <summary>Releases the reads whose index is applied.</summary>
     public void AnswerReads(LogIndex applied)
     {
         for (int i = _reads.Count - 1; i >= 0; i--)
@@ -131,8 +138,8 @@ internal sealed class ClientRequests
         }
     }
 
-    /// <summary>No leader is known any more: nobody can tell when, or whether, what these reads wait for comes here.</summary>
-    /// <param name="commit">What is known to be committed comes without a leader.</param>
+    /// <summary>Fails the waiting reads when the leader is lost, since their entries may never arrive.</summary>
+    /// <param name="commit">The commit index. Entries up to it are applied even without a leader.</param>
     public void LeaderLost(LogIndex commit)
     {
         for (int i = _reads.Count - 1; i >= 0; i--)
@@ -145,7 +152,10 @@ internal sealed class ClientRequests
         }
     }
 
-    /// <summary>This node does not lead any more: its batches may still be committed by the next leader, or not. Nobody here can tell in time (R39).</summary>
+    /// <summary>
+    /// Reports the batches in flight as unknown when leadership is lost. The next leader may or may not commit them,
+    /// and this node cannot find out in time (R39).
+    /// </summary>
     public void LeadershipLost()
     {
         foreach ((Term _, ulong batchId, TimeSpan _) in _batches.Values)

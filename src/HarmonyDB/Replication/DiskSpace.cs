@@ -8,7 +8,8 @@ namespace HarmonyDB.Replication;
 /// </summary>
 internal sealed class DiskSpace
 {
-    // A successor whose disk is full as well hands over in turn: seldom enough that leadership does not go round and round.
+    // A successor whose disk is also full transfers leadership in turn. The interval keeps leadership from circulating
+    // rapidly.
     private static readonly TimeSpan HandOverIntervalMinimum = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan HandOverIntervalMaximum = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
@@ -24,8 +25,8 @@ internal sealed class DiskSpace
     private TimeSpan _handOverAt;
     private TimeSpan _handOverInterval = HandOverIntervalMinimum;
 
-    /// <summary>Creates it with space.</summary>
-    /// <param name="emit">Takes effects.</param>
+    /// <summary>Starts with free space.</summary>
+    /// <param name="emit">Receives the effects.</param>
     public DiskSpace(Action<ReplicaEffect> emit)
     {
         _emit = emit;
@@ -34,10 +35,11 @@ internal sealed class DiskSpace
     /// <summary>Whether commands that add data are rejected here.</summary>
     public bool IsFull => _logIsFull || _storeIsFull;
 
-    /// <summary>When <see cref="Tick"/> has something to do.</summary>
-    public TimeSpan NextDeadline(RaftNode? node) => IsFull && node is { Role: Role.Leader } && HasOtherVoters(node) ? _handOverAt : TimeSpan.MaxValue;
+    /// <summary>When <see cref="Tick"/> is next due.</summary>
+    public TimeSpan NextDeadline(RaftNode? node) =>
+        IsFull && node is { Role: Role.Leader } && HasOtherVoters(node) ? _handOverAt : TimeSpan.MaxValue;
 
-    /// <summary>The host found the disk full in one of its parts, or has space for it again.</summary>
+    /// <summary>The host found the disk full for the log or the store, or has space again.</summary>
     public void Changed(DiskPart part, bool isFull, TimeSpan now)
     {
         bool wasFull = IsFull;
@@ -70,17 +72,18 @@ internal sealed class DiskSpace
 
     /// <summary>
     /// Whether the disk has only just filled. Followers that lag can then still get their entries: they may have no
-    /// room for a snapshot, and a successor may have deleted those entries.
+    /// space for a snapshot, and a successor may have deleted those entries.
     /// </summary>
     public bool LetsFollowersCatchUp(TimeSpan now) => IsFull && now < _fullSince + CatchUpTime;
 
-    /// <summary>Hands leadership over, if that is due.</summary>
+    /// <summary>Transfers leadership if that is due.</summary>
     /// <param name="node">The core.</param>
     /// <param name="now">The time.</param>
     /// <param name="awaitsFollowers">Whether a follower is still catching up.</param>
     public void Tick(RaftNode node, TimeSpan now, bool awaitsFollowers)
     {
-        if (!IsFull || node.Role != Role.Leader || !HasOtherVoters(node) || now < _handOverAt || !node.TransferTarget.IsNone)
+        if (!IsFull || node.Role != Role.Leader || !HasOtherVoters(node) || now < _handOverAt
+            || !node.TransferTarget.IsNone)
         {
             return;
         }
@@ -92,7 +95,9 @@ internal sealed class DiskSpace
         else if (node.TransferLeadership().Status == TransferStatus.Started)
         {
             _handOverAt = now + _handOverInterval;
-            _handOverInterval = _handOverInterval * 2 < HandOverIntervalMaximum ? _handOverInterval * 2 : HandOverIntervalMaximum;
+            _handOverInterval = _handOverInterval * 2 < HandOverIntervalMaximum
+                ? _handOverInterval * 2
+                : HandOverIntervalMaximum;
         }
         else
         {
@@ -103,7 +108,7 @@ internal sealed class DiskSpace
     private static bool HasOtherVoters(RaftNode node) => node.Configuration.Voters.Length > 1;
 }
 
-/// <summary>What of a node needs space on the disk.</summary>
+/// <summary>The components of a node that need disk space.</summary>
 internal enum DiskPart
 {
     /// <summary>The log.</summary>

@@ -3,15 +3,15 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// When something of the log, such as what is durable, came to reach each index, for as long as somebody may ask: so that a write that took long can be told with the time
-/// of its stages. Pure.
+/// Records when a log position, such as the durable index, reached each index, so that a slow write can be logged with
+/// the duration of each stage. A record is kept until it is queried. Pure.
 /// </summary>
 internal sealed class IndexTimes
 {
     private readonly Queue<(LogIndex Index, TimeSpan At)> _reached = new();
     private LogIndex _last;
 
-    /// <summary>It has come up to here by now.</summary>
+    /// <summary>Records that the position reached this index now.</summary>
     public void Reach(LogIndex index, TimeSpan now)
     {
         if (index > _last)
@@ -21,7 +21,10 @@ internal sealed class IndexTimes
         }
     }
 
-    /// <summary>When it reached an index, and lets go of what was before that. To be asked in the order of the log; it must have been reached.</summary>
+    /// <summary>
+    /// Returns when an index was reached, and drops the earlier records. Query in log order, and only for indexes that
+    /// were reached.
+    /// </summary>
     public TimeSpan TakeThrough(LogIndex index)
     {
         while (_reached.Peek().Index < index)
@@ -32,7 +35,7 @@ internal sealed class IndexTimes
         return _reached.Peek().At;
     }
 
-    /// <summary>Begins anew: nobody asks for what was, and the log may become shorter than it was.</summary>
+    /// <summary>Drops all records. They will not be queried, and the log may be truncated.</summary>
     public void Clear()
     {
         _reached.Clear();

@@ -4,14 +4,15 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Replication;
 
-// Greetings and their answers: how the cluster comes into being, and who belongs to it.
+// Hello messages and their responses: bootstrap and admission.
 internal sealed partial class Replica
 {
     private void TryCreateCluster()
     {
         NodeIdentity[]? founders = _discovery is null ? _bootstrap.FindFounders(_identity) : _discovery.FindFounders();
 
-        // One whose files were damaged was a member: an empty cluster in place of that one would forget everything.
+        // A node with corrupt files was a member. Bootstrapping an empty cluster would discard the former cluster's
+        // data.
         if (founders is null || _identity.Replaces != default || _adopted is not null)
         {
             return;
@@ -69,7 +70,7 @@ internal sealed partial class Replica
     private void Answer(Hello greeting)
     {
         _rejoin?.Heard(greeting.Sender);
-        // Only what is committed may be told: a member id that is not may be given to another folder.
+        // Send only a committed configuration: an uncommitted member id may be reassigned to another directory.
         if (_node is not null && (Configuration is null || _node.ConfigurationIndex > _node.Commit))
         {
             return;
@@ -84,15 +85,17 @@ internal sealed partial class Replica
             _changes.Replace(greeting.Sender, _node, Configuration, _now);
             if (_node.ConfigurationIndex > _node.Commit)
             {
-                // Just proposed, and not to be told before it is committed, either.
+                // The change was just proposed, and must not be sent before it is committed either.
                 return;
             }
         }
 
         var sender = new MemberId(greeting.Sender.MemberId);
-        if (_node is not null && greeting.Sender.ClusterId == _identity.ClusterId && !_node.Configuration.IsMember(sender))
+        if (_node is not null && greeting.Sender.ClusterId == _identity.ClusterId
+            && !_node.Configuration.IsMember(sender))
         {
-            // As one that asks for votes is told (R5): one member's word is enough, and is remembered there.
+            // Notify it as a removed candidate is notified (R5): one member's notice is enough, and the receiver
+            // records it.
             var removed = new MemberRemoved(_node.Id, sender, _node.Term, _node.ConfigurationIndex);
             Emit(new SendEffect(greeting.Sender.RaftAddress, Frame(removed)));
         }
@@ -109,7 +112,8 @@ internal sealed partial class Replica
         }));
     }
 
-    private string OtherLeader() => _node is { Role: not Role.Leader } node ? Configuration?.Find(node.Leader)?.RaftAddress ?? "" : "";
+    private string OtherLeader() =>
+        _node is { Role: not Role.Leader } node ? Configuration?.Find(node.Leader)?.RaftAddress ?? "" : "";
 
     private void TakeAnswer(HelloResponse answer)
     {
@@ -119,7 +123,7 @@ internal sealed partial class Replica
         BootstrapVerdict verdict = _bootstrap.Take(answer, _identity, Configuration);
         Warn(verdict.Warning);
 
-        // A removal that is known is recorded first, and stops the node then.
+        // A known removal is recorded first, and then stops the node.
         if (verdict.Stop is not null && !_removal.IsKnown)
         {
             _effects.Add(new StopEffect(verdict.Stop));

@@ -2,22 +2,23 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Replication;
 
-// What the host's disk reports beside appends and applied entries: space, checkpoints, truncations, and snapshots on their way out and in.
+// The host's disk events other than appends and applied entries: free space, checkpoints, truncations, and outgoing and
+// incoming snapshots.
 internal sealed partial class Replica
 {
-    // Long enough to be started again, in election timeouts.
+    // In election timeouts. Long enough for a follower to restart.
     private const int FollowerPatience = 10;
 
     private bool _keepsLogOnFullDisk;
 
-    /// <summary>Event: the host found the disk full in one of its parts, or has space for it again.</summary>
+    /// <summary>Event: the host found the disk full for the log or the store, or has space again.</summary>
     public void SpaceChanged(DiskPart part, bool isFull)
     {
         bool wasFull = _space.IsFull;
         _space.Changed(part, isFull, _now);
         if (_space.IsFull && !wasFull && _node is not null && !_writes.IsInstalling && _olderDurable > LogIndex.Zero)
         {
-            // Without writes no checkpoint may come that would say it.
+            // Without writes there may be no further checkpoint to trigger the truncation.
             _truncatedTo = _olderDurable.Next;
             TruncateLog(_node);
         }
@@ -26,10 +27,10 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Event: the store is durable up to an entry, and can still fall back to an older one: the log must reach back to that (R46, R48), and need not
-    /// reach further, except for followers.
+    /// Event: the store has checkpointed. It can still fall back to the previous checkpoint, so the log must reach back
+    /// to that one (R46, R48). Older entries are kept only for followers.
     /// </summary>
-    /// <param name="olderDurable">What the older of the two durable states has applied.</param>
+    /// <param name="olderDurable">The applied index of the older of the two checkpoints.</param>
     public void StoreCheckpointed(LogIndex olderDurable)
     {
         _olderDurable = olderDurable;
@@ -66,7 +67,7 @@ internal sealed partial class Replica
         _space.Tick(node, _now, awaitsFollowers);
     }
 
-    // Without space a snapshot is the lesser evil: nothing is kept once the followers have had their time to catch up.
+    // On a full disk, sending a snapshot is the lesser cost: keep nothing once the followers have had time to catch up.
     private void TruncateLog(RaftNode node)
     {
         _keepsLogOnFullDisk = AwaitsFollowers(node);
@@ -77,7 +78,8 @@ internal sealed partial class Replica
         });
     }
 
-    // Only the leader knows who has what. One that waits for a snapshot gets what came after that, which counts as the snapshot's need.
+    // Only the leader knows the followers' progress. A follower that waits for a snapshot needs the entries after it,
+    // which is accounted for with the snapshot.
     private LogIndex FollowersNeedFrom(RaftNode node)
     {
         TimeSpan heardSince = _now - (FollowerPatience * _options.RaftOptions(node.Id).ElectionTimeoutMaximum);
@@ -86,7 +88,7 @@ internal sealed partial class Replica
             .Aggregate(new LogIndex(ulong.MaxValue), LogIndex.Min);
     }
 
-    /// <summary>Event: the log begins here now.</summary>
+    /// <summary>Event: the log now starts at this index.</summary>
     public void LogTruncated(LogIndex firstIndex)
     {
         if (!_writes.IsInstalling && firstIndex.Previous <= _node!.Applied)
@@ -104,21 +106,23 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: the next part of a pinned state was read.</summary>
+    /// <summary>Event: the next chunk of a pinned state was read.</summary>
     public void SnapshotRead(ulong transferId, ReadOnlyMemory<byte> data, bool isEnd)
     {
         _sending.Read(transferId, data, isEnd, _node!, _now);
         Pump();
     }
 
-    /// <summary>Event: this much of a snapshot is written aside.</summary>
+    /// <summary>Event: this many bytes of an incoming snapshot are staged.</summary>
     public void SnapshotWritten(long bytes)
     {
         _receiving.Written(bytes);
         Pump();
     }
 
-    /// <summary>Event: the snapshot is checked, and lies aside as a store; or why it cannot be used.</summary>
+    /// <summary>
+    /// Event: the incoming snapshot is verified and staged as a store, or is unusable for the given reason.
+    /// </summary>
     public void SnapshotChecked(string? problem)
     {
         _receiving.Checked(problem, _node!);

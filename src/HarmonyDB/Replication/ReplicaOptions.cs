@@ -3,25 +3,35 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Replication;
 
-/// <summary>What a replica is made of.</summary>
+/// <summary>A replica's settings.</summary>
 /// <param name="Members">The configured list, in order.</param>
-/// <param name="BirthProbeInterval">How often a blank node greets the others.</param>
-/// <param name="RaftOptions">Makes the options of the Raft core for a member id.</param>
-internal sealed record ReplicaOptions(IReadOnlyList<NodeIdentity> Members, TimeSpan BirthProbeInterval, Func<MemberId, RaftOptions> RaftOptions)
+/// <param name="BirthProbeInterval">How often an uninitialized node sends Hello messages.</param>
+/// <param name="RaftOptions">Creates the options of the Raft core for a member id.</param>
+internal sealed record ReplicaOptions(
+    IReadOnlyList<NodeIdentity> Members, TimeSpan BirthProbeInterval, Func<MemberId, RaftOptions> RaftOptions)
 {
-    /// <summary>The log is not made smaller than this, in bytes: what it keeps spares slow followers, and those of a later leader, a snapshot.</summary>
+    /// <summary>
+    /// The size below which the log is not truncated, in bytes. The retained entries spare slow followers a snapshot,
+    /// also under a later leader.
+    /// </summary>
     public long RetainLogBytes { get; init; } = 1L << 30;
 
-    /// <summary>As long as the log is no larger than this, in bytes, it keeps what a follower that is there has not got yet: it needs no snapshot then.</summary>
+    /// <summary>
+    /// The size up to which the log keeps the entries that an active follower lacks, in bytes, so that the follower
+    /// needs no snapshot.
+    /// </summary>
     public long RetainLogForFollowersBytes { get; init; }
 
-    /// <summary>Whether a leader with a lease answers by it when it is asked from when on reads are linearizable; else it asks a quorum, and only who looks at the lease reads by it.</summary>
+    /// <summary>
+    /// Whether a leader with a lease serves ReadIndex requests from it. Otherwise it asks a quorum, and only reads that
+    /// check the lease directly use it.
+    /// </summary>
     public bool AnswersByLease { get; init; } = true;
 
     /// <summary>Whether this node lets the cluster version rise as soon as all members support a newer one.</summary>
     public bool AutoUpgrade { get; init; } = true;
 
-    /// <summary>Whether this node, while blank, joins a cluster that exists and never creates one.</summary>
+    /// <summary>Whether this node, while uninitialized, joins an existing cluster and never creates one.</summary>
     public bool Joins { get; init; }
 
     /// <summary>Set if the members come from Akka.Cluster; <see cref="Members"/> then has only this node.</summary>
@@ -30,10 +40,13 @@ internal sealed record ReplicaOptions(IReadOnlyList<NodeIdentity> Members, TimeS
     /// <summary>The time of day at which the monotonic clock read zero. It dates a bootstrap.</summary>
     public DateTimeOffset? Epoch { get; init; }
 
-    /// <summary>How long a folder that asks for the place of a damaged member waits for the others to have a quorum without it; then the node stops.</summary>
+    /// <summary>
+    /// How long a directory that replaces a corrupt member waits for the others to form a quorum without it. Then the
+    /// node stops.
+    /// </summary>
     public TimeSpan RejoinTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>How long a snapshot on its way to a member may keep its state of the store while nothing more of it arrives there.</summary>
+    /// <summary>How long an outgoing snapshot may pin its state of the store without making progress.</summary>
     public TimeSpan SnapshotPinTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>A reading of the monotonic clock in milliseconds of Unix time; 0 without an epoch.</summary>
@@ -44,12 +57,13 @@ internal sealed record ReplicaOptions(IReadOnlyList<NodeIdentity> Members, TimeS
         !restore.Identity.IsBlank && (Discovery is not null || RestoreCheck.IsNeeded(this, restore));
 }
 
-/// <summary>What was found in the data folder.</summary>
-/// <param name="Identity">Who the folder says it is.</param>
+/// <summary>The state found in the data directory.</summary>
+/// <param name="Identity">The directory's identity.</param>
 /// <param name="Configuration">
-/// The newest configuration in the log, or in the store if that has applied it; null while blank, and for a member that joined and has heard nothing yet.
+/// The newest configuration in the log, or in the store if it has been applied. Null while the node is uninitialized,
+/// and for a member that has joined but received nothing yet.
 /// </param>
-/// <param name="ConfigurationIndex">Where it stands, or stood, in the log.</param>
+/// <param name="ConfigurationIndex">Its log index.</param>
 /// <param name="HardState">Term, vote and commit.</param>
 /// <param name="FirstIndex">First entry of the log.</param>
 /// <param name="LastIndex">Last entry of the log.</param>
@@ -65,20 +79,29 @@ internal sealed record ReplicaRestore(
     IReadOnlyList<(LogIndex FirstIndex, Term Term)> TermBoundaries,
     LogIndex Applied)
 {
-    /// <summary>What was damaged, if the folder asks for the place of a damaged member: sentences that name file and offset, and what to run.</summary>
+    /// <summary>
+    /// If the directory replaces a corrupt member: a description of the corruption, with file, offset and the command
+    /// to run.
+    /// </summary>
     public string Damage { get; init; } = "";
 
-    /// <summary>Configurations before the newest, ascending, that come back into force if it is replaced: that of the applied index, and those after it.</summary>
-    public IReadOnlyList<(LogIndex Index, ClusterConfiguration Configuration)> EarlierConfigurations { get; init; } = [];
+    /// <summary>
+    /// The earlier configurations, ascending, which come back into force if the newest is overwritten: the one at the
+    /// applied index, and those after it.
+    /// </summary>
+    public IReadOnlyList<(LogIndex Index, ClusterConfiguration Configuration)> EarlierConfigurations { get; init; } =
+        [];
 
-    /// <summary>What the older of the store's two durable states has applied: the log need not reach further back.</summary>
+    /// <summary>The applied index of the store's older checkpoint. The log need not reach further back.</summary>
     public LogIndex OlderDurable { get; init; }
 
-    /// <summary>What the core needs of it.</summary>
+    /// <summary>The part of this state that the Raft core needs.</summary>
     public RaftRestore ForRaft() => new(
-        HardState, FirstIndex, LastIndex, TermBoundaries, Configuration is null ? Raft.Configuration.Empty : ClusterConfigurationCodec.Decode(Configuration),
+        HardState, FirstIndex, LastIndex, TermBoundaries,
+        Configuration is null ? Raft.Configuration.Empty : ClusterConfigurationCodec.Decode(Configuration),
         ConfigurationIndex, Applied)
     {
-        EarlierConfigurations = [.. EarlierConfigurations.Select(e => (e.Index, ClusterConfigurationCodec.Decode(e.Configuration)))],
+        EarlierConfigurations =
+            [.. EarlierConfigurations.Select(e => (e.Index, ClusterConfigurationCodec.Decode(e.Configuration)))],
     };
 }

@@ -4,28 +4,38 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Replication;
 
-/// <summary>What a replica shows of itself after an event.</summary>
-/// <param name="Identity">Who it is.</param>
-/// <param name="Role">Its Raft role; null while the cluster is not born.</param>
+/// <summary>A replica's observable state after an event.</summary>
+/// <param name="Identity">Its identity.</param>
+/// <param name="Role">Its Raft role; null before the bootstrap.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Leader">The leader it knows, or none.</param>
 /// <param name="LastIndex">Last entry of its log.</param>
 /// <param name="Commit">Last entry it knows to be committed.</param>
 /// <param name="Applied">Last entry applied.</param>
-/// <param name="Configuration">The members; null while the cluster is not born.</param>
+/// <param name="Configuration">The members; null before the bootstrap.</param>
 internal sealed record ReplicaView(
-    NodeIdentity Identity, Role? Role, Term Term, MemberId Leader, LogIndex LastIndex, LogIndex Commit, LogIndex Applied, ClusterConfiguration? Configuration)
+    NodeIdentity Identity,
+    Role? Role,
+    Term Term,
+    MemberId Leader,
+    LogIndex LastIndex,
+    LogIndex Commit,
+    LogIndex Applied,
+    ClusterConfiguration? Configuration)
 {
     /// <summary>Whether this node leads.</summary>
     public bool IsLeader => Role == Raft.Role.Leader;
 
-    /// <summary>Whether its disk is full, so that it takes no writes.</summary>
+    /// <summary>Whether its disk is full, so that it accepts no writes.</summary>
     public bool IsDiskFull { get; init; }
 
-    /// <summary>Until when, on the monotonic clock, this node leads by its lease whatever happens; null without one, or before an entry of its term is committed.</summary>
+    /// <summary>
+    /// When this node's leader lease ends, on the monotonic clock; null without a lease, or before an entry of its term
+    /// is committed.
+    /// </summary>
     public TimeSpan? LeaseUntil { get; init; }
 
-    /// <summary>Of a leader: how its peers stood a short while ago; else none.</summary>
+    /// <summary>On a leader, the recent status of its peers; otherwise empty.</summary>
     public IReadOnlyList<PeerStatus> Peers { get; init; } = [];
 
     /// <summary>The leader's latest report on all members; empty if there is none.</summary>

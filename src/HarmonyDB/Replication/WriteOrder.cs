@@ -4,8 +4,9 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// What of the core's decisions waits for the log: messages leave only when what they assert is durable (R26), in the order of the appends, and while a
-/// snapshot is being installed nothing counts before log and store have both been reset (R45). Pure.
+/// Holds the core's output until the log is durable. Messages are sent only when the state they assert is durable
+/// (R26), in append order. During a snapshot installation nothing is released until both log and store have been reset
+/// (R45). Pure.
 /// </summary>
 internal sealed class WriteOrder
 {
@@ -15,8 +16,8 @@ internal sealed class WriteOrder
     private HardState? _unwritten;
     private (ulong Number, ulong Appended, LogIndex Index, Term Term)? _installing;
 
-    /// <summary>Creates it with nothing under way.</summary>
-    /// <param name="emit">Takes effects.</param>
+    /// <summary>Starts with no write in flight.</summary>
+    /// <param name="emit">Receives the effects.</param>
     public WriteOrder(Action<ReplicaEffect> emit)
     {
         _emit = emit;
@@ -25,8 +26,8 @@ internal sealed class WriteOrder
     /// <summary>Whether a snapshot is being installed.</summary>
     public bool IsInstalling => _installing is not null;
 
-    /// <summary>Has written what is to be written.</summary>
-    /// <returns>Whether the messages that wait for the log wait for nothing, and may leave now.</returns>
+    /// <summary>Emits the writes of a Ready.</summary>
+    /// <returns>Whether its messages need not wait for the log, and may be sent now.</returns>
     public bool Write(Ready ready)
     {
         if (ready.Snapshot is { } snapshot)
@@ -34,7 +35,9 @@ internal sealed class WriteOrder
             if (ready.Entries.Count > 0)
             {
                 // Both would be reported under one number, and the log may report it as soon as it has been reset.
-                throw new InvariantViolationException($"Entries from {ready.Entries[0].Index} on would be written under the number of the snapshot up to {snapshot.Index}.");
+                throw new InvariantViolationException(
+                    $"Entries from {ready.Entries[0].Index} on would be written under the number of the snapshot up to "
+                    + $"{snapshot.Index}.");
             }
 
             _lastAppend = ready.Number;
@@ -50,14 +53,16 @@ internal sealed class WriteOrder
         }
         else
         {
-            // The commit index alone is not worth a write: a member may forget it (Raft paper, figure 2), and the next append takes it along.
+            // The commit index alone is not worth a write: a member may forget it (Raft paper, figure 2), and the next
+            // append includes it.
             _unwritten = ready.HardState ?? _unwritten;
             if (_waiting.Last is not { } last)
             {
                 return true;
             }
 
-            // Its messages may assert what an earlier append writes, so it waits for that: in one with what waits already, as a full disk can take days.
+            // Its messages may assert state that an earlier append writes, so they wait for that append. Merge them
+            // with those already waiting, since a disk can stay full for days.
             last.Value = (ready.Number, _lastAppend, Join(last.Value.Messages, ready.MessagesAfterFlush));
             return false;
         }
@@ -66,12 +71,15 @@ internal sealed class WriteOrder
         return false;
     }
 
-    /// <summary>An append, and all before it, are durable. Gives the Readys that are, in order, and the messages of each.</summary>
+    /// <summary>
+    /// An append and all earlier ones are durable. Returns the Readys that are now durable, in order, with their
+    /// messages.
+    /// </summary>
     public IEnumerable<(ulong Number, IReadOnlyList<RaftMessage> Messages)> Appended(ulong append)
     {
         if (_installing is { } installing && append >= installing.Number)
         {
-            // The log has been reset; what was appended since waits until the store has, too.
+            // The log has been reset. Later appends wait until the store has been replaced too.
             if (installing.Appended == 0)
             {
                 _emit(new SwapStoreEffect(installing.Index, installing.Term));
@@ -84,11 +92,12 @@ internal sealed class WriteOrder
         return Release(append);
     }
 
-    /// <summary>The snapshot is the store now. Gives what <see cref="Appended"/> held back.</summary>
-    /// <param name="index">Up to where the store has applied everything.</param>
+    /// <summary>The snapshot has replaced the store. Returns what <see cref="Appended"/> held back.</summary>
+    /// <param name="index">The store's new applied index.</param>
     public IEnumerable<(ulong Number, IReadOnlyList<RaftMessage> Messages)> Swapped(out LogIndex index)
     {
-        (ulong _, ulong appended, index, Term _) = _installing ?? throw new InvalidOperationException("No snapshot is being installed.");
+        (ulong _, ulong appended, index, Term _) = _installing
+            ?? throw new InvalidOperationException("No snapshot is being installed.");
         _installing = null;
         return Release(appended);
     }
@@ -102,7 +111,7 @@ internal sealed class WriteOrder
         }
     }
 
-    // Peers ask again and again while they get no answer, and need each only once.
+    // Peers retry while they get no response, and need each response only once.
     private static IReadOnlyList<RaftMessage> Join(IReadOnlyList<RaftMessage> earlier, IReadOnlyList<RaftMessage> later)
     {
         if (later.Count == 0)
@@ -120,8 +129,11 @@ internal sealed class WriteOrder
         return joined;
     }
 
-    // Within a term the entries that a member holds of its leader only become more.
-    private static bool Covers(RaftMessage message, RaftMessage other) => message == other
-        || (message is AppendEntriesResponse { Success: true } held && other is AppendEntriesResponse { Success: true } less
-            && (held.To, held.Term) == (less.To, less.Term) && held.MatchIndex >= less.MatchIndex);
+    // Within a term, a member's match index only grows.
+    private static bool Covers(RaftMessage message, RaftMessage other) =>
+        message == other
+        || (message is AppendEntriesResponse { Success: true } held
+            && other is AppendEntriesResponse { Success: true } less
+            && (held.To, held.Term) == (less.To, less.Term)
+            && held.MatchIndex >= less.MatchIndex);
 }

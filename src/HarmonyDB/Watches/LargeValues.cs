@@ -1,8 +1,8 @@
 namespace HarmonyDB.Watches;
 
 /// <summary>
-/// Copies values out of the store's memory. Who wants a large one that somebody still has gets the same copy: however many do not come back with it, it is in memory once (S2).
-/// Safe for use from any thread.
+/// Copies values out of the store's memory. Who wants a large one that somebody still has gets the same copy: however
+/// many do not come back with it, it is in memory once (S2). Safe for use from any thread.
 /// </summary>
 internal static class LargeValues
 {

@@ -3,8 +3,9 @@ using HarmonyDB.Keyspace;
 namespace HarmonyDB.Watches;
 
 /// <summary>
-/// The watchers of ranges, found by a key in them: a treap by the start of the ranges, in which each node knows the furthest end below it (the interval tree of
-/// Cormen et al., chapter 14.3). A key costs O(log n + found). Watchers of the same range share a node.
+/// The watchers of ranges, found by a key in them: a treap by the start of the ranges, in which each node knows the
+/// furthest end below it (the interval tree of Cormen et al., chapter 14.3). A key costs O(log n + found). Watchers of
+/// the same range share a node.
 /// </summary>
 internal sealed class RangeIndex
 {

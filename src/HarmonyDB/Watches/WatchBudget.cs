@@ -1,6 +1,8 @@
 namespace HarmonyDB.Watches;
 
-/// <summary>The bytes that may wait in the buffers of all watchers of a node together (S2). Safe for use from any thread.</summary>
+/// <summary>
+/// The bytes that may wait in the buffers of all watchers of a node together (S2). Safe for use from any thread.
+/// </summary>
 internal sealed class WatchBudget
 {
     private readonly long _bytesMax;
@@ -11,7 +13,9 @@ internal sealed class WatchBudget
         _bytesMax = bytesMax;
     }
 
-    /// <summary>Bytes that wait. Events that wait for several watchers count for each, though they are in memory once.</summary>
+    /// <summary>
+    /// Bytes that wait. Events that wait for several watchers count for each, though they are in memory once.
+    /// </summary>
     public long UsedBytes => Interlocked.Read(ref _used);
 
     /// <summary>Whether less than an eighth is left.</summary>

@@ -23,8 +23,11 @@ internal static class WatchEvents
 
     /// <summary>What an event takes in memory, about.</summary>
     public static long BytesOf(WatchEvent @event) =>
-        OverheadBytes + @event.KeyValue.Key.Length + @event.KeyValue.Value.Length + (@event.Previous?.Value.Length ?? 0);
+        OverheadBytes + @event.KeyValue.Key.Length + @event.KeyValue.Value.Length
+        + (@event.Previous?.Value.Length ?? 0);
 
     private static KeyValue ToKeyValue(byte[] key, KeyRecord record) =>
-        new(key, LargeValues.Copy(record.Value, key, record.ModRevision), record.CreateRevision, record.ModRevision, record.Version, record.Lease);
+        new(
+            key, LargeValues.Copy(record.Value, key, record.ModRevision), record.CreateRevision, record.ModRevision,
+            record.Version, record.Lease);
 }

@@ -7,8 +7,11 @@ namespace HarmonyDB.Watches;
 /// <summary>A part of the history, as one watcher wants it.</summary>
 /// <param name="Events">What happened.</param>
 /// <param name="Next">Where the next part begins.</param>
-/// <param name="IsFragment">Whether the next part has more events of the same revision; all other parts end with a revision.</param>
-internal readonly record struct WatchHistoryPart(List<WatchEvent> Events, HistoryKey Next, bool IsFragment) : IDisposable
+/// <param name="IsFragment">
+/// Whether the next part has more events of the same revision; all other parts end with a revision.
+/// </param>
+internal readonly record struct WatchHistoryPart(List<WatchEvent> Events, HistoryKey Next, bool IsFragment)
+    : IDisposable
 {
     private (WatchBudget Budget, long Bytes)? Taken { get; init; }
 
@@ -36,10 +39,18 @@ internal static class WatchHistory
     /// <param name="from">Where to begin.</param>
     /// <param name="through">The last revision that is wanted; the snapshot has it.</param>
     /// <param name="limits">The bounds.</param>
-    /// <param name="bytesMaximum">Bytes after which the part ends, no more than those of the limits. A small revision is not divided.</param>
+    /// <param name="bytesMaximum">
+    /// Bytes after which the part ends, no more than those of the limits. A small revision is not divided.
+    /// </param>
     /// <exception cref="CompactedRevisionException">Events from there on are gone.</exception>
     /// <exception cref="KeyspaceCorruptException">The history is damaged.</exception>
-    public static WatchHistoryPart Read(ReadTransaction snapshot, WatchTarget target, HistoryKey from, long through, WatchLimits limits, long bytesMaximum)
+    public static WatchHistoryPart Read(
+        ReadTransaction snapshot,
+        WatchTarget target,
+        HistoryKey from,
+        long through,
+        WatchLimits limits,
+        long bytesMaximum)
     {
         var events = new List<WatchEvent>();
         var complete = 0;

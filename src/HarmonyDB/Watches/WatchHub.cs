@@ -5,12 +5,14 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Watches;
 
 /// <summary>
-/// Tells watchers what happens, as it happens. It reads each new event once, out of the history that applying has just written, finds who wants it, and
-/// puts it into their buffers; whose buffer is full leaves, and reads on from the history by itself until it joins again.
+/// Tells watchers what happens, as it happens. It reads each new event once, out of the history that applying has just
+/// written, finds who wants it, and puts it into their buffers; whose buffer is full leaves, and reads on from the
+/// history by itself until it joins again.
 /// </summary>
 /// <remarks>
-/// For one thread, and pure: what it does follows from what is asked of it and from the snapshots it is given. Its position is one revision, so it knows nothing of
-/// logs, leaders, leases and replaced stores: whatever changed a key is in the history.
+/// For one thread, and pure: what it does follows from what is asked of it and from the snapshots it is given. Its
+/// position is one revision, so it knows nothing of logs, leaders, leases and replaced stores: whatever changed a key
+/// is in the history.
 /// </remarks>
 internal sealed class WatchHub
 {
@@ -26,7 +28,8 @@ internal sealed class WatchHub
     private readonly List<Watcher> _touched = [];
     private readonly WatchLimits _limits;
 
-    // In this round, and counted for each watcher: an event is in memory once, but many who want many of them take room as well.
+    // In this round, and counted for each watcher: an event is in memory once, but many who want many of them take room
+    // as well.
     private long _gatheredBytes;
 
     // Those who may have to make room in this round; null while nobody needs any.
@@ -43,7 +46,10 @@ internal sealed class WatchHub
     /// <summary>Whether nobody is told of events.</summary>
     public bool IsEmpty => _joined.Count == 0;
 
-    /// <summary>Tells a watcher of everything after <see cref="Revision"/> from now on; what was before, it reads from the history.</summary>
+    /// <summary>
+    /// Tells a watcher of everything after <see cref="Revision"/> from now on; what was before, it reads from the
+    /// history.
+    /// </summary>
     public void Join(Watcher watcher)
     {
         if (_joined.Add(watcher))
@@ -68,7 +74,10 @@ internal sealed class WatchHub
         Part(watcher);
     }
 
-    /// <summary>Tells a watcher how far it is: now, or as soon as it has joined again and all is there that comes before its first revision.</summary>
+    /// <summary>
+    /// Tells a watcher how far it is: now, or as soon as it has joined again and all is there that comes before its
+    /// first revision.
+    /// </summary>
     public void RequestProgress(Watcher watcher)
     {
         watcher.IsProgressWanted = !watcher.IsJoined || !HasBegun(watcher);
@@ -83,7 +92,9 @@ internal sealed class WatchHub
         }
     }
 
-    /// <summary>Tells those who want to know, and have not heard anything since this was called last, how far they are.</summary>
+    /// <summary>
+    /// Tells those who want to know, and have not heard anything since this was called last, how far they are.
+    /// </summary>
     public void NotifyProgress()
     {
         foreach (var watcher in _joined)
@@ -116,8 +127,8 @@ internal sealed class WatchHub
 
         if (Revision + 1 < state.OldestEventRevision)
         {
-            // A snapshot of another member took the store's place, and its history begins later; what this member's own compactions take away is in UnreadHistory.
-            // Each watcher finds out by itself whether it lost anything.
+            // A snapshot of another member took the store's place, and its history begins later; what this member's own
+            // compactions take away is in UnreadHistory. Each watcher finds out by itself whether it lost anything.
             LoseAll(Revision + 1);
             Revision = state.Revision;
             return false;
@@ -161,7 +172,8 @@ internal sealed class WatchHub
                     gatheredBefore = _gatheredBytes;
                 }
 
-                var isTooLarge = revisionBytes >= _limits.RoundBytesMaximum || _gatheredBytes - gatheredBefore > _limits.TotalBytesMaximum;
+                var isTooLarge = revisionBytes >= _limits.RoundBytesMaximum
+                    || _gatheredBytes - gatheredBefore > _limits.TotalBytesMaximum;
                 var bytes = GatherEvent(ref cursor, isTooLarge);
                 revisionBytes += bytes;
                 roundBytes += bytes;
@@ -197,7 +209,8 @@ internal sealed class WatchHub
 
             if (isTooLarge)
             {
-                // One revision of a great many changes would have to be held in memory whole. The history gives it in parts.
+                // One revision of a great many changes would have to be held in memory whole. The history gives it in
+                // parts.
                 LoseRevision(watcher, cursor.At.Revision);
                 continue;
             }
@@ -259,7 +272,8 @@ internal sealed class WatchHub
         _unread = null;
     }
 
-    // Whoever has left events of earlier rounds unread for longest gives them back and reads them from the history, so that those who keep up need not.
+    // Whoever has left events of earlier rounds unread for longest gives them back and reads them from the history, so
+    // that those who keep up need not.
     private void MakeRoom(WatchBudget budget, long before)
     {
         _unread ??= new Queue<Watcher>(_known

@@ -32,5 +32,6 @@ internal sealed class WatchTarget
     public bool Wants(bool isDelete) => isDelete ? !_withoutDeletes : !_withoutPuts;
 
     /// <summary>Whether it is an event for this watcher.</summary>
-    public bool Wants(EventRecord @event) => Wants(@event.IsDelete) && RangeBounds.Of(Key, RangeEnd).Contains(@event.Key);
+    public bool Wants(EventRecord @event) =>
+        Wants(@event.IsDelete) && RangeBounds.Of(Key, RangeEnd).Contains(@event.Key);
 }

@@ -8,7 +8,8 @@ namespace HarmonyDB.Watches;
 /// <param name="Revision">Up to where, or from where on.</param>
 /// <param name="Events">The events, for <see cref="WatchNoticeKind.Events"/>.</param>
 /// <param name="Bytes">What they take of the budget.</param>
-internal readonly record struct WatchNotice(WatchNoticeKind Kind, long Revision, IReadOnlyList<WatchEvent> Events, long Bytes);
+internal readonly record struct WatchNotice(
+    WatchNoticeKind Kind, long Revision, IReadOnlyList<WatchEvent> Events, long Bytes);
 
 /// <summary>Kinds of notices.</summary>
 internal enum WatchNoticeKind
@@ -22,13 +23,15 @@ internal enum WatchNoticeKind
     /// <summary>There is nothing more up to the revision.</summary>
     Progress,
 
-    /// <summary>The buffer was full: nothing follows. The events from the revision on are to be read from the history.</summary>
+    /// <summary>
+    /// The buffer was full: nothing follows. The events from the revision on are to be read from the history.
+    /// </summary>
     Lost,
 }
 
 /// <summary>
-/// One watcher's buffer between the hub, which never waits for it, and its reader, which takes its time. When it is full the watcher loses its place in the hub,
-/// and nothing else: the history has what follows.
+/// One watcher's buffer between the hub, which never waits for it, and its reader, which takes its time. When it is
+/// full the watcher loses its place in the hub, and nothing else: the history has what follows.
 /// </summary>
 /// <remarks>One thread puts in, another takes out. The scratch members are the hub's own.</remarks>
 internal sealed class Watcher
@@ -114,7 +117,8 @@ internal sealed class Watcher
     {
         lock (_gate)
         {
-            if (_closed || _notices.Count >= _noticesMax || (_bytes > 0 && _bytes + bytes > _bytesMax) || !Budget.TryTake(bytes))
+            if (_closed || _notices.Count >= _noticesMax || (_bytes > 0 && _bytes + bytes > _bytesMax)
+                || !Budget.TryTake(bytes))
             {
                 return false;
             }
@@ -128,8 +132,8 @@ internal sealed class Watcher
     }
 
     /// <summary>
-    /// Puts a notice without events into the buffer. There is always room: of those that only say how far it is the newest counts, and the others come once for each time
-    /// that the watcher joins the hub.
+    /// Puts a notice without events into the buffer. There is always room: of those that only say how far it is the
+    /// newest counts, and the others come once for each time that the watcher joins the hub.
     /// </summary>
     public void Tell(WatchNoticeKind kind, long revision)
     {
@@ -153,7 +157,10 @@ internal sealed class Watcher
         _signal.Writer.TryWrite(true);
     }
 
-    /// <summary>Takes events back that wait for the reader, and all that comes after them, if the first are not newer than a revision.</summary>
+    /// <summary>
+    /// Takes events back that wait for the reader, and all that comes after them, if the first are not newer than a
+    /// revision.
+    /// </summary>
     /// <returns>The revision from which on the history has to serve it; null when nothing was taken back.</returns>
     public long? TakeBack(long upTo)
     {

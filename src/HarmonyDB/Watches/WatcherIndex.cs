@@ -36,7 +36,8 @@ internal sealed class WatcherIndex
         {
             _ranges.Remove(watcher);
         }
-        else if (_keys.TryGetValue(watcher.Target.Key, out var watchers) && watchers.Remove(watcher) && watchers.Count == 0)
+        else if (_keys.TryGetValue(watcher.Target.Key, out var watchers) && watchers.Remove(watcher)
+            && watchers.Count == 0)
         {
             _keys.Remove(watcher.Target.Key);
         }

@@ -4,8 +4,9 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Tests.Cluster;
 
 /// <summary>
-/// One cluster under random faults, drawn from a seed: messages lost, doubled and reordered, partitions, slow disks, crashes that lose what was not
-/// flushed, members that come and go, logs that are compacted. After every step the properties of figure 3 of the Raft paper must hold.
+/// One cluster under random faults, drawn from a seed: messages lost, doubled and reordered, partitions, slow disks,
+/// crashes that lose what was not flushed, members that come and go, logs that are compacted. After every step the
+/// properties of figure 3 of the Raft paper must hold.
 /// </summary>
 internal sealed class RandomCluster
 {
@@ -28,7 +29,9 @@ internal sealed class RandomCluster
     private ulong _requests;
 
     /// <param name="seed">What happens, and in which order.</param>
-    /// <param name="disturbsChanges">Whether members change and partitions come and go in any case, more often than otherwise.</param>
+    /// <param name="disturbsChanges">
+    /// Whether members change and partitions come and go in any case, more often than otherwise.
+    /// </param>
     public RandomCluster(ulong seed, bool disturbsChanges = false)
     {
         _random = new SeededRandomSource(seed);
@@ -48,7 +51,9 @@ internal sealed class RandomCluster
         // All with pre-vote, none, or a mixture (R29).
         var preVote = Next(3);
         var configuration = new Configuration(
-            Enumerable.Range(1, voters).Select(id => new MemberId((ulong)id)), [], Next(3) == 0 ? [new MemberId(99)] : []);
+            Enumerable.Range(1, voters).Select(id => new MemberId((ulong)id)),
+            [],
+            Next(3) == 0 ? [new MemberId(99)] : []);
         _cluster = new TestCluster(configuration, options => options with
         {
             MaximumAppendBytes = 300,
@@ -91,8 +96,10 @@ internal sealed class RandomCluster
         }
         Converge();
         CheckLogMatching();
-        Trace = string.Create(CultureInfo.InvariantCulture,
-            $"{Counts.Elections} {Counts.Applied} {Counts.ReadsAnswered} {_committed} {string.Join(' ', _applied.Select(entry => entry.Term))}");
+        Trace = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Counts.Elections} {Counts.Applied} {Counts.ReadsAnswered} {_committed} "
+                + $"{string.Join(' ', _applied.Select(entry => entry.Term))}");
     }
 
     private void Watch(TestNode node)
@@ -103,7 +110,8 @@ internal sealed class RandomCluster
         node.EntryApplied += OnApplied;
         node.SnapshotInstalled += OnSnapshotInstalled;
         node.ReadAnswered += OnReadAnswered;
-        node.ReadFailed += (failed, requestId) => Assert.True(_reads.Remove((failed.Id, requestId)), "A read failed that was not asked.");
+        node.ReadFailed += (failed, requestId) =>
+            Assert.True(_reads.Remove((failed.Id, requestId)), "A read failed that was not asked.");
     }
 
     private int Next(int bound) => (int)(_random.NextUInt64() % (ulong)bound);
@@ -199,7 +207,8 @@ internal sealed class RandomCluster
         }
     }
 
-    // Each member may move anywhere, most stay, and now and then somebody new joins: from nothing at all to everything at once.
+    // Each member may move anywhere, most stay, and now and then somebody new joins: from nothing at all to everything
+    // at once.
     private void ChangeMembers(TestNode leader)
     {
         var voters = new List<MemberId>();
@@ -230,7 +239,8 @@ internal sealed class RandomCluster
             }
         }
         var text = $"{string.Join(' ', voters.Select(voter => voter.Value))}|{string.Join(' ', learners.Select(learner => learner.Value))}";
-        var wasRefusedEarlier = leader.Node.Configuration.IsJoint || leader.Node.ConfigurationIndex > leader.Node.Commit;
+        var wasRefusedEarlier = leader.Node.Configuration.IsJoint
+            || leader.Node.ConfigurationIndex > leader.Node.Commit;
         var result = leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode(text));
         Assert.False(wasRefusedEarlier && result.Status == ProposeStatus.Accepted, "R2: a second change was accepted.");
         Counts.Changes += result.Status == ProposeStatus.Accepted ? 1 : 0;
@@ -293,8 +303,10 @@ internal sealed class RandomCluster
             Assert.Equal(content, _contents.TryGetValue((entry.Index, entry.Term), out var known) ? known : content);
             _contents[(entry.Index, entry.Term)] = content;
         }
-        var flushed = ready.MessagesAfterFlush.All(message => message is RequestVote or RequestVoteResponse or AppendEntriesResponse);
-        var immediate = ready.Messages.Any(message => message is RequestVote or RequestVoteResponse or AppendEntriesResponse);
+        var flushed = ready.MessagesAfterFlush.All(
+            message => message is RequestVote or RequestVoteResponse or AppendEntriesResponse);
+        var immediate = ready.Messages.Any(
+            message => message is RequestVote or RequestVoteResponse or AppendEntriesResponse);
         Assert.True(flushed && !immediate, "R26: a message leaves before what it asserts is durable.");
     }
 
@@ -325,8 +337,12 @@ internal sealed class RandomCluster
 
     private void OnReadAnswered(TestNode node, ReadState state)
     {
-        Assert.True(_reads.Remove((node.Id, state.RequestId), out var committed), "A read was answered that was not asked, or twice.");
-        Assert.True(state.Index >= committed, $"R18: a read was answered at {state.Index}, asked when {committed} was committed.");
+        Assert.True(
+            _reads.Remove((node.Id, state.RequestId), out var committed),
+            "A read was answered that was not asked, or twice.");
+        Assert.True(
+            state.Index >= committed,
+            $"R18: a read was answered at {state.Index}, asked when {committed} was committed.");
         Counts.ReadsAnswered++;
     }
 
@@ -352,7 +368,8 @@ internal sealed class RandomCluster
         foreach (var peer in raft.Peers)
         {
             Assert.True(peer.Next > peer.Match, "R43: next is not beyond match.");
-            Assert.True(peer.InflightAppends <= raft.Options.MaximumInflightAppends, "Too many appends are unanswered.");
+            Assert.True(
+                peer.InflightAppends <= raft.Options.MaximumInflightAppends, "Too many appends are unanswered.");
             Assert.True(peer.InflightBytes <= raft.Options.MaximumInflightBytes, "Too many bytes are unanswered.");
         }
     }
@@ -363,7 +380,9 @@ internal sealed class RandomCluster
         {
             var isConfiguration = raft.Log.TryTermAt(index, out var term) &&
                 _contents[(index, term)].StartsWith(nameof(EntryKind.Configuration), StringComparison.Ordinal);
-            Assert.False(isConfiguration, $"R14: {raft.Id} stands for election, and has not applied the configuration at {index}.");
+            Assert.False(
+                isConfiguration,
+                $"R14: {raft.Id} stands for election, and has not applied the configuration at {index}.");
         }
     }
 
@@ -373,7 +392,9 @@ internal sealed class RandomCluster
         foreach (var entry in _applied)
         {
             var isCompacted = entry.Index < leader.FirstIndex.Previous;
-            Assert.True(isCompacted || leader.Log.Matches(entry.Index, entry.Term), $"The leader of term {leader.Term} lacks committed entry {entry.Index}.");
+            Assert.True(
+                isCompacted || leader.Log.Matches(entry.Index, entry.Term),
+                $"The leader of term {leader.Term} lacks committed entry {entry.Index}.");
         }
     }
 
@@ -391,14 +412,17 @@ internal sealed class RandomCluster
                 for (var index = last; index >= first; index = index.Previous)
                 {
                     var same = TermAt(nodes[i], index) == TermAt(nodes[j], index);
-                    Assert.True(same || !agree, $"Logs of {nodes[i].Id} and {nodes[j].Id} agree beyond {index}, but not there.");
+                    Assert.True(
+                        same || !agree,
+                        $"Logs of {nodes[i].Id} and {nodes[j].Id} agree beyond {index}, but not there.");
                     agree |= same;
                 }
             }
         }
     }
 
-    private static Term TermAt(TestNode node, LogIndex index) => node.Disk.Entries[(int)(index - node.Disk.FirstIndex)].Term;
+    private static Term TermAt(TestNode node, LogIndex index) =>
+        node.Disk.Entries[(int)(index - node.Disk.FirstIndex)].Term;
 
     // Once the faults stop the cluster agrees on a leader and commits again, everywhere.
     private void Converge()
@@ -425,7 +449,8 @@ internal sealed class RandomCluster
         {
             _cluster.Settle();
             var leader = _cluster.Leader;
-            if (leader is not null && (proposed == LogIndex.Zero || !leader.Node.Log.Matches(proposed, leader.Node.Term)))
+            if (leader is not null
+                && (proposed == LogIndex.Zero || !leader.Node.Log.Matches(proposed, leader.Node.Term)))
             {
                 var result = leader.Propose(TestCluster.Bytes("marker"));
                 proposed = result.Status == ProposeStatus.Accepted ? result.Index : proposed;
@@ -447,6 +472,7 @@ internal sealed class RandomCluster
 
     // Every change is complete, and every member there is has applied everything.
     private bool HasConverged(RaftNode leader, LogIndex proposed) =>
-        !leader.Configuration.IsJoint && leader.ConfigurationIndex <= leader.Commit &&
-        leader.Configuration.Members.All(member => !_cluster.Nodes[member].IsUp || _cluster.Nodes[member].Node.Applied >= proposed);
+        !leader.Configuration.IsJoint && leader.ConfigurationIndex <= leader.Commit
+        && leader.Configuration.Members.All(
+            member => !_cluster.Nodes[member].IsUp || _cluster.Nodes[member].Node.Applied >= proposed);
 }

@@ -4,8 +4,9 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Tests.Cluster;
 
 /// <summary>
-/// Members and the messages between them, delivered only when a test says so. Unless it asks for more they do what the Raft paper says and nothing
-/// beyond: no pre-vote and no check-quorum, so that one member's timeout is all that an election takes.
+/// Members and the messages between them, delivered only when a test says so. Unless it asks for more they do what the
+/// Raft paper says and nothing beyond: no pre-vote and no check-quorum, so that one member's timeout is all that an
+/// election takes.
 /// </summary>
 internal sealed class TestCluster
 {
@@ -20,7 +21,10 @@ internal sealed class TestCluster
     {
     }
 
-    public TestCluster(Configuration configuration, Func<RaftOptions, RaftOptions>? configure = null, IReadOnlyDictionary<MemberId, TestDisk>? disks = null)
+    public TestCluster(
+        Configuration configuration,
+        Func<RaftOptions, RaftOptions>? configure = null,
+        IReadOnlyDictionary<MemberId, TestDisk>? disks = null)
     {
         _configure = configure;
         foreach (var member in configuration.Members)
@@ -62,7 +66,8 @@ internal sealed class TestCluster
 
     public bool Deliver(RaftMessage message)
     {
-        if (!Nodes[message.To].IsUp || _isolated.Contains(message.From) || _isolated.Contains(message.To) || _cut.Contains((message.From, message.To)))
+        if (!Nodes[message.To].IsUp || _isolated.Contains(message.From) || _isolated.Contains(message.To)
+            || _cut.Contains((message.From, message.To)))
         {
             return false;
         }
@@ -105,7 +110,9 @@ internal sealed class TestCluster
         }
     }
 
-    /// <summary>Lets everybody's time pass alike, a little at a time, and delivers what is under way each time.</summary>
+    /// <summary>
+    /// Lets everybody's time pass alike, a little at a time, and delivers what is under way each time.
+    /// </summary>
     /// <returns>Whether the condition came true; without one, true.</returns>
     public bool Run(TimeSpan time, Func<bool>? until = null)
     {
@@ -125,7 +132,8 @@ internal sealed class TestCluster
     }
 
     /// <summary>The leader of the highest term, if there is one.</summary>
-    public TestNode? Leader => Nodes.Values.Where(node => node.IsUp && node.Node.Role == Role.Leader).MaxBy(node => node.Node.Term);
+    public TestNode? Leader =>
+        Nodes.Values.Where(node => node.IsUp && node.Node.Role == Role.Leader).MaxBy(node => node.Node.Term);
 
     /// <summary>Lets a member stand for election and win it.</summary>
     public TestNode Elect(ulong id)
@@ -156,7 +164,8 @@ internal sealed class TestCluster
         var disk = new TestDisk { HardState = new HardState(new Term(term), MemberId.None, LogIndex.Zero) };
         for (var i = 0; i < terms.Length; i++)
         {
-            disk.Entries.Add(new Entry(new LogIndex((ulong)i + 1), new Term(terms[i]), EntryKind.Command, Bytes($"{i + 1}/{terms[i]}")));
+            disk.Entries.Add(new Entry(
+                new LogIndex((ulong)i + 1), new Term(terms[i]), EntryKind.Command, Bytes($"{i + 1}/{terms[i]}")));
         }
         return disk;
     }

@@ -24,7 +24,9 @@ internal sealed class TestDisk
     {
         if (ready.Snapshot is { } snapshot)
         {
-            Assert.True(snapshot.Index > HardState.Commit, $"A snapshot of {snapshot.Index} takes back what is committed up to {HardState.Commit}.");
+            Assert.True(
+                snapshot.Index > HardState.Commit,
+                $"A snapshot of {snapshot.Index} takes back what is committed up to {HardState.Commit}.");
             Snapshot = snapshot;
             Entries.Clear();
             Applied.Clear();
@@ -33,8 +35,11 @@ internal sealed class TestDisk
         if (ready.Entries.Count > 0)
         {
             var first = ready.Entries[0].Index;
-            Assert.True(first >= FirstIndex && first <= LastIndex.Next, $"Writing {first} leaves a gap after {LastIndex}.");
-            Assert.True(first > HardState.Commit, $"Writing {first} replaces an entry that is committed up to {HardState.Commit}.");
+            Assert.True(
+                first >= FirstIndex && first <= LastIndex.Next, $"Writing {first} leaves a gap after {LastIndex}.");
+            Assert.True(
+                first > HardState.Commit,
+                $"Writing {first} replaces an entry that is committed up to {HardState.Commit}.");
             TruncateFrom(first);
             Entries.AddRange(ready.Entries);
         }
@@ -42,9 +47,13 @@ internal sealed class TestDisk
         {
             Assert.True(hardState.Term >= HardState.Term, "The term on disk fell.");
             Assert.True(hardState.Commit >= HardState.Commit, "The commit index on disk fell.");
-            Assert.True(hardState.Commit <= LastIndex, $"R45: the commit index {hardState.Commit} on disk is ahead of the log, which ends at {LastIndex}.");
+            Assert.True(
+                hardState.Commit <= LastIndex,
+                $"R45: the commit index {hardState.Commit} on disk is ahead of the log, which ends at {LastIndex}.");
             var sameTerm = hardState.Term == HardState.Term;
-            Assert.True(!sameTerm || HardState.Vote.IsNone || hardState.Vote == HardState.Vote, "The vote on disk changed within a term.");
+            Assert.True(
+                !sameTerm || HardState.Vote.IsNone || hardState.Vote == HardState.Vote,
+                "The vote on disk changed within a term.");
             HardState = hardState;
         }
     }
@@ -57,7 +66,8 @@ internal sealed class TestDisk
     }
 
     /// <summary>The entries from an index on are gone, as after a rotten disk was repaired.</summary>
-    public void TruncateFrom(LogIndex index) => Entries.RemoveRange((int)(index - FirstIndex), (int)(LastIndex.Next - index));
+    public void TruncateFrom(LogIndex index) =>
+        Entries.RemoveRange((int)(index - FirstIndex), (int)(LastIndex.Next - index));
 
     /// <summary>Everything is gone.</summary>
     public void Wipe()
@@ -72,7 +82,9 @@ internal sealed class TestDisk
     {
         var entries = new List<Entry>();
         var bytes = 0L;
-        for (var index = read.From; index >= FirstIndex && index < read.ToExclusive && index <= LastIndex; index = index.Next)
+        for (var index = read.From;
+            index >= FirstIndex && index < read.ToExclusive && index <= LastIndex;
+            index = index.Next)
         {
             var entry = Entries[(int)(index - FirstIndex)];
             bytes += entry.SizeBytes;
@@ -107,7 +119,8 @@ internal sealed class TestDisk
         }
         var newest = configurations[^1];
         var applied = new LogIndex((ulong)Applied.Count);
-        return new RaftRestore(HardState, FirstIndex, LastIndex, boundaries, newest.Configuration, newest.Index, applied)
+        return new RaftRestore(
+            HardState, FirstIndex, LastIndex, boundaries, newest.Configuration, newest.Index, applied)
         {
             EarlierConfigurations = configurations[..^1],
         };

@@ -14,10 +14,16 @@ internal sealed class TestNode
     /// <param name="options">The member's settings.</param>
     /// <param name="initial">The members as far as it knows.</param>
     /// <param name="send">Takes what it sends.</param>
-    /// <param name="states">The states that snapshots stand for, shared by all: whoever is sent the name of one can look it up.</param>
+    /// <param name="states">
+    /// The states that snapshots stand for, shared by all: whoever is sent the name of one can look it up.
+    /// </param>
     /// <param name="disk">Its disk, if not an empty one.</param>
     public TestNode(
-        RaftOptions options, Configuration initial, Action<RaftMessage> send, Dictionary<(LogIndex, Term), IReadOnlyList<Entry>> states, TestDisk? disk = null)
+        RaftOptions options,
+        Configuration initial,
+        Action<RaftMessage> send,
+        Dictionary<(LogIndex, Term), IReadOnlyList<Entry>> states,
+        TestDisk? disk = null)
     {
         _states = states;
         _options = options;
@@ -64,7 +70,9 @@ internal sealed class TestNode
         }
     }
 
-    /// <summary>Tells the time, as a host does before each event, and leaves deadlines to <see cref="Advance"/>.</summary>
+    /// <summary>
+    /// Tells the time, as a host does before each event, and leaves deadlines to <see cref="Advance"/>.
+    /// </summary>
     public void SetTime(TimeSpan now)
     {
         Now = now;
@@ -166,7 +174,9 @@ internal sealed class TestNode
         Pump();
     }
 
-    /// <summary>Loses everything not on disk. Of the writes under way a number may have reached it, unreported.</summary>
+    /// <summary>
+    /// Loses everything not on disk. Of the writes under way a number may have reached it, unreported.
+    /// </summary>
     public void Crash(int unreportedWrites = 0)
     {
         IsUp = false;
@@ -181,7 +191,8 @@ internal sealed class TestNode
     public void Compact(LogIndex index)
     {
         index = LogIndex.Min(index, Node.Applied);
-        if (Unflushed.All(ready => ready.Snapshot is null) && index >= Disk.FirstIndex && Node.TryDescribeSnapshot(index, out var snapshot))
+        if (Unflushed.All(ready => ready.Snapshot is null) && index >= Disk.FirstIndex
+            && Node.TryDescribeSnapshot(index, out var snapshot))
         {
             Disk.Compact(snapshot);
             Node.CompactedTo(index);
@@ -203,7 +214,8 @@ internal sealed class TestNode
         Pump();
     }
 
-    private RaftNode Start() => new(_options, Disk.Restore(_initial), new SeededRandomSource((Id.Value * 1000) + _restarts), Now);
+    private RaftNode Start() =>
+        new(_options, Disk.Restore(_initial), new SeededRandomSource((Id.Value * 1000) + _restarts), Now);
 
     private void Carry(Ready ready)
     {
@@ -215,7 +227,8 @@ internal sealed class TestNode
         Unflushed.Enqueue(ready);
         foreach (var entry in ready.CommittedEntries)
         {
-            Assert.True(entry.Index <= Disk.LastIndex, $"R27: entry {entry.Index} is handed out before it is durable here.");
+            Assert.True(
+                entry.Index <= Disk.LastIndex, $"R27: entry {entry.Index} is handed out before it is durable here.");
             Assert.Equal((ulong)Disk.Applied.Count + 1, entry.Index.Value);
             Disk.Applied.Add(entry);
             EntryApplied?.Invoke(this, entry);

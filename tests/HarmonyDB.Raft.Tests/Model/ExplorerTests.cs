@@ -32,8 +32,13 @@ public sealed class ExplorerTests
     [Fact]
     public void Succession_SmallBound_CommitsUnderSeveralLeaders()
     {
-        var exploration = new Explorer(Scenario.Named("succession").Bounds with { States = States }, TextWriter.Null).Run();
-        Assert.True(exploration.StatesWithTwoLeaders > States / 100, $"Only {exploration.StatesWithTwoLeaders} states with two leaders.");
-        Assert.True(exploration.StatesWithCommit > States / 2, $"Only {exploration.StatesWithCommit} states with something committed.");
+        var exploration = new Explorer(Scenario.Named("succession").Bounds with { States = States }, TextWriter.Null)
+            .Run();
+        Assert.True(
+            exploration.StatesWithTwoLeaders > States / 100,
+            $"Only {exploration.StatesWithTwoLeaders} states with two leaders.");
+        Assert.True(
+            exploration.StatesWithCommit > States / 2,
+            $"Only {exploration.StatesWithCommit} states with something committed.");
     }
 }

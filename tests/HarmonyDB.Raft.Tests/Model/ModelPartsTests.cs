@@ -2,7 +2,9 @@ using HarmonyDB.Model;
 
 namespace HarmonyDB.Raft.Tests.Model;
 
-/// <summary>What the exhaustive model is built from: if these were wrong it would miss states, or invent them.</summary>
+/// <summary>
+/// What the exhaustive model is built from: if these were wrong it would miss states, or invent them.
+/// </summary>
 public sealed class ModelPartsTests
 {
     [Fact]
@@ -13,7 +15,8 @@ public sealed class ModelPartsTests
         Assert.NotEqual(Hash(Ticked(1, 1)), Hash(Ticked(1, 2)));
     }
 
-    // What only names things, and what time it is, tell no states apart: an election that fails leads back to the state before it but for the term.
+    // What only names things, and what time it is, tell no states apart: an election that fails leads back to the state
+    // before it but for the term.
     [Fact]
     public void Hash_OfFollowersAtDifferentTimes_IsTheSame()
     {
@@ -22,7 +25,8 @@ public sealed class ModelPartsTests
         late.Do(new MemberAction(MemberActionKind.Crash, 0), null);
         early.Do(new MemberAction(MemberActionKind.Crash, 0), null);
         late.Node.Tick(TimeSpan.FromMilliseconds(1));
-        Assert.NotEqual(new StructuralHash().Of(early, TimeSpan.Zero), new StructuralHash().Of(late, TimeSpan.FromMilliseconds(1)));
+        Assert.NotEqual(
+            new StructuralHash().Of(early, TimeSpan.Zero), new StructuralHash().Of(late, TimeSpan.FromMilliseconds(1)));
         Assert.Equal(new StructuralHash().Of(early, TimeSpan.Zero), new StructuralHash().Of(late, TimeSpan.Zero));
     }
 
@@ -38,14 +42,17 @@ public sealed class ModelPartsTests
     [Fact]
     public void Hash_OfADictionary_DoesNotDependOnItsOrder()
     {
-        Assert.Equal(Hash(new Dictionary<int, int> { [1] = 2, [3] = 4 }), Hash(new Dictionary<int, int> { [3] = 4, [1] = 2 }));
-        Assert.NotEqual(Hash(new Dictionary<int, int> { [1] = 2, [3] = 4 }), Hash(new Dictionary<int, int> { [1] = 4, [3] = 2 }));
+        Assert.Equal(
+            Hash(new Dictionary<int, int> { [1] = 2, [3] = 4 }), Hash(new Dictionary<int, int> { [3] = 4, [1] = 2 }));
+        Assert.NotEqual(
+            Hash(new Dictionary<int, int> { [1] = 2, [3] = 4 }), Hash(new Dictionary<int, int> { [1] = 4, [3] = 2 }));
     }
 
     [Fact]
     public void Ledger_EachPart_KeepsToItsBits()
     {
-        var ledger = new Ledger(0).WithLastTerm(10).WithCommitted(16).WithRead(1).WithRead(2).WithLeader(1, 3).WithLeader(10, 2);
+        var ledger =
+            new Ledger(0).WithLastTerm(10).WithCommitted(16).WithRead(1).WithRead(2).WithLeader(1, 3).WithLeader(10, 2);
         foreach (var budget in Enum.GetValues<Budget>())
         {
             ledger = ledger.Spend(budget).Spend(budget);
@@ -120,11 +127,17 @@ public sealed class ModelPartsTests
 
     private static UInt128 Hash(object value) => new StructuralHash().Of(value, TimeSpan.Zero);
 
-    private static Entry Entry(ulong index, ulong term, byte payload) => new(new LogIndex(index), new Term(term), EntryKind.Command, new[] { payload });
+    private static Entry Entry(ulong index, ulong term, byte payload) =>
+        new(new LogIndex(index), new Term(term), EntryKind.Command, new[] { payload });
 
     private static ClusterState State(int number)
     {
-        var state = new ClusterState { Committed = (UInt128)number << 70, CommittedIn = (ulong)number, Ledger = new Ledger((ulong)number << 33) };
+        var state = new ClusterState
+        {
+            Committed = (UInt128)number << 70,
+            CommittedIn = (ulong)number,
+            Ledger = new Ledger((ulong)number << 33),
+        };
         state.Member[2] = number;
         for (var i = 0; i < number % 7; i++)
         {
@@ -143,7 +156,9 @@ public sealed class ModelPartsTests
         return member;
     }
 
-    private static MemberDisk Disk() => new(default, [], Configuration.ForVoters(new MemberId(1), new MemberId(2), new MemberId(3)));
+    private static MemberDisk Disk() =>
+        new(default, [], Configuration.ForVoters(new MemberId(1), new MemberId(2), new MemberId(3)));
 
-    private static RaftOptions Options(ulong id) => new() { Id = new MemberId(id), ConfigurationCodec = ModelConfigurationCodec.Instance, PreVote = false };
+    private static RaftOptions Options(ulong id) =>
+        new() { Id = new MemberId(id), ConfigurationCodec = ModelConfigurationCodec.Instance, PreVote = false };
 }

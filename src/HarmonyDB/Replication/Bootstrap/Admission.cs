@@ -33,7 +33,7 @@ internal static class Admission
             return new HelloResponse(self, configuration, "");
         }
 
-        // A node that replaces a corrupt member needs the configuration to tell whether a quorum is left without it.
+        // A node that replaces a corrupt member needs the configuration to decide whether a quorum is left without it.
         bool replaces = MemberChanges.FindReplaced(sender, configuration) is not null;
         bool isExpected = replaces || configuration.Members.Any(m => !m.IsBound && m.IsAt(sender.RaftAddress));
         string refusal = leads && !isExpected ? Unexpected(sender, configuration) : "";
@@ -48,7 +48,7 @@ internal static class Admission
                 + $"cluster {configuration.ClusterId:x16}; correct its harmony.data-dir or its member list";
         }
 
-        // A member that is behind may know another only as it was before its directory was bound.
+        // A lagging member may know a peer only from before the peer's directory was bound.
         var id = new MemberId(sender.MemberId);
         bool isOther = configuration.Find(id) is { IsBound: true } member && member.BirthId != sender.BirthId;
         return configuration.WasRemoved(id) || isOther

@@ -4,33 +4,41 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// How a blank folder becomes a member: who is there from the beginning writes the first entry itself, who joins later gets all entries, or a snapshot,
-/// from the leader. Either way the log is durable before the identity file, and that before the member says anything. Pure.
+/// Turns an uninitialized directory into a member. A founder writes the first entry itself. A node that joins later
+/// gets all entries, or a snapshot, from the leader. In both cases the log is durable before the identity file, and the
+/// identity file before the member sends anything. Pure.
 /// </summary>
 internal static class InitialMembership
 {
-    /// <summary>Number of the append that makes the folder a member's: before all that the core numbers.</summary>
+    /// <summary>
+    /// The number of the append that initializes the directory. It precedes all numbers that the core assigns.
+    /// </summary>
     public const ulong AppendNumber = 0;
 
     private static readonly LogIndex FirstIndex = new(1);
 
-    // The first entry is what all members agreed on by being named in it: it is committed by definition.
+    // The first entry is committed by definition: every member agreed to it by being listed in it.
     private static readonly HardState FoundingHardState = new(new Term(1), MemberId.None, FirstIndex);
 
-    // One that joins has no entry yet; the term tells it from a member that lost its log.
+    // A joining member has no entry yet. The term distinguishes it from a member that lost its log.
     private static readonly HardState JoiningHardState = new(new Term(1), MemberId.None, default);
 
-    /// <summary>Whether a configuration is the one that the cluster is born with.</summary>
+    /// <summary>Whether the response carries the cluster's initial configuration.</summary>
     public static bool Founds(HelloResponse answer) => answer.ConfigurationIndex == FirstIndex;
 
-    /// <summary>The append that comes first.</summary>
+    /// <summary>The first append.</summary>
     public static AppendEffect Append(HelloResponse answer) => Founds(answer)
         ? new AppendEffect(
-            AppendNumber, FoundingHardState, [new Entry(FirstIndex, new Term(1), EntryKind.Configuration, answer.Configuration!.ToPayload())], MustFlush: true)
+            AppendNumber,
+            FoundingHardState,
+            [new Entry(FirstIndex, new Term(1), EntryKind.Configuration, answer.Configuration!.ToPayload())],
+            MustFlush: true)
         : new AppendEffect(AppendNumber, JoiningHardState, [], MustFlush: true);
 
-    /// <summary>What the member starts from.</summary>
+    /// <summary>The member's initial state.</summary>
     public static ReplicaRestore Restore(NodeIdentity identity, HelloResponse answer) => Founds(answer)
-        ? new ReplicaRestore(identity, answer.Configuration, FirstIndex, FoundingHardState, FirstIndex, FirstIndex, [(FirstIndex, new Term(1))], default)
+        ? new ReplicaRestore(
+            identity, answer.Configuration, FirstIndex, FoundingHardState, FirstIndex, FirstIndex,
+            [(FirstIndex, new Term(1))], default)
         : new ReplicaRestore(identity, null, default, JoiningHardState, FirstIndex, default, [], default);
 }

@@ -4,16 +4,19 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// What a folder that asks for the place of a damaged member learns while it waits: whether the others can have a quorum without it. It gives up once it knows that
-/// too many voters lost their files, or after a time without having been taken: a node that waits for ever looks like one that is about to come back. Pure.
+/// Tracks, for a directory that waits to replace a corrupt member, whether the other members can form a quorum without
+/// it. The node stops once too many voters are known to have lost their files, or if it is not admitted in time: a node
+/// that waits forever looks like one that is about to return. Pure.
 /// </summary>
 /// <remarks>
-/// It knows of a voter's loss from that one's own greeting or answer, which says whose place it asks for. Which members vote is known from a member that has the configuration;
-/// without one only the loss of everybody who is listed is certain, as the cluster may have grown since the list was written.
+/// A voter's loss is known from that voter's own Hello or response, which names the member that it wants to replace.
+/// The set of voters is known from any member that has the configuration. Without one, only the loss of all listed
+/// nodes is conclusive, since the cluster may have grown since the list was written.
 /// </remarks>
 internal sealed class RejoinWait
 {
-    // Greetings are lost, and what they say changes while a member is replaced: what is acted on has been true for several rounds.
+    // Hello messages can be lost, and their content changes during a replacement. Act only on what has held for several
+    // rounds.
     private const int CertainAfterRounds = 10;
 
     private readonly NodeIdentity _self;
@@ -29,11 +32,11 @@ internal sealed class RejoinWait
     private LogIndex _configurationIndex;
     private TimeSpan? _hopelessSince;
 
-    /// <summary>Creates it for a folder that has just begun to wait.</summary>
-    /// <param name="self">Who this node is.</param>
-    /// <param name="options">Who is listed, and how long it may take.</param>
-    /// <param name="damage">What was found damaged, as a sentence that names file and offset, with what to run.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>Starts the wait.</summary>
+    /// <param name="self">This node's identity.</param>
+    /// <param name="options">The listed members and the timeout.</param>
+    /// <param name="damage">A description of the corruption, with file, offset and the command to run.</param>
+    /// <param name="now">The current time.</param>
     public RejoinWait(NodeIdentity self, ReplicaOptions options, string damage, TimeSpan now)
     {
         _self = self;
@@ -44,17 +47,20 @@ internal sealed class RejoinWait
         _endsAt = options.RejoinTimeout == TimeSpan.MaxValue ? TimeSpan.MaxValue : now + options.RejoinTimeout;
     }
 
-    /// <summary>When <see cref="Tick"/> has something to say at the latest, as far as is known.</summary>
-    public TimeSpan NextDeadline => _hopelessSince is { } since && since + _certainAfter < _endsAt ? since + _certainAfter : _endsAt;
+    /// <summary>The latest time at which <see cref="Tick"/> must run, by current knowledge.</summary>
+    public TimeSpan NextDeadline =>
+        _hopelessSince is { } since && since + _certainAfter < _endsAt ? since + _certainAfter : _endsAt;
 
-    /// <summary>These nodes are there to be asked, as far as was found out: the members that are not may have everything.</summary>
+    /// <summary>
+    /// Records the nodes that were discovered. A member that is not among them may still have all the data.
+    /// </summary>
     public void Found(IReadOnlyList<string> names)
     {
         _listed = [.. names.Where(n => n != _self.Name)];
         _listIsWhole = false;
     }
 
-    /// <summary>A node said who it is.</summary>
+    /// <summary>Records a peer's identity.</summary>
     public void Heard(NodeIdentity peer)
     {
         if (!peer.IsBlank && peer.ClusterId != _self.Replaces.ClusterId)
@@ -73,18 +79,19 @@ internal sealed class RejoinWait
         }
     }
 
-    /// <summary>A node answered a greeting.</summary>
+    /// <summary>Records a peer's Hello response.</summary>
     public void Heard(HelloResponse answer)
     {
         Heard(answer.Sender);
-        if (answer.Configuration is { } configuration && configuration.ClusterId == _self.Replaces.ClusterId && answer.ConfigurationIndex >= _configurationIndex)
+        if (answer.Configuration is { } configuration && configuration.ClusterId == _self.Replaces.ClusterId
+            && answer.ConfigurationIndex >= _configurationIndex)
         {
             (_configuration, _configurationIndex) = (configuration, answer.ConfigurationIndex);
         }
     }
 
-    /// <summary>Time has come this far.</summary>
-    /// <returns>Why this node stops; null while it waits on.</returns>
+    /// <summary>Advances the time.</summary>
+    /// <returns>Why this node stops; null while it keeps waiting.</returns>
     public string? Tick(TimeSpan now)
     {
         string? hopeless = FindNoQuorum();
@@ -104,17 +111,20 @@ internal sealed class RejoinWait
         }
 
         ClusterMember[] voters = [.. _configuration.Members.Where(m => !m.IsLearner)];
-        ClusterMember[] lost = [.. voters.Where(m => m.Id.Value == _self.Replaces.MemberId || _lost.ContainsValue(m.Id))];
+        ClusterMember[] lost =
+            [.. voters.Where(m => m.Id.Value == _self.Replaces.MemberId || _lost.ContainsValue(m.Id))];
         int quorum = (voters.Length / 2) + 1;
         return voters.Length - lost.Length >= quorum ? null
-            : $"{lost.Length} of {voters.Length} voters ({string.Join(", ", lost.Select(m => m.Name))}) lost their files, and {quorum} are a quorum";
+            : $"{lost.Length} of {voters.Length} voters ({string.Join(", ", lost.Select(m => m.Name))}) lost their "
+                + $"files, and {quorum} are a quorum";
     }
 
-    private string Describe() => _listed.Length == 0 ? "no other node was found" : string.Join(", ", _listed.Select(name => name + (
-        _lost.ContainsKey(name) ? " lost its files, too"
-        : !_heard.TryGetValue(name, out NodeIdentity? peer) ? " did not respond"
-        : peer.IsBlank ? " has an empty directory"
-        : " is up, but the members have no leader to admit this node")));
+    private string Describe() =>
+        _listed.Length == 0 ? "no other node was found" : string.Join(", ", _listed.Select(name => name + (
+            _lost.ContainsKey(name) ? " lost its files, too"
+            : !_heard.TryGetValue(name, out NodeIdentity? peer) ? " did not respond"
+            : peer.IsBlank ? " has an empty directory"
+            : " is up, but the members have no leader to admit this node")));
 
     private string Reason(string why) =>
         $"{_damage} This node was member {_self.Replaces.MemberId:x} of cluster {_self.Replaces.ClusterId:x16} and "

@@ -13,7 +13,7 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
     /// <summary>How often an unchanged report is repeated.</summary>
     public static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2);
 
-    // A node can have the role and no running database. It must not hold up the others for ever.
+    // A node can have the role and no running database. It must not hold up the others forever.
     private static readonly TimeSpan SilenceTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>The nodes, oldest first, with this one. Empty until it has joined an Akka.Cluster.</summary>
@@ -32,7 +32,7 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
     public CensusEntry? At(string address) =>
         Nodes.FirstOrDefault(entry => PeerAddress.AreSame(entry.Address, address));
 
-    /// <summary>Takes a view. A new ActorSystem at an address inherits nothing from the one before.</summary>
+    /// <summary>Updates the view. A new ActorSystem at an address inherits nothing from the one before.</summary>
     public void See(ClusterView view, TimeSpan now)
     {
         Nodes = [.. view.Nodes.Select(node =>
@@ -44,7 +44,7 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
         Self = At(ownAddress);
     }
 
-    /// <summary>Takes a node's report. It is dropped if that node is not in this Akka.Cluster.</summary>
+    /// <summary>Records a node's report. It is dropped if that node is not in this Akka.Cluster.</summary>
     public void Heard(NodeIdentity sender, NodeReport report, TimeSpan now)
     {
         if (At(sender.RaftAddress) is { } entry && entry != Self)
@@ -55,7 +55,7 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
         }
     }
 
-    /// <summary>Takes this node's own report, and drops those that are too old to rely on.</summary>
+    /// <summary>Records this node's own report, and drops those that are too old to rely on.</summary>
     public void Update(NodeIdentity self, NodeReport report, TimeSpan now)
     {
         foreach (CensusEntry entry in Others.Where(entry => now - entry.HeardAt >= SilenceTimeout))

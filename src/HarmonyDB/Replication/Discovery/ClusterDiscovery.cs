@@ -66,7 +66,7 @@ internal sealed class ClusterDiscovery
     /// <summary>When the next step is due.</summary>
     public TimeSpan NextStep { get; private set; }
 
-    /// <summary>Takes Akka.Cluster's view.</summary>
+    /// <summary>Records Akka.Cluster's view.</summary>
     public void See(ClusterView view, TimeSpan now)
     {
         _storeBytes = view.StoreBytes;
@@ -127,8 +127,8 @@ internal sealed class ClusterDiscovery
     /// <summary>The founders, if this node is to bootstrap a database now.</summary>
     public NodeIdentity[]? FindFounders() => Founders.Find(_census, _expectedVoters);
 
-    /// <summary>Draws the conclusions from all that was seen and heard, and sends the reports that are due.</summary>
-    /// <returns>Why the data directory is to be set aside; null if it is not.</returns>
+    /// <summary>Evaluates all views and reports so far, and sends the reports that are due.</summary>
+    /// <returns>Why the data directory must be quarantined; null if it need not be.</returns>
     public string? Step(ReplicaState state, TimeSpan now)
     {
         NextStep = now + _stepInterval;
@@ -328,7 +328,7 @@ internal sealed class ClusterDiscovery
 internal sealed record DiscoveryOptions(int ExpectedVoters, TimeSpan ReplaceAfter);
 
 /// <summary>What <see cref="ClusterDiscovery"/> reads of its replica.</summary>
-/// <param name="Identity">Who the node is.</param>
+/// <param name="Identity">This node's identity.</param>
 /// <param name="Node">The Raft core; null while the node is uninitialized.</param>
 /// <param name="Configuration">The configuration in force, if there is one.</param>
 /// <param name="Progress">The leader's report on the members; empty if there is none.</param>

@@ -9,12 +9,12 @@ internal sealed record ClusterView(IReadOnlyList<ClusterNode> Nodes, long StoreB
 /// <summary>A member of Akka.Cluster that is not Down.</summary>
 /// <param name="Address">The <c>host:port</c> of its remoting.</param>
 /// <param name="Name">The name of a database member at that address.</param>
-/// <param name="Uid">Tells its ActorSystem from earlier ones at the same address.</param>
+/// <param name="Uid">Distinguishes its ActorSystem from earlier ones at the same address.</param>
 /// <param name="Status">Its status.</param>
 /// <param name="IsReachable">False while any node's failure detector misses it.</param>
 internal sealed record ClusterNode(string Address, string Name, long Uid, ClusterNodeStatus Status, bool IsReachable);
 
-/// <summary>The statuses of Akka.Cluster that the database tells apart.</summary>
+/// <summary>The statuses of Akka.Cluster that the database distinguishes.</summary>
 internal enum ClusterNodeStatus
 {
     /// <summary>Joining or WeaklyUp.</summary>

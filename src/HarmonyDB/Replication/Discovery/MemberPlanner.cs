@@ -81,7 +81,7 @@ internal static class MemberPlanner
 
 /// <summary>What the planner knows of a member.</summary>
 /// <param name="Member">The member.</param>
-/// <param name="Presence">Whether it is there.</param>
+/// <param name="Presence">Whether it is present.</param>
 internal sealed record PlannedMember(ClusterMember Member, MemberPresence Presence)
 {
     public MemberId Id => Member.Id;
@@ -103,6 +103,6 @@ internal sealed record PlannedChange(ClusterConfiguration Target, string Descrip
     /// <summary>The voter that becomes a learner, if any.</summary>
     public MemberId LosesVote { get; init; }
 
-    /// <summary>The learner that takes its place, if any.</summary>
+    /// <summary>The learner that replaces it, if any.</summary>
     public MemberId GainsVote { get; init; }
 }

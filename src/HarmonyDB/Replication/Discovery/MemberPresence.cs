@@ -4,7 +4,7 @@ using MemberProgress = HarmonyDB.Client.MemberProgress;
 
 namespace HarmonyDB.Replication;
 
-/// <summary>Whether a member is there, by the leader's contact with it and by the census.</summary>
+/// <summary>Whether a member is present, by the leader's contact with it and by the census.</summary>
 internal enum MemberPresence
 {
     /// <summary>It responds to the leader, or has not been silent for long.</summary>
@@ -41,7 +41,7 @@ internal sealed class PresenceTracker(Census census, MemberRoutes routes, TimeSp
     {
         if (now - _now >= PauseThreshold)
         {
-            // This process was paused. The members may have been there meanwhile.
+            // This process was paused. The members may have been running meanwhile.
             _silentSince.Clear();
         }
 

@@ -4,8 +4,8 @@ namespace HarmonyDB.Replication;
 
 /// <summary>Decides a node's <see cref="Readiness"/> from the census. Pure.</summary>
 /// <remarks>
-/// A node is Unhealthy while a rollout must not go on without it, and never while it waits for a node that an ordered
-/// rollout starts only after this one is ready.
+/// A node is Unhealthy while a rollout must not continue without it, and never while it waits for a node that an
+/// ordered rollout starts only after this one is ready.
 /// </remarks>
 internal sealed class ReadinessJudge(Census census, PresenceTracker presence, TimeSpan startedAt)
 {

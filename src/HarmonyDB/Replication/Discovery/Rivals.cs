@@ -13,7 +13,7 @@ internal static class Rivals
     public static CensusEntry[] Of(Census census, ulong clusterId) =>
         [.. census.Responding.Where(entry => entry.Identity is { IsBlank: false } id && id.ClusterId != clusterId)];
 
-    /// <summary>The node whose database goes on. This node must be initialized, and in the Akka.Cluster.</summary>
+    /// <summary>The node whose database prevails. This node must be initialized, and in the Akka.Cluster.</summary>
     public static CensusEntry Winner(Census census)
     {
         CensusEntry[] initialized = [.. census.Nodes.Where(e => e is { Identity.IsBlank: false, Report: not null })];
@@ -43,7 +43,7 @@ internal static class Rivals
         + "original first.";
 
     /// <summary>Describes two databases, and how to keep either.</summary>
-    /// <param name="winner">A node of the database that goes on.</param>
+    /// <param name="winner">A node of the database that prevails.</param>
     /// <param name="loser">A node of the other.</param>
     /// <param name="unixMilliseconds">The time of day.</param>
     public static string ConflictMessage(CensusEntry winner, CensusEntry loser, long unixMilliseconds)

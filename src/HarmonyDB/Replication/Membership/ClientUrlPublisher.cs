@@ -8,7 +8,7 @@ namespace HarmonyDB.Replication;
 /// entry is outdated says so with Hello messages, and the leader proposes the change. Every cluster version can read
 /// that entry; a leader of release 0.1.0 only responds to the Hello. Pure.
 /// </summary>
-/// <param name="emit">Takes effects.</param>
+/// <param name="emit">Receives the effects.</param>
 internal sealed class ClientUrlPublisher(Action<ReplicaEffect> emit)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);

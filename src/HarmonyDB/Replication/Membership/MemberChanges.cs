@@ -4,12 +4,15 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// A leader's changes of the members and of leadership: what each makes of the configuration, what is refused and why, and when it is done. A change is
-/// done when its configuration is committed and not joint any more (Raft paper, section 6). Pure.
+/// A leader's membership changes and leadership transfers: plans the new configuration, rejects unsafe changes with a
+/// reason, and reports completion. A change is complete when its configuration is committed and no longer joint (Raft
+/// paper, section 6). Pure.
 /// </summary>
 internal sealed class MemberChanges
 {
-    /// <summary>Most members, learners among them: each is one more copy that the leader sends.</summary>
+    /// <summary>
+    /// The maximum number of members, including learners. The leader sends each a copy of every entry.
+    /// </summary>
     public const int MembersMaximum = 15;
 
     private readonly Action<ReplicaEffect> _emit;
@@ -17,12 +20,12 @@ internal sealed class MemberChanges
     private readonly SortedDictionary<LogIndex, (ulong ChangeId, MemberId Member)> _pending = [];
     private readonly List<(ulong ChangeId, MemberId Target)> _transfers = [];
 
-    // When a member got another address: until long after that it may have been heard at the one before.
+    // When a member's address last changed. For a while after that, its last contact may date from the old address.
     private TimeSpan? _movedAt;
 
-    /// <summary>Creates it without changes.</summary>
-    /// <param name="emit">Takes effects.</param>
-    /// <param name="activityTimeout">How lately a peer must have been heard from to count as being there.</param>
+    /// <summary>Starts with no change in progress.</summary>
+    /// <param name="emit">Receives the effects.</param>
+    /// <param name="activityTimeout">How recently a peer must have been heard from to count as active.</param>
     public MemberChanges(Action<ReplicaEffect> emit, TimeSpan activityTimeout)
     {
         _emit = emit;
@@ -48,7 +51,7 @@ internal sealed class MemberChanges
 
         if (current.IsJoint)
         {
-            // Half of a change: what comes after it is planned from where that ends.
+            // A joint configuration is a change in progress. The next change is planned from its result.
             Answer(changeId, ChangeOutcome.Busy, MemberId.None, null);
             return;
         }
@@ -76,8 +79,11 @@ internal sealed class MemberChanges
         }
     }
 
-    /// <summary>Someone wants another member to lead; <see cref="MemberId.None"/> for whoever takes over soonest.</summary>
-    /// <returns>Whether it is under way; it is answered if not.</returns>
+    /// <summary>
+    /// Starts a leadership transfer. With <see cref="MemberId.None"/>, the target is the member that can take over
+    /// soonest.
+    /// </summary>
+    /// <returns>Whether the transfer has started. If not, the response has been emitted.</returns>
     public bool TransferLeadership(ulong changeId, MemberId target, RaftNode? node)
     {
         TransferStatus status = node is null ? TransferStatus.NotLeader
@@ -98,33 +104,42 @@ internal sealed class MemberChanges
         return false;
     }
 
-    /// <summary>A blank folder came from the address of a member without one: binds it, once, through the log (R9).</summary>
+    /// <summary>
+    /// Binds an uninitialized directory to the unbound member at its address, once and through the log (R9).
+    /// </summary>
     public static void Bind(NodeIdentity folder, RaftNode node, ClusterConfiguration current)
     {
         ClusterMember? member = current.Members.FirstOrDefault(m => !m.IsBound && m.IsAt(folder.RaftAddress));
         if (member is not null && node.Role == Role.Leader)
         {
-            // Refused while another change is under way; the folder asks again.
+            // Raft rejects it while another change is in progress; the node then sends another Hello.
             node.ProposeConfiguration(current.WithBinding(member.Id, folder).ToPayload());
         }
     }
 
-    /// <summary>The member whose place a blank folder asks for, because it was that one until its files were damaged; null if it cannot have it.</summary>
+    /// <summary>
+    /// The member that an uninitialized directory asks to replace, having been that member until its files were
+    /// corrupted; null if it may not replace it.
+    /// </summary>
     public static ClusterMember? FindReplaced(NodeIdentity folder, ClusterConfiguration current) =>
-        folder.IsBlank && folder.Replaces.ClusterId == current.ClusterId && current.Find(new MemberId(folder.Replaces.MemberId)) is { IsBound: true } member
-            && member.IsAt(folder.RaftAddress) ? member : null;
+        folder.IsBlank
+        && folder.Replaces.ClusterId == current.ClusterId
+        && current.Find(new MemberId(folder.Replaces.MemberId)) is { IsBound: true } member
+        && member.IsAt(folder.RaftAddress)
+            ? member
+            : null;
 
     /// <summary>
-    /// Puts a folder whose files were damaged in the place of the member that it was: as a new member that learns first, so that it neither votes nor counts
-    /// before it has everything (R9). In one change; refused while the others have no quorum without it.
+    /// Replaces a corrupt member with its new directory, in one change. The directory joins as a learner, so it neither
+    /// votes nor counts until it has caught up (R9). Does nothing while the other members have no quorum without it.
     /// </summary>
     /// <remarks>
-    /// The old member leaves at once, not when the new one votes as in <see cref="ReplaceMember"/>: it never answers again, and a voter that is not there makes no quorum
-    /// easier to reach than one voter less does.
+    /// The old member is removed at once, not when the new one becomes a voter as in <see cref="ReplaceMember"/>. It
+    /// will never respond again, and keeping an absent voter never makes a quorum easier to reach.
     /// </remarks>
     public void Replace(NodeIdentity folder, RaftNode node, ClusterConfiguration current, TimeSpan now)
     {
-        // While a joint configuration is in force, the one that it is may be leaving already.
+        // In a joint configuration, the member to replace may be leaving already.
         if (node.Role != Role.Leader || current.IsJoint || FindReplaced(folder, current) is not { } lost
             || lost.Id == node.Id
             || (!lost.IsLearner && ProblemWithout(lost.Id, current, node, now) is not null))
@@ -132,10 +147,11 @@ internal sealed class MemberChanges
             return;
         }
 
-        ClusterConfiguration target = current.Without(lost.Id).WithLearner(lost.RaftAddress, wantsVote: !lost.IsLearner || lost.WantsVote);
+        ClusterConfiguration target = current.Without(lost.Id)
+            .WithLearner(lost.RaftAddress, wantsVote: !lost.IsLearner || lost.WantsVote);
         target = target.WithBinding(target.Members[^1].Id, folder).WithUrlScheme(target.Members[^1].Id, lost.UrlScheme);
 
-        // Refused while another change is under way; the folder asks again.
+        // Raft rejects it while another change is in progress; the node then sends another Hello.
         if (node.ProposeConfiguration(target.ToPayload()).Status == ProposeStatus.Accepted)
         {
             _emit(new NoticeEffect(
@@ -160,11 +176,14 @@ internal sealed class MemberChanges
     }
 
     /// <summary>
-    /// A leader that listens elsewhere than the others look for it. The only voter says where it is, or a second one's vote would not find it. One of several has another lead, whom they find.
+    /// Handles a leader whose address differs from the one in the configuration. A sole voter updates the
+    /// configuration, or a second voter's responses would not reach it. One of several voters transfers leadership to a
+    /// member that the others can reach.
     /// </summary>
     public static void Locate(RaftNode node, ClusterConfiguration current, string raftAddress)
     {
-        if (node.Role != Role.Leader || node.ConfigurationIndex > node.Commit || current.IsJoint || current.Find(node.Id)?.IsAt(raftAddress) != false)
+        if (node.Role != Role.Leader || node.ConfigurationIndex > node.Commit || current.IsJoint
+            || current.Find(node.Id)?.IsAt(raftAddress) != false)
         {
             return;
         }
@@ -173,7 +192,7 @@ internal sealed class MemberChanges
         ClusterMember? other = current.Members.FirstOrDefault(m => m.IsAt(raftAddress));
         if (voters == 1 && other is not { IsBound: true })
         {
-            // A place here that waits for a folder waits for one that cannot come.
+            // An unbound member at this address can never be bound, so it is removed.
             ClusterConfiguration rest = other is null ? current : current.Without(other.Id);
             node.ProposeConfiguration(rest.WithAddress(node.Id, raftAddress).ToPayload());
         }
@@ -183,7 +202,10 @@ internal sealed class MemberChanges
         }
     }
 
-    /// <summary>Promotes a learner that was added to become a voter, once it has caught up. One that never does holds up no other.</summary>
+    /// <summary>
+    /// Promotes a learner that was added to become a voter, once it has caught up. A lagging learner does not block the
+    /// others.
+    /// </summary>
     public static void Promote(RaftNode node, ClusterConfiguration current)
     {
         if (node.Role != Role.Leader || node.ConfigurationIndex > node.Commit)
@@ -193,10 +215,11 @@ internal sealed class MemberChanges
 
         for (int i = 0; i < current.Members.Count; i++)
         {
-            // At every tick: a configuration is only made for one that is there already.
+            // This runs on every tick, so a configuration is built only for a learner that has caught up.
             ClusterMember member = current.Members[i];
             if (member.WantsVote && member.IsBound && node.HasCaughtUp(member.Id)
-                && node.ProposeConfiguration(current.WithVoter(member.Id).ToPayload()).Status != ProposeStatus.NotCaughtUp)
+                && node.ProposeConfiguration(current.WithVoter(member.Id).ToPayload()).Status
+                    != ProposeStatus.NotCaughtUp)
             {
                 return;
             }
@@ -204,12 +227,13 @@ internal sealed class MemberChanges
     }
 
     /// <summary>
-    /// Something happened: answers what is done or failed by now. Only a leader says that a change is done: one that was deposed may have lost it, and then an
-    /// older configuration is in force, which is committed.
+    /// Responds to the changes that have completed or failed. Only a leader reports success: a deposed leader may have
+    /// lost the change, and the committed configuration in force is then an older one.
     /// </summary>
     public void Settle(RaftNode node, ClusterConfiguration? current)
     {
-        if (_pending.Count > 0 && node.Role == Role.Leader && node.ConfigurationIndex <= node.Commit && !node.Configuration.IsJoint)
+        if (_pending.Count > 0 && node.Role == Role.Leader && node.ConfigurationIndex <= node.Commit
+            && !node.Configuration.IsJoint)
         {
             foreach ((ulong changeId, MemberId member) in _pending.Values)
             {
@@ -231,7 +255,9 @@ internal sealed class MemberChanges
         }
     }
 
-    /// <summary>This node does not lead any more: the next leader may keep the changes, or not.</summary>
+    /// <summary>
+    /// Reports the pending changes as unknown when leadership is lost. The next leader may or may not keep them.
+    /// </summary>
     public void LeadershipLost()
     {
         foreach ((ulong changeId, MemberId member) in _pending.Values)
@@ -294,38 +320,54 @@ internal sealed class MemberChanges
             (null, target.WithUrlScheme(target.Members[^1].Id, scheme), target.Members[^1].Id);
     }
 
-    // Two voters differ, so the core goes through a joint configuration: the old voters decide as well until the new ones do alone.
+    // Two voters change, so the core uses a joint configuration: the old voters also decide until the change completes.
     private (ChangeOutcome? Refusal, ClusterConfiguration? Target, MemberId Member) PlanReplacement(
         ClusterConfiguration current, ReplaceMember replace, RaftNode node, TimeSpan now)
     {
         MemberId successor = replace.Successor;
         bool votes = current.Find(replace.Member) is not { IsLearner: true, WantsVote: false };
-        ChangeOutcome? refusal = current.Find(successor) is not { } member || successor == replace.Member ? ChangeOutcome.NotFound
+        ChangeOutcome? refusal = current.Find(successor) is not { } member
+            || successor == replace.Member ? ChangeOutcome.NotFound
             : !member.IsLearner ? ChangeOutcome.NotLearner
             : !member.IsBound ? ChangeOutcome.NotCaughtUp
             : ProblemWithout(replace.Member, current, node, now, successor);
-        return refusal is null ? (null, (votes ? current.WithVoter(successor) : current).Without(replace.Member), successor) : (refusal, null, successor);
+        return refusal is null
+            ? (null, (votes ? current.WithVoter(successor) : current).Without(replace.Member), successor)
+            : (refusal, null, successor);
     }
 
-    // The new address counts from the append on. If nobody is there yet, or ever, the others have to decide without the member, or nothing is committed any more, not even a
-    // correction. That goes for the leader, too: it is answered at its address. One that votes alone needs no answer.
-    private ChangeOutcome? ProblemWithMove(ClusterMember member, ClusterConfiguration current, RaftNode node, TimeSpan now) =>
-        member.IsLearner || current.Members.Count(m => !m.IsLearner) == 1 ? null : ProblemWithout(member.Id, current, node, now, staysVoter: true);
+    // The new address takes effect at the append. The member may not be there yet, or ever, so the others must have a
+    // quorum without it; otherwise nothing could be committed, not even a correction. This applies to the leader too,
+    // since responses go to its address. A sole voter needs no responses.
+    private ChangeOutcome? ProblemWithMove(
+        ClusterMember member, ClusterConfiguration current, RaftNode node, TimeSpan now) =>
+        member.IsLearner || current.Members.Count(m => !m.IsLearner) == 1
+            ? null
+            : ProblemWithout(member.Id, current, node, now, staysVoter: true);
 
-    // Removing a voter that is there while others are not can leave a cluster that never decides anything again, not even to take it back.
-    private ChangeOutcome? ProblemWithout(MemberId id, ClusterConfiguration current, RaftNode node, TimeSpan now, MemberId successor = default, bool staysVoter = false)
+    // Removing an active voter while others are down can leave the cluster without a quorum, unable even to undo the
+    // removal.
+    private ChangeOutcome? ProblemWithout(
+        MemberId id,
+        ClusterConfiguration current,
+        RaftNode node,
+        TimeSpan now,
+        MemberId successor = default,
+        bool staysVoter = false)
     {
         if (now - _movedAt < 2 * _activityTimeout)
         {
             return ChangeOutcome.Busy;
         }
 
-        MemberId[] rest = [.. current.Members.Where(m => (!m.IsLearner || m.Id == successor) && m.Id != id).Select(m => m.Id)];
+        MemberId[] rest =
+            [.. current.Members.Where(m => (!m.IsLearner || m.Id == successor) && m.Id != id).Select(m => m.Id)];
         PeerStatus[] active = [.. node.Peers.Where(p => rest.Contains(p.Member) && now - p.HeardAt < _activityTimeout)];
         int others = rest.Contains(node.Id) ? 1 : 0;
         int half = (rest.Length + (staysVoter ? 1 : 0)) / 2;
 
-        // A leader that has just begun takes all its peers for heard: only those that hold something of its log have answered it. The others get the time to do so.
+        // A new leader treats all peers as active, but only those with a match index have responded to it. Give the
+        // others time to respond.
         return active.Count(p => p.Match > LogIndex.Zero) + others > half ? null
             : active.Length + others > half ? ChangeOutcome.Busy
             : ChangeOutcome.TooFewVoters;

@@ -9,7 +9,7 @@ namespace HarmonyDB.Replication;
 /// Reports each member's lag and last contact, for operators; no decision depends on it. The leader makes the report,
 /// logs when a member is lost or back, and attaches the report to its next heartbeat to each member. Pure.
 /// </summary>
-/// <param name="emit">Takes effects.</param>
+/// <param name="emit">Receives the effects.</param>
 /// <param name="downAfter">How long a member may be silent before it counts as down.</param>
 internal sealed class MemberMonitor(Action<ReplicaEffect> emit, TimeSpan downAfter)
 {

@@ -9,7 +9,7 @@ namespace HarmonyDB.Replication;
 /// the node probes the other members with Hello messages, and as leader raises the version once all of them support
 /// a newer one. Pure.
 /// </summary>
-/// <param name="emit">Takes effects.</param>
+/// <param name="emit">Receives the effects.</param>
 internal sealed class MemberVersions(Action<ReplicaEffect> emit)
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);

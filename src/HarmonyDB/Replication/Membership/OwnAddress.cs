@@ -4,8 +4,9 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// Notices that a member listens elsewhere than its cluster sends to: no answer reaches it there, so it has no leader. The only voter tells its cluster by itself
-/// (<see cref="MemberChanges.Locate"/>). One that was moved while it was stopped learns its new address from the leader, and is given the time for that. Pure.
+/// Detects that a member listens at another address than the cluster sends to. No response reaches it, so it has no
+/// leader. A sole voter updates the configuration itself (<see cref="MemberChanges.Locate"/>). A member that was moved
+/// while it was stopped gets time to learn its new address from the leader. Pure.
 /// </summary>
 internal sealed class OwnAddress
 {
@@ -14,10 +15,13 @@ internal sealed class OwnAddress
 
     private TimeSpan? _nextReminder;
 
-    /// <summary>What an operator should know once that has been so for a while, and then every minute; null when there is nothing to say.</summary>
+    /// <summary>
+    /// A warning for the operator, once the mismatch has lasted a while and then every minute; null if there is nothing
+    /// to report.
+    /// </summary>
     /// <param name="node">The core.</param>
     /// <param name="configuration">The configuration in force.</param>
-    /// <param name="self">Who this node is, with the address that its settings have.</param>
+    /// <param name="self">This node's identity, with the address from its settings.</param>
     /// <param name="now">The time.</param>
     public string? Remind(RaftNode node, ClusterConfiguration? configuration, NodeIdentity self, TimeSpan now)
     {
@@ -35,7 +39,8 @@ internal sealed class OwnAddress
         }
 
         _nextReminder = now + ReminderInterval;
-        return $"This node's raft-address is {self.RaftAddress}, but its cluster knows it as member {known.Id} at {known.RaftAddress}, and sends there. Set raft-address to that, "
+        return $"This node's raft-address is {self.RaftAddress}, but its cluster knows it as member {known.Id} at "
+            + $"{known.RaftAddress}, and sends there. Set raft-address to that, "
             + $"or run while there is a leader: etcdctl member update {known.Id} --peer-urls http://{self.RaftAddress}";
     }
 }

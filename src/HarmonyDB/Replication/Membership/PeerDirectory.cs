@@ -4,8 +4,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// Where members are reached, those among them that left or are not in yet by this node's own configuration: they have to be answered, too (R5, R6). And
-/// which messages do not belong here (R61). Pure and bounded.
+/// The addresses of peers, including those that this node's configuration lists no longer or not yet, since they need
+/// responses too (R5, R6). Also rejects messages for another cluster or member (R61). Pure and bounded.
 /// </summary>
 internal sealed class PeerDirectory
 {
@@ -15,7 +15,7 @@ internal sealed class PeerDirectory
     private readonly Dictionary<MemberId, string> _addresses = [];
     private readonly HashSet<string> _refused = [];
 
-    /// <summary>Takes the addresses of a configuration.</summary>
+    /// <summary>Records the addresses of a configuration.</summary>
     public void Remember(ClusterConfiguration? configuration)
     {
         foreach (ClusterMember member in configuration?.Members ?? [])
@@ -24,40 +24,54 @@ internal sealed class PeerDirectory
         }
     }
 
-    /// <summary>Where a member was last heard, or said to be; null if neither.</summary>
+    /// <summary>A member's last observed or configured address; null if there is none.</summary>
     public string? Find(MemberId member) => _addresses.GetValueOrDefault(member);
 
     /// <summary>
-    /// The last known address of one that the configuration in force does not name; null if it has none, or a later member's folder is there now. One that came after
-    /// those in the configuration may have the address of a member that is gone by its own (R6).
+    /// The last known address of a peer that the current configuration does not list; null if there is none, or if a
+    /// newer member now has that address. A peer that is newer than the configuration may have reused the address of a
+    /// member that its own configuration has dropped (R6).
     /// </summary>
     public string? FindOutsider(MemberId member, ClusterConfiguration? configuration) =>
-        _addresses.TryGetValue(member, out string? address) && configuration?.Members.Any(m => m.Id.Value > member.Value && m.IsBound && m.IsAt(address)) != true ? address : null;
+        _addresses.TryGetValue(member, out string? address)
+        && configuration?.Members.Any(m => m.Id.Value > member.Value && m.IsBound && m.IsAt(address)) != true
+            ? address
+            : null;
 
     /// <summary>
-    /// Whether a message is for this member of this cluster. The sender need not be in this member's configuration: its own may be newer.
+    /// Whether a message is for this member of this cluster. The sender need not be in this member's configuration: its
+    /// own may be newer.
     /// </summary>
-    /// <param name="self">Who this node is.</param>
+    /// <param name="self">This node's identity.</param>
     /// <param name="configuration">The configuration in force.</param>
     /// <param name="clusterId">The cluster that the message names.</param>
-    /// <param name="sender">Who sent it.</param>
-    /// <param name="receiver">Whom it is for.</param>
-    /// <param name="address">Where it came from, if the host knows.</param>
-    /// <param name="refusal">What to tell an operator, if it does not belong here and that is news.</param>
+    /// <param name="sender">The sending member.</param>
+    /// <param name="receiver">The addressed member.</param>
+    /// <param name="address">The sender's address, if the host knows it.</param>
+    /// <param name="refusal">
+    /// A warning for the operator, if the message is rejected for a reason that was not reported yet.
+    /// </param>
     public bool Admits(
-        NodeIdentity self, ClusterConfiguration? configuration, ulong clusterId, MemberId sender, MemberId receiver, string? address, out string? refusal)
+        NodeIdentity self,
+        ClusterConfiguration? configuration,
+        ulong clusterId,
+        MemberId sender,
+        MemberId receiver,
+        string? address,
+        out string? refusal)
     {
         string? wrong = clusterId != self.ClusterId ? $"cluster {clusterId:x16} (this node belongs to "
             + $"{self.ClusterId:x16})"
             : receiver.Value != self.MemberId ? $"a sender that addresses this node as member {receiver} (it is "
                 + $"{self.MemberId:x})"
             : null;
-        if (wrong is null && address is not null && _addresses.Count < AddressesMaximum && (Find(sender) ?? configuration?.Find(sender)?.RaftAddress) != address)
+        if (wrong is null && address is not null && _addresses.Count < AddressesMaximum
+            && (Find(sender) ?? configuration?.Find(sender)?.RaftAddress) != address)
         {
             _addresses[sender] = address;
         }
 
-        // A sender that makes up ids gets no memory for them.
+        // Bounded, so that a sender that invents ids cannot exhaust memory.
         refusal = wrong is not null && _refused.Count < RefusalsMaximum && _refused.Add(wrong)
             ? $"Rejecting messages from {wrong}. Check the configured addresses and data directories."
             : null;

@@ -4,8 +4,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// The end of a member: it learned from its own log, or from another member, that it was removed (Raft dissertation, section 4.2; R5). That is remembered,
-/// durably, before the node stops: one that is started again must not stand for election again. Pure.
+/// Handles a member's removal, which it learns from its own log or from another member (Raft dissertation, section 4.2;
+/// R5). The removal is recorded durably before the node stops, so that it does not campaign after a restart. Pure.
 /// </summary>
 internal sealed class Removal
 {
@@ -13,8 +13,8 @@ internal sealed class Removal
     private bool _wasTold;
     private string? _retirement;
 
-    /// <summary>Creates it for a member that knows nothing of the kind.</summary>
-    /// <param name="emit">Takes effects.</param>
+    /// <summary>Starts with no known removal.</summary>
+    /// <param name="emit">Receives the effects.</param>
     public Removal(Action<ReplicaEffect> emit)
     {
         _emit = emit;
@@ -23,10 +23,10 @@ internal sealed class Removal
     /// <summary>Whether the removal is known, and being recorded or recorded.</summary>
     public bool IsKnown { get; private set; }
 
-    /// <summary>Takes what the core says of it.</summary>
+    /// <summary>Notes a removal that the core reports.</summary>
     public void Take(Ready ready) => _wasTold |= ready.WasRemoved;
 
-    /// <summary>Another member's committed configuration says so.</summary>
+    /// <summary>Notes a removal that another member's committed configuration shows.</summary>
     public void Notified() => _wasTold = true;
 
     /// <summary>The data directory is of no use for another reason, and is recorded as removed too.</summary>
@@ -40,13 +40,16 @@ internal sealed class Removal
         }
     }
 
-    /// <summary>Something happened: has the removal recorded once it is known. One that was stopped before it was recorded finds it in its log again.</summary>
+    /// <summary>
+    /// Has the removal recorded once it is known. A node that stopped before that finds the removal in its log again.
+    /// </summary>
     /// <param name="node">The core.</param>
     /// <param name="configuration">The configuration in force.</param>
-    /// <param name="self">Who this node is.</param>
+    /// <param name="self">This node's identity.</param>
     public void Settle(RaftNode node, ClusterConfiguration? configuration, NodeIdentity self)
     {
-        bool isInTheLog = node.ConfigurationIndex <= node.Commit && !node.Configuration.IsJoint && configuration?.WasRemoved(new MemberId(self.MemberId)) == true;
+        bool isInTheLog = node.ConfigurationIndex <= node.Commit && !node.Configuration.IsJoint
+            && configuration?.WasRemoved(new MemberId(self.MemberId)) == true;
         if (!IsKnown && (_wasTold || isInTheLog))
         {
             IsKnown = true;
@@ -54,8 +57,8 @@ internal sealed class Removal
         }
     }
 
-    /// <summary>It is recorded: the node stops, or sets its files aside and joins as a new member.</summary>
-    /// <param name="self">Who this node is.</param>
+    /// <summary>The removal is durable: the node stops, or quarantines its files and joins as a new member.</summary>
+    /// <param name="self">This node's identity.</param>
     /// <param name="rejoins">Whether it came back after its removal, and its members come from Akka.Cluster.</param>
     /// <param name="followsCluster">Whether its members come from Akka.Cluster.</param>
     public void Recorded(NodeIdentity self, bool rejoins, bool followsCluster)

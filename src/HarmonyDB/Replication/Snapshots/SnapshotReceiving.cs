@@ -5,8 +5,9 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// A member's side of a snapshot that a leader sends: takes the parts in order, has them written aside and checked as a whole, and only then tells the core,
-/// which decides whether to install it. Nothing of the member's own state is touched before that. Pure: the host writes and checks.
+/// The receiving side of a snapshot transfer. It accepts chunks in order and has them staged and verified as a whole.
+/// Only then does it notify the core, which decides whether to install the snapshot. The member's own state is
+/// untouched until then. Pure: the host writes and verifies.
 /// </summary>
 internal sealed class SnapshotReceiving
 {
@@ -20,19 +21,19 @@ internal sealed class SnapshotReceiving
     private bool _checking;
     private bool _liesAside;
 
-    /// <summary>Creates it.</summary>
-    /// <param name="emit">Takes effects.</param>
-    /// <param name="send">Takes messages to members.</param>
+    /// <summary>Starts with no transfer.</summary>
+    /// <param name="emit">Receives the effects.</param>
+    /// <param name="send">Sends a message to a member.</param>
     public SnapshotReceiving(Action<ReplicaEffect> emit, Action<MemberId, IPeerMessage> send)
     {
         _emit = emit;
         _send = send;
     }
 
-    /// <summary>A part came.</summary>
+    /// <summary>Processes a chunk.</summary>
     public void Take(SnapshotChunk chunk, RaftNode node)
     {
-        // One of an earlier term comes from a leader that is none any more; a heartbeat's answer tells it.
+        // A chunk of an earlier term comes from a deposed leader, which learns that from a heartbeat response.
         if (chunk.Term < node.Term || !SnapshotSending.IsWhole(chunk))
         {
             return;
@@ -40,7 +41,7 @@ internal sealed class SnapshotReceiving
 
         if (chunk.Snapshot.Index <= node.Commit)
         {
-            // It brings nothing new. The core says so to the leader's, and replication goes on from there.
+            // The snapshot holds nothing new. The core reports that to the leader, and replication resumes from there.
             Answer(chunk, chunk.Offset + chunk.Data.Length, SnapshotStatus.Complete);
             node.Step(Message(chunk));
             return;
@@ -48,11 +49,12 @@ internal sealed class SnapshotReceiving
 
         if (_unwrittenParts >= UnwrittenPartsMaximum || (_checking && _unwrittenParts > 0))
         {
-            // The disk does not keep up. An answer would pass for progress, and what is not taken now comes again.
+            // The disk is not keeping up. A response would count as progress, and the dropped chunk will be resent.
             return;
         }
 
-        bool isNew = _transfer is null || (chunk.Term, chunk.TransferId).CompareTo((_transfer.Term, _transfer.TransferId)) > 0;
+        bool isNew = _transfer is null
+            || (chunk.Term, chunk.TransferId).CompareTo((_transfer.Term, _transfer.TransferId)) > 0;
         if (isNew && chunk.Offset == 0 && !_checking)
         {
             _transfer = chunk;
@@ -70,7 +72,8 @@ internal sealed class SnapshotReceiving
 
         if (chunk.Offset != _receivedBytes || _checking)
         {
-            // Twice, or with a gap before it, or while all is being checked: the leader hears that this member is alive and what it has.
+            // A duplicate, a chunk after a gap, or one during verification. The response shows that this member is
+            // alive, and what it has.
             Answer(chunk, _receivedBytes, SnapshotStatus.Receiving);
             return;
         }
@@ -86,18 +89,18 @@ internal sealed class SnapshotReceiving
         }
     }
 
-    /// <summary>The host has written this much.</summary>
+    /// <summary>The host has written this many bytes.</summary>
     public void Written(long bytes)
     {
         PartReported();
         if (_transfer is not null)
         {
-            // A late report may be of the transfer before.
+            // A late report may belong to the previous transfer.
             Answer(_transfer, Math.Min(bytes, _receivedBytes), SnapshotStatus.Receiving);
         }
     }
 
-    /// <summary>The host has checked the whole, or could not write or use it.</summary>
+    /// <summary>The host has verified the snapshot, or could not write or use it.</summary>
     public void Checked(string? problem, RaftNode node)
     {
         PartReported();
@@ -110,7 +113,10 @@ internal sealed class SnapshotReceiving
         _checking = false;
         if (problem is not null)
         {
-            _emit(new NoticeEffect(NoticeKind.Snapshot, true, $"The snapshot up to entry {transfer.Snapshot.Index} cannot be used: {problem}"));
+            _emit(new NoticeEffect(
+                NoticeKind.Snapshot,
+                true,
+                $"The snapshot up to entry {transfer.Snapshot.Index} cannot be used: {problem}"));
             Answer(transfer, 0, SnapshotStatus.Failed);
             return;
         }
@@ -119,7 +125,8 @@ internal sealed class SnapshotReceiving
         InstallSnapshot install = Message(transfer);
         if (transfer.Term < node.Term && node.Role == Role.Follower && !node.Leader.IsNone)
         {
-            // What it holds was committed before this leader's term, so the leader has it, too, and can go on from there.
+            // The snapshot was committed before this leader's term, so the leader has its entries too and can continue
+            // from there.
             install = install with { From = node.Leader, Term = node.Term };
         }
 
@@ -127,15 +134,17 @@ internal sealed class SnapshotReceiving
     }
 
     /// <summary>
-    /// Something happened: has what lies aside thrown away as soon as nothing can come of it, because the core did not install it, the sender leads no more, or
-    /// this member has got that far by entries. A copy of the whole store would else lie there until the next snapshot or start.
+    /// Discards the staged snapshot as soon as it is useless: the core did not install it, the sender no longer leads,
+    /// or this member has caught up through entries. Otherwise a copy of the whole store would stay on disk until the
+    /// next snapshot or start.
     /// </summary>
-    /// <param name="node">The core, which has decided what to do with a snapshot that it was told of.</param>
-    /// <param name="isInstalling">Whether what lies aside is taking the store's place.</param>
+    /// <param name="node">The core, which has already decided on any snapshot that it was given.</param>
+    /// <param name="isInstalling">Whether the staged snapshot is replacing the store.</param>
     public void Settle(RaftNode node, bool isInstalling)
     {
-        // While it is being checked the host is at work on it, and will report that.
-        bool isWanted = _transfer is { } transfer && transfer.Term >= node.Term && transfer.Snapshot.Index > node.Commit;
+        // During verification the host is still using the files, and will report when it is done.
+        bool isWanted = _transfer is { } transfer && transfer.Term >= node.Term
+            && transfer.Snapshot.Index > node.Commit;
         if (!_liesAside || _checking || isWanted)
         {
             return;
@@ -150,11 +159,13 @@ internal sealed class SnapshotReceiving
         }
     }
 
-    // A part that found no space is reported by a failed check. Before the report of a check itself there is none left.
+    // A chunk that found no space is reported as a failed check. By the time a real check is reported, no chunk is
+    // outstanding.
     private void PartReported() => _unwrittenParts = Math.Max(0, _unwrittenParts - 1);
 
-    private static InstallSnapshot Message(SnapshotChunk chunk) => new(chunk.From, chunk.To, chunk.Term, chunk.Snapshot);
+    private static InstallSnapshot Message(SnapshotChunk chunk) =>
+        new(chunk.From, chunk.To, chunk.Term, chunk.Snapshot);
 
-    private void Answer(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) =>
-        _send(chunk.From, new SnapshotAnswer(chunk.ClusterId, chunk.To, chunk.From, chunk.TransferId, receivedBytes, status));
+    private void Answer(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) => _send(
+        chunk.From, new SnapshotAnswer(chunk.ClusterId, chunk.To, chunk.From, chunk.TransferId, receivedBytes, status));
 }

@@ -6,21 +6,23 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// A leader's side of snapshots on their way to peers: reads the pinned state of the store part by part, keeps at most 256 KiB of each stream under way
-/// without an answer, and sends again what was not answered in time. What was lost on the way is resumed, also after a receiver was out of reach for long; one
-/// that forgot what it had is restarted. Pure: the host reads and sends.
+/// The leader's side of snapshot transfers. It reads the pinned state of the store in chunks, keeps at most 256 KiB of
+/// each stream unacknowledged, and resends chunks that are not acknowledged in time. A transfer resumes after message
+/// loss, even if the receiver was unreachable for long. It restarts if the receiver has lost its progress. Pure: the
+/// host reads and sends.
 /// </summary>
 internal sealed class SnapshotSending
 {
-    /// <summary>Bytes in one part: well below any frame size.</summary>
+    /// <summary>The size of a chunk in bytes, well below any frame size.</summary>
     public const int ChunkBytes = 64 << 10;
 
-    /// <summary>Most bytes of one stream that are sent and not answered.</summary>
+    /// <summary>The most unacknowledged bytes of one stream.</summary>
     public const int UnacknowledgedBytesMaximum = 256 << 10;
 
     private const int TransfersMaximum = 2;
 
-    // As often as a transfer may stand still may it go on in all: 24 hours by default. One that goes on so slowly would keep pages of the store for ever.
+    // A transfer's total time limit, as a multiple of the pin timeout: 24 hours by default. A slower transfer would pin
+    // the store's pages indefinitely.
     private const int TotalToPinTimeout = 144;
     private static readonly TimeSpan ResendAfter = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -36,16 +38,21 @@ internal sealed class SnapshotSending
     private readonly Dictionary<MemberId, CatchUp> _catchingUp = [];
     private readonly Dictionary<MemberId, (TimeSpan Pause, TimeSpan Until)> _pausing = [];
 
-    // An answer to what this member sent before it was restarted must not be taken for one to what it sends now.
+    // A response to a transfer from before a restart must not be mistaken for one to a current transfer.
     private ulong _lastId;
 
-    /// <summary>Creates it without transfers.</summary>
-    /// <param name="emit">Takes effects.</param>
-    /// <param name="send">Takes messages to members.</param>
-    /// <param name="clusterId">The cluster, once there is one.</param>
-    /// <param name="pinTimeout">How long one transfer may keep its state of the store without getting on.</param>
-    /// <param name="random">Says at which number the transfers begin.</param>
-    public SnapshotSending(Action<ReplicaEffect> emit, Action<MemberId, IPeerMessage> send, Func<ulong> clusterId, TimeSpan pinTimeout, IRandomSource random)
+    /// <summary>Starts with no transfers.</summary>
+    /// <param name="emit">Receives the effects.</param>
+    /// <param name="send">Sends a message to a member.</param>
+    /// <param name="clusterId">Returns the cluster id, once there is one.</param>
+    /// <param name="pinTimeout">How long a transfer may pin its state of the store without making progress.</param>
+    /// <param name="random">Chooses the first transfer id.</param>
+    public SnapshotSending(
+        Action<ReplicaEffect> emit,
+        Action<MemberId, IPeerMessage> send,
+        Func<ulong> clusterId,
+        TimeSpan pinTimeout,
+        IRandomSource random)
     {
         _emit = emit;
         _send = send;
@@ -54,12 +61,12 @@ internal sealed class SnapshotSending
         _lastId = random.NextUInt64() >> 1;
     }
 
-    /// <summary>When <see cref="Tick"/> has something to do.</summary>
+    /// <summary>When <see cref="Tick"/> is next due.</summary>
     public TimeSpan NextDeadline => _transfers.Count == 0 ? TimeSpan.MaxValue : _transfers.Values.Min(t => t.DueAt);
 
     /// <summary>
-    /// The log must reach back to the entry after this one, or a receiver would need another snapshot at once: one that has to come, and one that has come and
-    /// is followed by what was logged meanwhile.
+    /// The log must keep the entries after this index, or a receiver would need another snapshot at once. This covers
+    /// transfers in progress, and receivers that are catching up after one.
     /// </summary>
     public LogIndex OldestNeeded(RaftNode node, TimeSpan now)
     {
@@ -76,13 +83,16 @@ internal sealed class SnapshotSending
             }
         }
 
-        return _transfers.Values.Where(t => t.Metadata is not null).Select(t => t.Metadata!.Index).Concat(_catchingUp.Values.Select(c => c.From))
+        return _transfers.Values.Where(t => t.Metadata is not null)
+            .Select(t => t.Metadata!.Index)
+            .Concat(_catchingUp.Values.Select(c => c.From))
             .Aggregate(new LogIndex(ulong.MaxValue), LogIndex.Min);
     }
 
     /// <summary>
-    /// The core asks for snapshots. One too many, while all others are answered, is reported as failed, and so is one for a peer that could not use the last
-    /// one a moment ago: it comes up again with the peer's next sign of life.
+    /// Starts the snapshots that the core requests. A request is reported as failed if it exceeds the limit while all
+    /// other receivers respond, or if its peer has just failed to use a snapshot. The core repeats it when the peer
+    /// next responds.
     /// </summary>
     public void Begin(IReadOnlyList<SnapshotRequest> requests, RaftNode node, TimeSpan now)
     {
@@ -90,7 +100,7 @@ internal sealed class SnapshotSending
         {
             _catchingUp.Remove(request.Peer);
 
-            // The core forgot the one before: the peer came to where the log continued and fell behind again.
+            // The core dropped the previous request: the peer caught up with the log and fell behind again.
             if (_transfers.Values.FirstOrDefault(t => t.Request.Peer == request.Peer) is { } former)
             {
                 Close(former);
@@ -119,7 +129,7 @@ internal sealed class SnapshotSending
         }
     }
 
-    /// <summary>This node does not lead any more: nothing of it is wanted.</summary>
+    /// <summary>Cancels all transfers when leadership is lost.</summary>
     public void End()
     {
         foreach (ulong id in _transfers.Keys)
@@ -142,7 +152,10 @@ internal sealed class SnapshotSending
         }
     }
 
-    /// <summary>More is applied: a state whose entries were not reported as applied when it was pinned can be described now.</summary>
+    /// <summary>
+    /// More entries are applied. A state that was pinned before its entries were reported as applied can now be
+    /// described.
+    /// </summary>
     public void Applied(RaftNode node, TimeSpan now)
     {
         if (_transfers.Count == 0)
@@ -150,13 +163,14 @@ internal sealed class SnapshotSending
             return;
         }
 
-        foreach (Transfer transfer in _transfers.Values.Where(t => t.Metadata is null && t.Pinned > LogIndex.Zero).ToArray())
+        foreach (Transfer transfer in _transfers.Values.Where(t => t.Metadata is null && t.Pinned > LogIndex.Zero)
+            .ToArray())
         {
             Describe(transfer, node, now);
         }
     }
 
-    /// <summary>The host has read the next part.</summary>
+    /// <summary>The host has read the next chunk.</summary>
     public void Read(ulong id, ReadOnlyMemory<byte> data, bool isEnd, RaftNode node, TimeSpan now)
     {
         if (!_transfers.TryGetValue(id, out Transfer? transfer))
@@ -173,10 +187,11 @@ internal sealed class SnapshotSending
         Continue(transfer);
     }
 
-    /// <summary>A receiver says how far it is.</summary>
+    /// <summary>Processes a receiver's progress report.</summary>
     public void Answered(SnapshotAnswer answer, RaftNode node, TimeSpan now)
     {
-        if (!_transfers.TryGetValue(answer.TransferId, out Transfer? transfer) || transfer.Request.Peer != answer.From || transfer.Metadata is null)
+        if (!_transfers.TryGetValue(answer.TransferId, out Transfer? transfer) || transfer.Request.Peer != answer.From
+            || transfer.Metadata is null)
         {
             return;
         }
@@ -190,20 +205,22 @@ internal sealed class SnapshotSending
                 node.SnapshotSent(transfer.Request.Peer, transfer.Metadata.Index);
                 break;
             case SnapshotStatus.Failed when transfer.AcknowledgedBytes == 0 && now - transfer.ProgressAt < ResendAfter:
-                // A later part has overtaken the first. It is on its way, or sent again soon.
+                // A later chunk has overtaken the first, which is in flight or will be resent soon.
                 break;
             case SnapshotStatus.Failed:
                 Pause(transfer, now);
                 Fail(transfer, node, "the receiver cannot use it");
                 break;
-            case SnapshotStatus.Receiving when answer.ReceivedBytes < transfer.AcknowledgedBytes || answer.ReceivedBytes > transfer.SentBytes:
-                // Answers overtake each other; one from the past says nothing new.
+            case SnapshotStatus.Receiving
+                when answer.ReceivedBytes < transfer.AcknowledgedBytes || answer.ReceivedBytes > transfer.SentBytes:
+                // Responses can be reordered. Ignore a stale one.
                 break;
             default:
                 transfer.HeardAt = now;
-                if (answer.ReceivedBytes > transfer.AcknowledgedBytes || (transfer.Ended && answer.ReceivedBytes == transfer.SentBytes))
+                if (answer.ReceivedBytes > transfer.AcknowledgedBytes
+                    || (transfer.Ended && answer.ReceivedBytes == transfer.SentBytes))
                 {
-                    // More has arrived, or all has and is being checked.
+                    // More data has arrived, or all of it has and is being verified.
                     transfer.ProgressAt = now;
                 }
 
@@ -211,12 +228,13 @@ internal sealed class SnapshotSending
                 transfer.AcknowledgedBytes = answer.ReceivedBytes;
                 if (transfer.ResendAfter == ProbeAfter)
                 {
-                    // It is back; all that was under way when it went was lost.
+                    // The receiver is back. Everything that was in flight when it became unreachable is lost.
                     transfer.ResendAfter = ResendAfter;
                     transfer.SentAt = now - ResendAfter;
                 }
 
-                while (transfer.Window.TryPeek(out Part part) && part.Offset + part.Data.Length <= answer.ReceivedBytes && !part.IsLast)
+                while (transfer.Window.TryPeek(out Part part) && part.Offset + part.Data.Length <= answer.ReceivedBytes
+                    && !part.IsLast)
                 {
                     transfer.Window.Dequeue();
                 }
@@ -228,8 +246,8 @@ internal sealed class SnapshotSending
     }
 
     /// <summary>
-    /// Sends again what was not answered. A receiver that is out of reach is asked now and then where it is, as long as its state of the store may be kept:
-    /// what it has by then need not be sent twice.
+    /// Resends unacknowledged chunks. An unreachable receiver is probed periodically for as long as its state may stay
+    /// pinned, so that the data it already has is not sent twice.
     /// </summary>
     public void Tick(RaftNode node, TimeSpan now)
     {
@@ -268,10 +286,10 @@ internal sealed class SnapshotSending
         }
     }
 
-    /// <summary>Whether the data is what was sent.</summary>
+    /// <summary>Whether a chunk's checksum matches.</summary>
     internal static bool IsWhole(SnapshotChunk chunk) => Checksum(chunk.Offset, chunk.Data.Span) == chunk.Checksum;
 
-    /// <summary>The checksum of a part.</summary>
+    /// <summary>The checksum of a chunk.</summary>
     internal static uint Checksum(long offset, ReadOnlySpan<byte> data)
     {
         uint crc = BitOperations.Crc32C(uint.MaxValue, (ulong)offset);
@@ -296,7 +314,8 @@ internal sealed class SnapshotSending
             return;
         }
 
-        if (transfer.Pinned < transfer.Request.MinimumIndex || !node.TryDescribeSnapshot(transfer.Pinned, out SnapshotMetadata? metadata))
+        if (transfer.Pinned < transfer.Request.MinimumIndex
+            || !node.TryDescribeSnapshot(transfer.Pinned, out SnapshotMetadata? metadata))
         {
             Fail(transfer, node, $"the store's state at entry {transfer.Pinned} is too old");
             return;
@@ -307,12 +326,14 @@ internal sealed class SnapshotSending
         _emit(new NoticeEffect(
             NoticeKind.Snapshot,
             false,
-            $"Sending member {transfer.Request.Peer} a snapshot: it lacks entries up to {transfer.Request.MinimumIndex}, the store has {metadata.Index}."));
+            $"Sending member {transfer.Request.Peer} a snapshot: "
+                + $"it lacks entries up to {transfer.Request.MinimumIndex}, the store has {metadata.Index}."));
         Continue(transfer);
     }
 
-    // A receiver takes parts in order only. One that answers a later part with what it had before has dropped all behind the one that it misses: those
-    // are sent again one by one, each when the one before has arrived. To wait for the time to resend would cost it once for each part.
+    // A receiver accepts chunks only in order. If it responds to a later chunk with an unchanged offset, it has dropped
+    // everything after the missing one. Resend those one by one, each when the previous one has arrived. Waiting for
+    // the resend timer would cost one timeout for each chunk.
     private void SendMissing(Transfer transfer, bool isRepeated, RaftNode node, TimeSpan now)
     {
         if (isRepeated)
@@ -330,7 +351,8 @@ internal sealed class SnapshotSending
 
     private void Continue(Transfer transfer)
     {
-        if (!transfer.Reading && !transfer.Ended && transfer.SentBytes - transfer.AcknowledgedBytes + ChunkBytes <= UnacknowledgedBytesMaximum)
+        if (!transfer.Reading && !transfer.Ended
+            && transfer.SentBytes - transfer.AcknowledgedBytes + ChunkBytes <= UnacknowledgedBytesMaximum)
         {
             transfer.Reading = true;
             _emit(new ReadSnapshotEffect(transfer.Id, ChunkBytes));
@@ -341,8 +363,8 @@ internal sealed class SnapshotSending
     {
         transfer.SentAt = now;
         _send(transfer.Request.Peer, new SnapshotChunk(
-            _clusterId(), node.Id, transfer.Request.Peer, transfer.Request.Term, transfer.Id, transfer.Metadata!, part.Offset, part.Data,
-            Checksum(part.Offset, part.Data.Span), part.IsLast));
+            _clusterId(), node.Id, transfer.Request.Peer, transfer.Request.Term, transfer.Id, transfer.Metadata!,
+            part.Offset, part.Data, Checksum(part.Offset, part.Data.Span), part.IsLast));
     }
 
     private void Fail(Transfer transfer, RaftNode node, string reason)
@@ -353,11 +375,13 @@ internal sealed class SnapshotSending
         node.SnapshotFailed(transfer.Request.Peer);
     }
 
-    // A disk that is full is so for a while, and each try reads the store up to there. One that failed at its beginning costs little.
+    // A full disk stays full for a while, and each attempt reads the store up to the point of failure. An attempt that
+    // failed early is cheap to repeat.
     private void Pause(Transfer transfer, TimeSpan now)
     {
         TimeSpan pause = PauseMinimum;
-        if (transfer.AcknowledgedBytes > 0 && _pausing.TryGetValue(transfer.Request.Peer, out (TimeSpan Pause, TimeSpan Until) last))
+        if (transfer.AcknowledgedBytes > 0
+            && _pausing.TryGetValue(transfer.Request.Peer, out (TimeSpan Pause, TimeSpan Until) last))
         {
             pause = 2 * last.Pause < PauseMaximum ? 2 * last.Pause : PauseMaximum;
         }
@@ -372,9 +396,9 @@ internal sealed class SnapshotSending
     }
 
     /// <summary>What a member needs of the log after its snapshot.</summary>
-    /// <param name="From">Up to where it is.</param>
-    /// <param name="To">Where the log ended when the snapshot had arrived.</param>
-    /// <param name="ProgressAt">When it last got on.</param>
+    /// <param name="From">The member's current position.</param>
+    /// <param name="To">The end of the log when the snapshot had arrived.</param>
+    /// <param name="ProgressAt">When it last made progress.</param>
     private readonly record struct CatchUp(LogIndex From, LogIndex To, TimeSpan ProgressAt);
 
     private readonly record struct Part(long Offset, ReadOnlyMemory<byte> Data, bool IsLast);
@@ -397,27 +421,27 @@ internal sealed class SnapshotSending
 
         public long AcknowledgedBytes { get; set; }
 
-        /// <summary>Where the parts end that the receiver has dropped because one before them is missing.</summary>
+        /// <summary>The end of the chunks that the receiver dropped because an earlier one is missing.</summary>
         public long DroppedTo { get; set; }
 
-        /// <summary>Offset of the part that was last sent again for that reason.</summary>
+        /// <summary>The offset of the chunk that was last resent for that reason.</summary>
         public long SentAgainAt { get; set; } = -1;
 
         public bool Reading { get; set; }
 
         public bool Ended { get; set; }
 
-        /// <summary>When the receiver last had more of it than before.</summary>
+        /// <summary>When the receiver last made progress.</summary>
         public TimeSpan ProgressAt { get; set; } = now;
 
-        /// <summary>When the receiver last said anything of it.</summary>
+        /// <summary>When the receiver last responded.</summary>
         public TimeSpan HeardAt { get; set; } = now;
 
         public TimeSpan SentAt { get; set; } = now;
 
         public TimeSpan ResendAfter { get; set; } = SnapshotSending.ResendAfter;
 
-        /// <summary>When what is not answered is sent again.</summary>
+        /// <summary>When unacknowledged chunks are resent.</summary>
         public TimeSpan DueAt => SentAt + ResendAfter;
     }
 }
