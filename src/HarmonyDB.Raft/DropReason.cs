@@ -19,14 +19,14 @@ public enum DropReason
     UnreadableConfiguration,
 
     /// <summary>
-    /// It asks for a vote against a leader that this member hears, or leads itself with a quorum (Raft dissertation,
+    /// It requests a vote while this member hears from a leader, or leads with a quorum itself (Raft dissertation,
     /// section 4.2.3; R36).
     /// </summary>
     LeaderAlive,
 
     /// <summary>
-    /// It asks this member to take over leadership, which it cannot: it has no vote, or its disk or its state machine
-    /// is behind (R11, R14).
+    /// It asks this member to take over leadership, but this member is no voter, or its disk or state machine is behind
+    /// (R11, R14).
     /// </summary>
     CannotStand,
 
@@ -36,12 +36,10 @@ public enum DropReason
     /// <summary>It would replace an entry that is committed.</summary>
     ConflictsWithCommitted,
 
-    /// <summary>
-    /// It says that entries are committed which this member's log does not reach, though it once asserted them (R41).
-    /// </summary>
+    /// <summary>It reports entries as committed that this member once acknowledged and no longer has (R41).</summary>
     CommitBeyondLast,
 
-    /// <summary>It asserts entries beyond the leader's log.</summary>
+    /// <summary>It acknowledges entries beyond the leader's log.</summary>
     MatchBeyondLast,
 
     /// <summary>Too many entries wait for this member's disk already. The sender tries again.</summary>

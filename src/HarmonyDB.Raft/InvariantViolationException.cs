@@ -1,8 +1,7 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Something that Raft rests on, such as the properties of the Raft paper, figure 3, is no longer true: a defect, or a
-/// disk that lost what it had flushed. The node must stop; nothing it holds in memory may be trusted or written any
-/// more.
+/// A property that Raft relies on, such as those of the Raft paper, figure 3, no longer holds. The cause is a defect,
+/// or a disk that lost flushed data. The node must stop; its in-memory state must not be trusted or written.
 /// </summary>
 public sealed class InvariantViolationException(string message) : Exception(message);

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Names a member of the cluster, as candidateId and leaderId do in the Raft paper, figure 2. An id is given once and
-/// never reused, not even by a machine that comes back without its data.
+/// Identifies a member of the cluster, as candidateId and leaderId do in the Raft paper, figure 2. An id is assigned
+/// once and never reused, not even by a machine that comes back without its data.
 /// </summary>
 /// <param name="Value">The number; zero is <see cref="None"/>.</param>
 public readonly record struct MemberId(ulong Value) : IComparable<MemberId>

@@ -8,14 +8,14 @@ namespace HarmonyDB.Raft;
 /// </summary>
 internal static class MessageRules
 {
-    // Far beyond anything reached honestly, and far enough below the end of the number range that counting on cannot
+    // Far beyond anything reached honestly, and far enough below the end of the number range that incrementing cannot
     // overflow.
     private const ulong HighestNumber = long.MaxValue;
 
     /// <summary>Whether the message can come from an honest member.</summary>
     public static bool IsWellFormed(RaftMessage message)
     {
-        // Only pre-votes are exchanged before anybody has stood for election.
+        // Only pre-votes are exchanged before the first election.
         var isTermPossible = message.Term > Term.Zero || message is RequestPreVote or RequestPreVoteResponse;
         if (message.From.IsNone || message.From == message.To || !isTermPossible || message.Term.Value > HighestNumber)
         {
@@ -58,7 +58,7 @@ internal static class MessageRules
         return term <= message.Term;
     }
 
-    // A state without entries or without members is none.
+    // A snapshot must cover at least one entry and have members.
     private static bool IsWellFormed(InstallSnapshot message) =>
         message.Snapshot is { } snapshot && snapshot.Index > LogIndex.Zero
             && IsPosition(snapshot.Index, snapshot.Term, message.Term)

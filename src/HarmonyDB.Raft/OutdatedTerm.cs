@@ -3,13 +3,13 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Answers questions asked in a term that is over (Raft paper, section 5.1). The current term is all that the sender
-/// needs: it takes it over and, if it leads, steps down, so that a member whose term has run ahead is not shut out for
-/// ever (R29). Answers from the past need none.
+/// Responds to requests from an old term (Raft paper, section 5.1). The sender needs only the current term: it adopts
+/// it and, if it leads, steps down, so that a member whose term has run ahead is not excluded forever (R29). Responses
+/// from an old term are ignored.
 /// </summary>
 internal static class OutdatedTerm
 {
-    /// <summary>Tells the sender the current term, if it asked something.</summary>
+    /// <summary>Sends the current term to the sender, if the message is a request.</summary>
     public static void Answer(RaftMessage message, RaftNode node)
     {
         switch (message)

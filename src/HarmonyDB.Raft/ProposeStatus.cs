@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// What became of a proposal. Beside the redirection to the leader (Raft paper, section 8) these are bounds, and rules
-/// for changes of membership (section 6).
+/// The outcome of a proposal. Besides the redirection to the leader (Raft paper, section 8), these are limits and the
+/// rules for membership changes (section 6).
 /// </summary>
 public enum ProposeStatus
 {
@@ -21,8 +21,8 @@ public enum ProposeStatus
     TooManyUncommitted,
 
     /// <summary>
-    /// Leadership is being handed to another member (Raft dissertation, section 3.10). Nothing was appended; try again
-    /// soon, or there.
+    /// Leadership is being transferred to another member (Raft dissertation, section 3.10). Nothing was appended; retry
+    /// soon, here or at the target.
     /// </summary>
     TransferInProgress,
 
@@ -42,7 +42,7 @@ public enum ProposeStatus
     NoCommitInOwnTerm,
 
     /// <summary>
-    /// A member that is to vote is no learner yet, or a learner that lacks more than
+    /// A proposed voter is not a learner yet, or is a learner that lags by more than
     /// <see cref="RaftOptions.MaximumPromotionLagEntries"/> or was not heard from for
     /// <see cref="RaftOptions.ElectionTimeoutMaximum"/>. Nothing was appended; try again when it has caught up.
     /// </summary>

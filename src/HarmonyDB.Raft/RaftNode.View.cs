@@ -2,10 +2,10 @@ using HarmonyDB.Raft.Roles;
 
 namespace HarmonyDB.Raft;
 
-// What it shows of itself.
+// The node's observable state.
 public sealed partial class RaftNode
 {
-    /// <summary>What it is doing.</summary>
+    /// <summary>Its current role.</summary>
     public Role Role => _behavior.Role;
 
     /// <summary>The latest term it has seen. Never decreases.</summary>
@@ -41,8 +41,8 @@ public sealed partial class RaftNode
     public Configuration Configuration => _configurations.Current;
 
     /// <summary>
-    /// Where that configuration stands in the log; zero when it did not come from there. A change is in flight while
-    /// this is beyond <see cref="Commit"/> or the configuration is joint.
+    /// The log index of that configuration; zero if it did not come from the log. A change is in flight while this is
+    /// beyond <see cref="Commit"/> or the configuration is joint.
     /// </summary>
     public LogIndex ConfigurationIndex => _configurations.CurrentIndex;
 
@@ -59,17 +59,14 @@ public sealed partial class RaftNode
     /// </summary>
     public TimeSpan? LeaseUntil => Options.LeaseReads ? _behavior.LeaseUntil : null;
 
-    /// <summary>
-    /// When the next <see cref="Tick"/> has something to do. A tick that comes later is safe, one that comes earlier
-    /// does nothing.
-    /// </summary>
+    /// <summary>When the next <see cref="Tick"/> is due. A late tick is safe, and an early one does nothing.</summary>
     public TimeSpan NextDeadline => _behavior.Deadline;
 
     /// <summary>How many messages were dropped, by reason; reasons that never occurred are absent.</summary>
     public IReadOnlyDictionary<DropReason, long> DroppedMessages => _dropped;
 
     /// <summary>
-    /// To whom this leader is handing leadership, from <see cref="TransferLeadership()"/> until it is over; otherwise
+    /// The target of this leader's transfer, from <see cref="TransferLeadership()"/> until it ends; otherwise
     /// <see cref="MemberId.None"/>.
     /// </summary>
     public MemberId TransferTarget => _behavior is Leader leader ? leader.TransferTarget : MemberId.None;

@@ -86,8 +86,8 @@ public sealed partial class RaftNode
     internal MemberId Vote { get; private set; }
 
     /// <summary>
-    /// What is added to the election timeout for each term of late that nobody led. Where votes take longer to become
-    /// durable than that, one election after the other would be given up just before it is won.
+    /// The time added to the election timeout for recent terms without a leader. If votes take longer than the timeout
+    /// to become durable, every election would otherwise time out just before it is won.
     /// </summary>
     internal TimeSpan ElectionAllowance
     {
@@ -148,13 +148,13 @@ public sealed partial class RaftNode
             case MemberRemoved or RequestPreVote:
                 return;
             case RequestPreVoteResponse:
-                // Its term says where the voter stands, which need not be where this member is going.
+                // The response carries the voter's term, which need not be the term that this member campaigns for.
                 _behavior.Step(message);
                 return;
             case RequestVote { IsLeadershipTransfer: false }
                 when message.Term > Term && (Ballot.IsWithheld || IsAuthoritative):
-                // Not even the term is taken over: a member that does not hear the leader, or no longer belongs here,
-                // must not depose it (R36).
+                // Do not even adopt the term: a member that cannot hear the leader, or was removed, must not depose it
+                // (R36).
                 Drop(DropReason.LeaderAlive);
                 return;
         }
@@ -186,8 +186,7 @@ public sealed partial class RaftNode
     /// <summary>Sets the current time, and does what is due by <see cref="NextDeadline"/>.</summary>
     /// <param name="now">The time on a monotonic clock.</param>
     /// <param name="isLate">
-    /// Whether the host could not run when it should have: silence must then last two more heartbeat intervals to
-    /// count.
+    /// Whether the tick is late because the host could not run. Timeouts are then extended by two heartbeat intervals.
     /// </param>
     /// <exception cref="ArgumentOutOfRangeException">Time went backwards.</exception>
     public void Tick(TimeSpan now, bool isLate = false)
@@ -224,11 +223,11 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// Asks for an index that a linearizable read must have applied (Raft dissertation, section 6.4). A leader asks its
-    /// peers, a follower its leader; what is asked at about the same time shares one round.
+    /// peers, a follower its leader; concurrent requests share one round.
     /// </summary>
     /// <param name="requestId">
-    /// Names the request in <see cref="Ready.ReadStates"/> or <see cref="Ready.ReadFailures"/>, where each accepted one
-    /// comes up once.
+    /// Identifies the request in <see cref="Ready.ReadStates"/> or <see cref="Ready.ReadFailures"/>, where each
+    /// accepted request appears once.
     /// </param>
     public ReadIndexStatus ReadIndex(ulong requestId) => _behavior.ReadIndex(requestId, mayUseLease: false);
 
@@ -236,9 +235,9 @@ public sealed partial class RaftNode
     /// Requests a read index at a known time, so that a leader with <see cref="RaftOptions.LeaseReads"/> can serve it
     /// at once (Raft dissertation, section 6.4.1). Without a lease it asks a quorum.
     /// </summary>
-    /// <param name="requestId">Names the request.</param>
+    /// <param name="requestId">Identifies the request.</param>
     /// <param name="now">
-    /// The time on the monotonic clock, read after the request was asked: with an older one the response could be stale
+    /// The time on the monotonic clock, read after the request arrived: with an older one the response could be stale
     /// (R22).
     /// </param>
     /// <exception cref="ArgumentOutOfRangeException">Time went backwards.</exception>
@@ -257,8 +256,8 @@ public sealed partial class RaftNode
     public TransferResult TransferLeadership(MemberId target) => _behavior.TransferLeadership(target);
 
     /// <summary>
-    /// Transfers leadership to the voter with the most complete log of those heard of late, as before a graceful stop;
-    /// <see cref="TransferStatus.NotReady"/> when there is none.
+    /// Transfers leadership to the voter with the most complete log among those heard recently, as before a graceful
+    /// stop; <see cref="TransferStatus.NotReady"/> when there is none.
     /// </summary>
     public TransferResult TransferLeadership() => _behavior.TransferLeadership(null);
 
@@ -335,8 +334,8 @@ public sealed partial class RaftNode
     {
         _applyQueue.AppliedTo(index);
         _configurations.AppliedTo(index);
-        // Memory that is let go of soon costs a collector nothing. One message's worth stays, for a peer that is a
-        // little behind when this member is elected.
+        // Entries that are released early are cheap for the GC. One message's worth is kept, for a peer that is
+        // slightly behind when this member is elected.
         Log.Release(LogIndex.Min(index, _behavior.PeersHaveThrough), Options.MaximumAppendBytes);
         _behavior.Applied();
     }
@@ -354,14 +353,14 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Names a snapshot of what is applied up to an index: with the term of the last entry, and the configuration in
-    /// force there, which may be older than <see cref="Configuration"/> (R7). False when the log or the configuration
-    /// no longer reaches back to that index.
+    /// Describes a snapshot at an applied index: the term of the last entry, and the configuration in force there,
+    /// which may be older than <see cref="Configuration"/> (R7). False when the log or the configuration no longer
+    /// reaches back to that index.
     /// </summary>
     /// <param name="index">
     /// The last entry that the snapshot includes; at most <see cref="Applied"/> and usually just that.
     /// </param>
-    /// <param name="snapshot">The name, or null.</param>
+    /// <param name="snapshot">The metadata, or null.</param>
     public bool TryDescribeSnapshot(LogIndex index, [NotNullWhen(true)] out SnapshotMetadata? snapshot)
     {
         snapshot = index <= Applied ? _configurations.Describe(index, Log) : null;
@@ -377,8 +376,8 @@ public sealed partial class RaftNode
     public void SnapshotSent(MemberId peer, LogIndex index) => _behavior.SnapshotSent(peer, index);
 
     /// <summary>
-    /// Reports that a snapshot did not get to a peer that waits for one (etcd's ReportSnapshot). It is asked for again
-    /// after the peer's next sign of life.
+    /// Reports that a snapshot did not reach a peer that waits for one (etcd's ReportSnapshot). It is requested again
+    /// when the peer next responds.
     /// </summary>
     /// <param name="peer">The peer of the <see cref="SnapshotRequest"/>.</param>
     public void SnapshotFailed(MemberId peer) => _behavior.SnapshotFailed(peer);
@@ -408,7 +407,7 @@ public sealed partial class RaftNode
 
     internal bool TryStandForElection()
     {
-        // Its own vote is a vote too: it is not given while a leader that was promised patience may rely on it.
+        // A member also withholds its vote from itself while a leader may rely on that promise.
         if (!Ballot.CanStand || Ballot.IsWithheld)
         {
             return false;

@@ -16,13 +16,13 @@ public sealed record RaftOptions
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// The shortest silence after which a follower stands for election. Too short a value deposes healthy leaders.
+    /// The shortest silence after which a follower campaigns. Too short a value deposes healthy leaders.
     /// </summary>
     public TimeSpan ElectionTimeoutMinimum { get; init; } = TimeSpan.FromMilliseconds(400);
 
     /// <summary>
-    /// The longest such silence. Each timeout is drawn afresh between the two, so that votes split rarely (Raft paper,
-    /// section 5.2).
+    /// The longest such silence. Each timeout is drawn at random between the two, so that votes split rarely (Raft
+    /// paper, section 5.2).
     /// </summary>
     public TimeSpan ElectionTimeoutMaximum { get; init; } = TimeSpan.FromMilliseconds(600);
 
@@ -56,15 +56,14 @@ public sealed record RaftOptions
     public bool ThriftyReads { get; init; }
 
     /// <summary>
-    /// By what part of elapsed time any member's monotonic clock may be wrong, from 0 to below 1; of use only with
+    /// The fraction of elapsed time by which any member's monotonic clock may drift, from 0 to below 1. Used only with
     /// <see cref="LeaseReads"/>.
     /// </summary>
     public double ClockDriftBound { get; init; } = 0.05;
 
     /// <summary>
-    /// How long a lease lasts from the moment its heartbeats were sent: the shortest time for which a quorum withholds
-    /// its votes, measured by its slowest member's promise on a clock that is fast, and by this member's on one that is
-    /// slow.
+    /// How long a lease lasts from the moment its heartbeats were sent. It is the shortest time for which a quorum
+    /// withholds its votes, assuming that the followers' clocks run fast and the leader's runs slow.
     /// </summary>
     public TimeSpan LeaseDuration => ElectionTimeoutMinimum * ((1 - ClockDriftBound) / (1 + ClockDriftBound));
 
@@ -74,11 +73,11 @@ public sealed record RaftOptions
     /// <summary>The largest payload that may be proposed.</summary>
     public int MaximumEntryBytes { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>The most AppendEntries with entries that may be unanswered by one peer.</summary>
+    /// <summary>The most AppendEntries with entries that may be unacknowledged by one peer.</summary>
     public int MaximumInflightAppends { get; init; } = 32;
 
     /// <summary>
-    /// The most bytes of entries that may be unanswered by one peer; a single larger entry travels alone.
+    /// The most bytes of entries that may be unacknowledged by one peer; a single larger entry travels alone.
     /// </summary>
     public long MaximumInflightBytes { get; init; } = 4 * 1024 * 1024;
 
@@ -111,8 +110,8 @@ public sealed record RaftOptions
     public long MaximumCommittedBytesPerReady { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// The most bytes of entries handed out and not yet reported as applied; a slow state machine thus holds back what
-    /// it is given.
+    /// The most bytes of entries handed out and not yet reported as applied; this is the backpressure of a slow state
+    /// machine.
     /// </summary>
     public long MaximumApplyingBytes { get; init; } = 4 * 1024 * 1024;
 
@@ -142,8 +141,7 @@ public sealed record RaftOptions
         Require(
             ElectionTimeoutMaximum > ElectionTimeoutMinimum,
             "ElectionTimeoutMaximum must exceed ElectionTimeoutMinimum.");
-        // Without check-quorum the members do not withhold their votes, and a lease would promise what nobody keeps
-        // (R23).
+        // Without check-quorum the members do not withhold their votes, so a lease would guarantee nothing (R23).
         Require(CheckQuorum || !LeaseReads, "LeaseReads needs CheckQuorum.");
         Require(ClockDriftBound is >= 0 and < 1, "ClockDriftBound must be at least 0 and below 1.");
         Require(MaximumAppendBytes > 0, "MaximumAppendBytes must be positive.");

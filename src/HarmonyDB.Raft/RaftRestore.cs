@@ -18,9 +18,7 @@ namespace HarmonyDB.Raft;
 /// The newest configuration in the log, committed or not: it is effective from its append (R3). That of the snapshot
 /// when the log holds none after it. Read with <see cref="Raft.Configuration.Decode"/>.
 /// </param>
-/// <param name="ConfigurationIndex">
-/// Where that configuration stands in the log; zero when it did not come from the log.
-/// </param>
+/// <param name="ConfigurationIndex">The log index of that configuration; zero if it did not come from the log.</param>
 /// <param name="Applied">The last index that the state machine holds durably.</param>
 public sealed record RaftRestore(
     HardState HardState,

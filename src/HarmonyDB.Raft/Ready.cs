@@ -19,10 +19,9 @@ public sealed class Ready
 
     /// <summary>
     /// A snapshot to install before the rest is written, or null (Raft paper, section 7; etcd's Ready.Snapshot). It
-    /// takes the place of the state machine and of the whole log, which then begins after it. The installation must be
-    /// complete and durable before <see cref="RaftNode.Persisted"/>, and a crash within it must leave the old state or
-    /// the new one, never parts of both (R45, R46, R50). Then the host also reports <see cref="RaftNode.AppliedTo"/>
-    /// with its index.
+    /// replaces the state machine and the whole log, which then begins after it. The installation must be complete and
+    /// durable before <see cref="RaftNode.Persisted"/>, and a crash within it must leave the old state or the new one,
+    /// never parts of both (R45, R46, R50). Then the host also reports <see cref="RaftNode.AppliedTo"/> with its index.
     /// </summary>
     public SnapshotMetadata? Snapshot { get; init; }
 
@@ -39,12 +38,12 @@ public sealed class Ready
     public bool MustFlush { get; init; }
 
     /// <summary>
-    /// Messages to send at once, in order per receiver. They may be lost, but the sooner they leave, the better.
+    /// Messages to send at once, in order per receiver. They may be lost, but the sooner they are sent, the better.
     /// </summary>
     public IReadOnlyList<RaftMessage> Messages { get; init; } = [];
 
     /// <summary>
-    /// Messages that assert something about this member's disk: they may leave only when this Ready and all before it
+    /// Messages that assert something about this member's disk: they may be sent only when this Ready and all before it
     /// are durable (R26). A Ready with nothing to write still waits for those before it.
     /// </summary>
     public IReadOnlyList<RaftMessage> MessagesAfterFlush { get; init; } = [];

@@ -12,7 +12,7 @@ public readonly record struct Term(ulong Value) : IComparable<Term>
     /// <summary>The term before the first election.</summary>
     public static Term Zero => default;
 
-    /// <summary>The term after this one, in which a candidate stands.</summary>
+    /// <summary>The term after this one, in which a candidate campaigns.</summary>
     public Term Next => new(checked(Value + 1));
 
     /// <inheritdoc/>

@@ -3,10 +3,10 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Decides whether a member grants its vote: one per term (Raft paper, section 5.2), to a log at least as complete
-/// (section 5.4.1), and not while it hears from a leader (Raft dissertation, section 4.2.3). It outlives roles and
-/// terms: what was promised to a leader by answering its heartbeat holds for
-/// <see cref="RaftOptions.ElectionTimeoutMinimum"/> whatever happens next, or leases would not.
+/// Decides whether a member grants its vote: once per term (Raft paper, section 5.2), only to a log at least as
+/// complete (section 5.4.1), and not while it hears from a leader (Raft dissertation, section 4.2.3). It outlives roles
+/// and terms: a heartbeat response promises not to vote for <see cref="RaftOptions.ElectionTimeoutMinimum"/>, and
+/// leader leases rely on that promise whatever happens next.
 /// </summary>
 internal sealed class Ballot
 {
@@ -14,8 +14,8 @@ internal sealed class Ballot
     private TimeSpan _withheldUntil;
 
     /// <summary>
-    /// Starts without a leader. With leases on it may have promised one its patience before it was restarted, and keeps
-    /// that.
+    /// Starts without a leader. With leases on, it withholds its vote at first, since it may have promised that before
+    /// a restart.
     /// </summary>
     public Ballot(RaftNode node)
     {
@@ -24,35 +24,35 @@ internal sealed class Ballot
     }
 
     /// <summary>
-    /// Whether a leader was heard so lately that no vote is given against it, not even to this member itself.
+    /// Whether a leader was heard so recently that this member votes for no candidate, not even itself.
     /// </summary>
     public bool IsWithheld => _node.Options.CheckQuorum && _node.Now < _withheldUntil;
 
     /// <summary>
-    /// Whether this member may stand for election. One that is not done applying a committed configuration may not know
-    /// how to reach those it would lead (R14, etcd's hasUnappliedConfChanges), and one whose disk stands still could
-    /// not even save its vote (R38).
+    /// Whether this member may campaign. It may not while a committed configuration is unapplied, since it may not know
+    /// how to reach its peers (R14, etcd's hasUnappliedConfChanges), or while its disk is stalled, since it could not
+    /// save its vote (R38).
     /// </summary>
     public bool CanStand => _node.MayBeNeededToWin && !_node.HasUnappliedConfiguration && !_node.IsDiskStalled;
 
     /// <summary>
-    /// The leader was heard. The time was told after its message came and so after that was sent, which is when the
-    /// lease begins that rests on this promise.
+    /// Records a message from the leader. The clock was set after the message arrived, so this promise starts no
+    /// earlier than the lease that relies on it, which starts at the send.
     /// </summary>
     public void LeaderHeard() => _withheldUntil = _node.Now + _node.Options.ElectionTimeoutMinimum;
 
     /// <summary>
-    /// Answers whether a vote would be granted. Neither term nor vote change, and every question gets an answer that
-    /// tells the term.
+    /// Responds to a pre-vote request. Term and vote do not change. Every request gets a response, which carries the
+    /// current term.
     /// </summary>
-    /// <param name="message">The question.</param>
+    /// <param name="message">The request.</param>
     /// <param name="isPreceded">
-    /// Whether this member leads with a quorum behind it, or goes first in standing for the same election.
+    /// Whether this member leads with a quorum, or has priority as a candidate in the same election.
     /// </param>
     /// <returns>Whether it would be granted.</returns>
     public bool Answer(RequestPreVote message, bool isPreceded)
     {
-        // In a term of the future this member has not voted. In the current one it may have.
+        // This member has not voted in any future term. It may have in the current one.
         var free = message.CandidateTerm > _node.Term
             || (message.CandidateTerm == _node.Term && IsFreeFor(message.From));
         var granted = free && !isPreceded && !IsWithheld && IsElectable(message.LastLogIndex, message.LastLogTerm);
@@ -61,7 +61,9 @@ internal sealed class Ballot
         return granted;
     }
 
-    /// <summary>Answers a candidate of the current term; the answer leaves after the vote is durable (R26).</summary>
+    /// <summary>
+    /// Responds to a candidate of the current term. The response is sent after the vote is durable (R26).
+    /// </summary>
     /// <returns>Whether the vote was granted.</returns>
     public bool Answer(RequestVote message)
     {
@@ -77,8 +79,8 @@ internal sealed class Ballot
 
     private bool IsFreeFor(MemberId candidate) => _node.Vote == candidate || (_node.Vote.IsNone && _node.Leader.IsNone);
 
-    // Whether the candidate is in this member's configuration does not matter: that may be out of date (R6). A member
-    // that has none yet must not vote at all.
+    // The candidate need not be in this member's configuration, which may be out of date (R6). A member without any
+    // configuration must not vote.
     private bool IsElectable(LogIndex lastLogIndex, Term lastLogTerm) =>
         !_node.Configuration.IsEmpty && _node.Log.IsUpToDate(lastLogIndex, lastLogTerm);
 }

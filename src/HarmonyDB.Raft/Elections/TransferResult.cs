@@ -4,5 +4,5 @@ namespace HarmonyDB.Raft;
 /// The response to <see cref="RaftNode.TransferLeadership(MemberId)"/> (Raft dissertation, section 3.10).
 /// </summary>
 /// <param name="Status">Whether the transfer began, and if not, why.</param>
-/// <param name="Target">To whom leadership goes; <see cref="MemberId.None"/> unless started.</param>
+/// <param name="Target">The intended leader; <see cref="MemberId.None"/> unless the transfer started.</param>
 public readonly record struct TransferResult(TransferStatus Status, MemberId Target);

@@ -22,8 +22,8 @@ public enum TransferStatus
     NotVoter,
 
     /// <summary>
-    /// The target was not heard from of late, where its log stands is not known, or it lacks more than
-    /// <see cref="RaftOptions.MaximumPromotionLagEntries"/>: it could not take over in time (R11).
+    /// The target was not heard from recently, its log position is unknown, or it lags by more than
+    /// <see cref="RaftOptions.MaximumPromotionLagEntries"/>. It could not take over in time (R11).
     /// </summary>
     NotReady,
 

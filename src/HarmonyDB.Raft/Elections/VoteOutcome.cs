@@ -1,9 +1,9 @@
 namespace HarmonyDB.Raft;
 
-/// <summary>Where an election stands.</summary>
+/// <summary>The state of an election.</summary>
 internal enum VoteOutcome
 {
-    /// <summary>Votes that can decide it are missing.</summary>
+    /// <summary>The votes so far do not decide it.</summary>
     Pending,
 
     /// <summary>A quorum granted its vote.</summary>

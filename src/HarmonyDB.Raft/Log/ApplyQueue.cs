@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Hands committed entries to the state machine: in order, each once, only when they are durable here too (R27), and
-/// never more bytes than the state machine has fallen behind by allowance.
+/// Passes committed entries to the state machine: in order, each once, only when they are also durable locally (R27),
+/// and within the limit on unapplied bytes.
 /// </summary>
 internal sealed class ApplyQueue(RaftOptions options, RaftLog log, LogIndex applied)
 {
@@ -63,7 +63,7 @@ internal sealed class ApplyQueue(RaftOptions options, RaftLog log, LogIndex appl
         {
             return;
         }
-        // Committed entries do not change and are durable: not getting them means that the disk lost them.
+        // Committed entries are immutable and durable. If they cannot be read, the disk lost them.
         Invariant.Check(entries.Count > 0, $"Committed entries from {request.From} cannot be read back.");
         log.CheckRead(request, entries);
         _pendingRead = null;
@@ -71,7 +71,7 @@ internal sealed class ApplyQueue(RaftOptions options, RaftLog log, LogIndex appl
     }
 
     /// <summary>
-    /// A snapshot takes the place of everything up to here; what was handed out before it may still be reported.
+    /// A snapshot replaces everything up to this index. Entries handed out earlier may still be reported as applied.
     /// </summary>
     public void Replaced(LogIndex index)
     {

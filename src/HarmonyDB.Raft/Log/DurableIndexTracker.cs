@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Knows what the disk holds, as far as the host has reported: each <see cref="Ready"/> under way remembers the last
-/// entry and the hard state that its completion will make durable.
+/// Tracks what the host has reported as durable. For each <see cref="Ready"/> in flight it stores the last entry and
+/// the hard state that will be durable when that Ready completes.
 /// </summary>
 internal sealed class DurableIndexTracker(LogIndex lastIndex, HardState hardState)
 {
@@ -21,8 +21,9 @@ internal sealed class DurableIndexTracker(LogIndex lastIndex, HardState hardStat
     public ulong Number { get; private set; }
 
     /// <summary>
-    /// Since when a write that must be flushed has been under way without any being completed; null when none is. One
-    /// that waited for the flush before it is not older than that: a disk that is slow goes on.
+    /// Since when a write that needs a flush has been in flight with no write completing; null if there is none. A
+    /// write that queued behind a flush counts from the end of that flush, so a slow disk is not taken for a stalled
+    /// one.
     /// </summary>
     public TimeSpan? FlushingSince
     {
@@ -41,18 +42,17 @@ internal sealed class DurableIndexTracker(LogIndex lastIndex, HardState hardStat
 
     /// <summary>A Ready that writes something was handed to the host.</summary>
     /// <param name="number">Its number.</param>
-    /// <param name="lastIndex">The last index of the log with it.</param>
-    /// <param name="hardState">The hard state with it.</param>
+    /// <param name="lastIndex">The last index of the log after it.</param>
+    /// <param name="hardState">The hard state after it.</param>
     /// <param name="flushingSince">
-    /// The time, if the write must be flushed: one that need not be may be completed whenever the host likes.
+    /// The current time, if the write must be flushed. The host may complete other writes at any time.
     /// </param>
     public void Taken(ulong number, LogIndex lastIndex, HardState hardState, TimeSpan? flushingSince) =>
         _pending.Add(new Pending(number, lastIndex, hardState, flushingSince));
 
     /// <summary>
-    /// Entries from this index on were replaced in memory. A write still under way may yet complete, but what it wrote
-    /// from here on is no longer in the log: its late acknowledgement must not count for the entries that took their
-    /// place (R44).
+    /// Entries from this index on were replaced in memory. A write in flight may still complete, but its entries from
+    /// here on are no longer in the log. Its late acknowledgement must not count for their replacements (R44).
     /// </summary>
     public void Truncated(LogIndex index)
     {

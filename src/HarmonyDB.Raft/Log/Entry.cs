@@ -1,7 +1,7 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// One entry of the replicated log (Raft paper, section 5.3). Index and term together name its content for ever.
+/// One entry of the replicated log (Raft paper, section 5.3). Index and term together identify its content permanently.
 /// </summary>
 /// <param name="Index">Its position, from 1.</param>
 /// <param name="Term">The term of the leader that created it.</param>
@@ -10,11 +10,11 @@ namespace HarmonyDB.Raft;
 public sealed record Entry(LogIndex Index, Term Term, EntryKind Kind, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>
-    /// What an entry counts for beside its payload in every bound on bytes, so that empty entries are bounded too.
+    /// The fixed overhead that every byte limit adds to an entry's payload, so that empty entries are bounded too.
     /// </summary>
     public const int OverheadBytes = 64;
 
-    /// <summary>Payload plus <see cref="OverheadBytes"/>: what the entry counts for in every bound on bytes.</summary>
+    /// <summary>Payload plus <see cref="OverheadBytes"/>: the entry's size in every byte limit.</summary>
     public long SizeBytes => (long)Payload.Length + OverheadBytes;
 
     internal static long SizeOf(IReadOnlyList<Entry> entries)

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The newest entries of the log, in memory: a queue that grows at the end, shrinks at the front and is cut when
+/// The newest entries of the log, in memory: a queue that grows at the end, shrinks at the front and is truncated when
 /// entries are replaced.
 /// </summary>
 internal sealed class EntryTail(LogIndex firstIndex)
@@ -17,7 +17,7 @@ internal sealed class EntryTail(LogIndex firstIndex)
     /// <summary>How many entries are held.</summary>
     public int Count => _entries.Count - _head;
 
-    /// <summary>What the held entries count for.</summary>
+    /// <summary>The total size of the held entries.</summary>
     public long SizeBytes { get; private set; }
 
     /// <summary>The entry at an index that is held.</summary>

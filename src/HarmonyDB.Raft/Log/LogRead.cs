@@ -11,5 +11,7 @@ namespace HarmonyDB.Raft;
 /// <param name="MaximumBytes">
 /// The most bytes, counted by <see cref="Entry.SizeBytes"/>; a first entry that is larger comes alone.
 /// </param>
-/// <param name="Peer">For whom, or <see cref="MemberId.None"/> when the entries are to be applied here.</param>
+/// <param name="Peer">
+/// The peer that needs the entries, or <see cref="MemberId.None"/> if they are to be applied locally.
+/// </param>
 public sealed record LogRead(ulong Id, LogIndex From, LogIndex ToExclusive, long MaximumBytes, MemberId Peer);

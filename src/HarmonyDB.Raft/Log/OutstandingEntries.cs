@@ -1,27 +1,27 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// How many bytes of entries are under way: sent and not answered, handed out and not applied, or appended and not
+/// Counts the bytes of entries in flight: sent and not acknowledged, handed out and not applied, or appended and not
 /// committed.
 /// </summary>
 internal sealed class OutstandingEntries
 {
     private readonly Queue<(LogIndex LastIndex, long Bytes)> _batches = new();
 
-    /// <summary>How many batches are under way.</summary>
+    /// <summary>The number of batches in flight.</summary>
     public int Count => _batches.Count;
 
-    /// <summary>What their entries take together.</summary>
+    /// <summary>The total size of their entries.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>A batch is on its way.</summary>
+    /// <summary>Adds a batch.</summary>
     public void Add(LogIndex lastIndex, long bytes)
     {
         _batches.Enqueue((lastIndex, bytes));
         Bytes += bytes;
     }
 
-    /// <summary>Everything up to this index has arrived.</summary>
+    /// <summary>Completes the batches up to this index.</summary>
     public void CompleteTo(LogIndex index)
     {
         while (_batches.TryPeek(out var oldest) && oldest.LastIndex <= index)
@@ -31,7 +31,7 @@ internal sealed class OutstandingEntries
         }
     }
 
-    /// <summary>Nothing is under way any more.</summary>
+    /// <summary>Forgets all batches.</summary>
     public void Clear()
     {
         _batches.Clear();

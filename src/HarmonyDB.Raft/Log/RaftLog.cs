@@ -1,9 +1,8 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The replicated log as this member has it: a tail of entries in memory, the terms of all entries, and how far it is
-/// handed to the disk, durable and committed. Always: first - 1 &lt;= commit &lt;= last, durable &lt;= emitted &lt;=
-/// last.
+/// This member's copy of the replicated log: a tail of entries in memory, the terms of all entries, and the emitted,
+/// durable and committed indexes. Always: first - 1 &lt;= commit &lt;= last, durable &lt;= emitted &lt;= last.
 /// </summary>
 internal sealed class RaftLog
 {
@@ -16,8 +15,9 @@ internal sealed class RaftLog
     {
         Invariant.Check(restore.FirstIndex > LogIndex.Zero && restore.LastIndex >= restore.FirstIndex.Previous,
             $"The log on disk runs from {restore.FirstIndex} to {restore.LastIndex}.");
-        // A commit or applied index beyond the log means that the disk lost entries it had flushed. Going on could lose
-        // a committed write, so the member must not start; it can be replaced by one with a new identity (R41, R58).
+        // A commit or applied index beyond the log means that the disk lost entries it had flushed. Continuing could
+        // lose a committed write, so the member must not start; it can be replaced by one with a new identity (R41,
+        // R58).
         Invariant.Check(restore.HardState.Commit <= restore.LastIndex,
             $"Entries up to {restore.HardState.Commit} were committed, but the log ends at {restore.LastIndex}.");
         Invariant.Check(
@@ -38,8 +38,8 @@ internal sealed class RaftLog
         FirstIndex = restore.FirstIndex;
         LastIndex = restore.LastIndex;
         EmittedIndex = restore.LastIndex;
-        // Only committed entries are ever applied, and the commit index is saved lazily: the state machine may know
-        // better.
+        // Only committed entries are ever applied, and the commit index is saved lazily: the applied index may be ahead
+        // of it.
         Commit = LogIndex.Max(restore.HardState.Commit, restore.Applied);
         Durability = new DurableIndexTracker(restore.LastIndex, restore.HardState);
         Invariant.Check(
@@ -56,7 +56,7 @@ internal sealed class RaftLog
     /// <summary>The term of the last entry.</summary>
     public Term LastTerm => _terms.TermAt(LastIndex);
 
-    /// <summary>The last index known to be committed. Never falls.</summary>
+    /// <summary>The last index known to be committed. Never decreases.</summary>
     public LogIndex Commit { get; private set; }
 
     /// <summary>The last index handed to the host for writing.</summary>
@@ -133,8 +133,8 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Entries up to this index are gone from the disk. The term of the last of them is kept, to compare logs where
-    /// this one begins.
+    /// Entries up to this index are deleted from the disk. The term of the last of them is kept, to compare logs at the
+    /// first index.
     /// </summary>
     public void CompactTo(LogIndex index)
     {
@@ -154,8 +154,8 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Replaces the whole log by what a snapshot includes (Raft paper, figure 13). Until the installation is durable
-    /// the disk holds what it held, of which only what is committed still counts.
+    /// Replaces the whole log with a snapshot (Raft paper, figure 13). Until the installation is durable the disk keeps
+    /// its old entries, of which only the committed ones still count.
     /// </summary>
     public void Replace(LogIndex index, Term term)
     {
@@ -177,7 +177,7 @@ internal sealed class RaftLog
         Commit = LogIndex.Max(Commit, index);
     }
 
-    /// <summary>Hands over the entries not yet written.</summary>
+    /// <summary>Returns the entries that are not written yet.</summary>
     public IReadOnlyList<Entry> TakeUnwritten()
     {
         if (EmittedIndex == LastIndex)
@@ -222,13 +222,13 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Lets go of entries in memory that nobody is known to need any more, until no more than so many bytes are left.
-    /// They can be read back.
+    /// Evicts entries that no peer is known to need, until at most the given number of bytes remain in memory. They can
+    /// be read back.
     /// </summary>
     public void Release(LogIndex through, long keptBytes) => Evict(LogIndex.Min(through, DurableIndex), keptBytes);
 
-    // What is not durable stays, whatever the bound: it cannot be read back. Its own bounds are the leader's and the
-    // peers' limits on bytes under way.
+    // Entries that are not durable stay regardless of the limit, since they cannot be read back. The leader's and the
+    // peers' limits on bytes in flight bound them.
     private void Evict() => Evict(DurableIndex, _maximumTailBytes);
 
     private void Evict(LogIndex through, long keptBytes)

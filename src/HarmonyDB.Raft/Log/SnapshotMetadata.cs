@@ -9,8 +9,6 @@ namespace HarmonyDB.Raft;
 /// <param name="Configuration">
 /// The configuration in force at <paramref name="Index"/>, read with <see cref="Configuration.Decode"/>.
 /// </param>
-/// <param name="ConfigurationIndex">
-/// Where that configuration stood in the log; zero when it did not come from there.
-/// </param>
+/// <param name="ConfigurationIndex">The log index of that configuration; zero if it did not come from the log.</param>
 public sealed record SnapshotMetadata(
     LogIndex Index, Term Term, Configuration Configuration, LogIndex ConfigurationIndex);

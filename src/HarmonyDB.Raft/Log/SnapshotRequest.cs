@@ -1,11 +1,11 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// A leader asks its host to send a peer a snapshot, for the log no longer holds what the peer lacks (Raft paper,
-/// section 7; etcd's StateSnapshot). The host picks a snapshot, carries it to the peer's host, and reports
-/// <see cref="RaftNode.SnapshotSent"/> or <see cref="RaftNode.SnapshotFailed"/>; until then the peer is sent heartbeats
-/// only. The peer's host, when it has all of it, gives its node the <see cref="Messages.InstallSnapshot"/> that names
-/// it.
+/// Asks the leader's host to send a snapshot to a peer, because the log no longer holds the entries that the peer lacks
+/// (Raft paper, section 7; etcd's StateSnapshot). The host picks a snapshot, transfers it to the peer's host, and
+/// reports <see cref="RaftNode.SnapshotSent"/> or <see cref="RaftNode.SnapshotFailed"/>. Until then the peer gets only
+/// heartbeats. When the peer's host has the whole snapshot, it passes the matching
+/// <see cref="Messages.InstallSnapshot"/> to its node.
 /// </summary>
 /// <param name="Peer">The peer that needs it.</param>
 /// <param name="MinimumIndex">

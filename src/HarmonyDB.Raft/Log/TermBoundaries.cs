@@ -8,7 +8,7 @@ internal sealed class TermBoundaries
 {
     private readonly List<(LogIndex FirstIndex, Term Term)> _boundaries = [];
 
-    /// <summary>Records that the entry after all before it has this term.</summary>
+    /// <summary>Records the term of a newly appended entry.</summary>
     public void Append(LogIndex index, Term term)
     {
         if (_boundaries.Count > 0)
@@ -60,7 +60,7 @@ internal sealed class TermBoundaries
 
     /// <summary>
     /// The highest index not beyond <paramref name="index"/> whose term is not above <paramref name="term"/>. Where two
-    /// logs differ, every entry that this skips differs too, so one refusal skips whole terms (Raft paper, end of
+    /// logs differ, every entry that this skips differs too, so one rejection skips whole terms (Raft paper, end of
     /// section 5.3).
     /// </summary>
     public LogIndex HighestAtOrBelow(LogIndex index, Term term)

@@ -72,7 +72,7 @@ public sealed class Configuration
     /// </summary>
     public ReadOnlyMemory<byte> Payload { get; private init; }
 
-    /// <summary>Everyone named in any list, once, ascending.</summary>
+    /// <summary>All members of any list, without duplicates, ascending.</summary>
     public ImmutableArray<MemberId> Members { get; }
 
     /// <summary>Whether there are no voters, as for a member that has not learned any configuration.</summary>
@@ -106,8 +106,8 @@ public sealed class Configuration
         }
         catch (ArgumentException impossible)
         {
-            // Well encoded, but no configuration: a member twice, for example. What a peer sends must not look like a
-            // mistake made here.
+            // The encoding is valid but the configuration is not, for example with a duplicate member. Bad input from a
+            // peer must not look like a local argument error.
             throw new FormatException("The payload is not a valid configuration.", impossible);
         }
     }

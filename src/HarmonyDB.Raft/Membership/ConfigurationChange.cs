@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The steps from one configuration to another. Changes of one voter at most go in one step (Raft dissertation, section
-/// 4.1), for then every majority of the old meets every majority of the new; all others go through a joint
+/// The steps from one configuration to another. A change of at most one voter takes one step (Raft dissertation,
+/// section 4.1), because every old majority then overlaps every new one. All other changes go through a joint
 /// configuration (Raft paper, section 6).
 /// </summary>
 internal static class ConfigurationChange

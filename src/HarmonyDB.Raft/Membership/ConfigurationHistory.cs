@@ -1,8 +1,9 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// The configuration in force, which is the newest in the log, committed or not (Raft paper, section 6), those that
-/// come back when it is truncated away (R2, R3, R7), and the one that a snapshot of what is applied has to name.
+/// Holds the configuration in force, which is the newest in the log, committed or not (Raft paper, section 6). Also
+/// holds the earlier ones that come back into force if it is truncated (R2, R3, R7), and the one that a snapshot of the
+/// applied state must carry.
 /// </summary>
 internal sealed class ConfigurationHistory
 {
@@ -29,11 +30,11 @@ internal sealed class ConfigurationHistory
     /// <summary>The configuration in force.</summary>
     public Configuration Current => _history[^1].Configuration;
 
-    /// <summary>Where it stands in the log; zero when it did not come from there.</summary>
+    /// <summary>Its log index; zero if it did not come from the log.</summary>
     public LogIndex CurrentIndex => _history[^1].Index;
 
     /// <summary>
-    /// The configuration that was in force at an index, and where it stands; false when that is no longer known.
+    /// The configuration that was in force at an index, and its own index; false if that is no longer known.
     /// </summary>
     public bool TryGetAt(LogIndex index, out LogIndex configurationIndex, out Configuration configuration)
     {
@@ -62,9 +63,7 @@ internal sealed class ConfigurationHistory
         return false;
     }
 
-    /// <summary>
-    /// Where the oldest configuration stands that names a member; false when none does that is still known.
-    /// </summary>
+    /// <summary>The index of the oldest known configuration that lists a member; false if there is none.</summary>
     public bool TryFindOldestWith(MemberId member, out LogIndex index)
     {
         foreach (var (configurationIndex, configuration) in _history)
@@ -79,9 +78,7 @@ internal sealed class ConfigurationHistory
         return false;
     }
 
-    /// <summary>
-    /// The name of a snapshot of what is applied up to an index; null when that is not known any more.
-    /// </summary>
+    /// <summary>The metadata of a snapshot at an applied index; null if it is no longer known.</summary>
     public SnapshotMetadata? Describe(LogIndex index, RaftLog log) =>
         index > LogIndex.Zero && log.TryTermAt(index, out var term)
             && TryGetAt(index, out var configurationIndex, out var configuration)
@@ -89,7 +86,7 @@ internal sealed class ConfigurationHistory
             ? new SnapshotMetadata(index, term, configuration, configurationIndex)
             : null;
 
-    /// <summary>Takes a configuration into force.</summary>
+    /// <summary>Puts a configuration into force.</summary>
     public void Append(LogIndex index, Configuration configuration)
     {
         Invariant.Check(
@@ -98,7 +95,7 @@ internal sealed class ConfigurationHistory
         _history.Add((index, configuration));
     }
 
-    /// <summary>Entries from this index on are gone, and the configurations in them.</summary>
+    /// <summary>Drops the configurations from this index on.</summary>
     public void TruncateFrom(LogIndex index)
     {
         while (_history[^1].Index >= index)
@@ -108,7 +105,7 @@ internal sealed class ConfigurationHistory
         }
     }
 
-    /// <summary>The log was replaced by a snapshot: whatever stood in it says nothing any more (R8).</summary>
+    /// <summary>The log was replaced by a snapshot, so its configurations no longer apply (R8).</summary>
     public void Replace(LogIndex index, Configuration configuration)
     {
         _history.Clear();
@@ -116,8 +113,8 @@ internal sealed class ConfigurationHistory
     }
 
     /// <summary>
-    /// Entries up to this index are applied, hence committed: what was replaced by then can neither come back nor be
-    /// asked for.
+    /// Entries up to this index are applied, hence committed. Configurations superseded by then can neither return nor
+    /// be requested.
     /// </summary>
     public void AppliedTo(LogIndex index)
     {

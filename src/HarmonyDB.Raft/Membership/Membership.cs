@@ -3,8 +3,8 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Whether this member belongs to the cluster, and whether those who ask it for votes do. Who was removed and does not
-/// know it would disturb the others for ever (Raft dissertation, section 4.2.3; R5).
+/// Tracks whether this member, and those that request its vote, belong to the cluster. A removed member that does not
+/// know of its removal would disrupt the others forever (Raft dissertation, section 4.2.3; R5).
 /// </summary>
 internal sealed class Membership(RaftNode node, ConfigurationHistory configurations)
 {
@@ -14,9 +14,9 @@ internal sealed class Membership(RaftNode node, ConfigurationHistory configurati
     public bool IsRemoved { get; private set; }
 
     /// <summary>
-    /// Whether this member may be needed to win an election: it votes, or it would if a change that is not known to be
-    /// committed were lost. In that case it may be the only one with the entry that takes its vote, and stands without
-    /// counting itself (Raft dissertation, section 4.2.2).
+    /// Whether this member may be needed as a candidate: it is a voter, or would be if a change that is not known to be
+    /// committed were lost. In that case it may be the only member with the entry that removes its vote, and campaigns
+    /// without counting itself (Raft dissertation, section 4.2.2).
     /// </summary>
     public bool MayBeNeededToWin
     {
@@ -32,8 +32,8 @@ internal sealed class Membership(RaftNode node, ConfigurationHistory configurati
     }
 
     /// <summary>
-    /// Entries up to this index are committed. A configuration without this member says nothing before, nor to one that
-    /// is not in yet.
+    /// Entries up to this index are committed. A configuration without this member means removal only once it is
+    /// committed, and only if this member had joined.
     /// </summary>
     public void CommittedTo(LogIndex index)
     {
@@ -46,8 +46,8 @@ internal sealed class Membership(RaftNode node, ConfigurationHistory configurati
     }
 
     /// <summary>
-    /// Tells one that asks for a vote, if it was removed. The vote itself is not refused for that: this member's
-    /// configuration may be the one that is out of date (R6), and the receiver can tell.
+    /// Notifies a candidate that it was removed. The vote is not rejected for that reason: this member's configuration
+    /// may be the outdated one (R6), and the receiver can check that.
     /// </summary>
     public void TellRemoved(MemberId member)
     {
@@ -60,8 +60,9 @@ internal sealed class Membership(RaftNode node, ConfigurationHistory configurati
 
     /// <summary>Another member says that this one was removed.</summary>
     /// <returns>
-    /// Whether that is news. Only who was a member when the cluster knew less can have been removed since; another is
-    /// on its way in. A configuration after the removal that names this member was never committed.
+    /// Whether the removal is newly learned. Only a node that was a member before the sender's configuration can have
+    /// been removed by it; any other is still joining. A later configuration that lists this member was never
+    /// committed.
     /// </returns>
     public bool Learned(MemberRemoved message)
     {

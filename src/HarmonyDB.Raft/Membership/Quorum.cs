@@ -47,7 +47,7 @@ internal static class Quorum
         return values[voters.Length - Majority(voters.Length)];
     }
 
-    // This runs with every message, and the voters are few: a sort that is made for many costs several times as much.
+    // This runs for every message, and voters are few. A general-purpose sort costs several times as much.
     private static void Sort(Span<ulong> values)
     {
         for (var i = 1; i < values.Length; i++)

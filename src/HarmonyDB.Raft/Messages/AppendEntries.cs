@@ -1,7 +1,7 @@
 namespace HarmonyDB.Raft.Messages;
 
 /// <summary>
-/// A leader sends entries, or asks where the logs agree (Raft paper, section 5.3). May leave before the leader's own
+/// A leader sends entries, or asks where the logs agree (Raft paper, section 5.3). May be sent before the leader's own
 /// flush.
 /// </summary>
 /// <param name="From">The sender.</param>

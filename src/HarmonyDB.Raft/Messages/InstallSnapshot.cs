@@ -3,8 +3,8 @@ namespace HarmonyDB.Raft.Messages;
 /// <summary>
 /// A leader has sent a snapshot (Raft paper, section 7). The state itself travels between the hosts; the receiver's
 /// host passes this message on when it has all of it and has checked it. The response is an
-/// <see cref="AppendEntriesResponse"/>, after the installation is durable; a snapshot that brings nothing new is
-/// answered without installing it.
+/// <see cref="AppendEntriesResponse"/>, after the installation is durable; a snapshot that holds nothing new is
+/// acknowledged without being installed.
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>

@@ -6,7 +6,7 @@ namespace HarmonyDB.Raft.Messages;
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
-/// <param name="Term">The sender's term; says nothing here.</param>
-/// <param name="ConfigurationIndex">Where a committed configuration stands that does not name the receiver.</param>
+/// <param name="Term">The sender's term, which the receiver ignores.</param>
+/// <param name="ConfigurationIndex">The index of a committed configuration that does not list the receiver.</param>
 public sealed record MemberRemoved(MemberId From, MemberId To, Term Term, LogIndex ConfigurationIndex)
     : RaftMessage(From, To, Term);

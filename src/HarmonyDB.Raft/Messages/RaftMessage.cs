@@ -5,6 +5,6 @@ namespace HarmonyDB.Raft.Messages;
 /// safely be lost, duplicated, delayed and reordered.
 /// </summary>
 /// <param name="From">The sender.</param>
-/// <param name="To">The receiver; anyone else ignores the message (R61).</param>
+/// <param name="To">The receiver; any other member ignores the message (R61).</param>
 /// <param name="Term">The sender's term when it sent the message.</param>
 public abstract record RaftMessage(MemberId From, MemberId To, Term Term);

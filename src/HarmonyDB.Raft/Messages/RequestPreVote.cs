@@ -7,7 +7,9 @@ namespace HarmonyDB.Raft.Messages;
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Term">The sender's term, which it keeps while it asks; may be zero.</param>
-/// <param name="CandidateTerm">The term in which the sender would stand: the one after <paramref name="Term"/>.</param>
+/// <param name="CandidateTerm">
+/// The term in which the sender would campaign: the one after <paramref name="Term"/>.
+/// </param>
 /// <param name="LastLogIndex">The last index of the sender's log.</param>
 /// <param name="LastLogTerm">The term of that entry.</param>
 public sealed record RequestPreVote(

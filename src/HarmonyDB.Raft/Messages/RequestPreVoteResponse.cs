@@ -7,7 +7,7 @@ namespace HarmonyDB.Raft.Messages;
 /// </summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
-/// <param name="Term">The voter's term; may be zero, and on either side of the asker's.</param>
+/// <param name="Term">The voter's term; may be zero, and lower or higher than the requester's.</param>
 /// <param name="CandidateTerm">The term that was asked about.</param>
 /// <param name="VoteGranted">Whether the voter would grant its vote now.</param>
 public sealed record RequestPreVoteResponse(MemberId From, MemberId To, Term Term, Term CandidateTerm, bool VoteGranted)

@@ -1,9 +1,9 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Reads that wait for a read index. They gather until a round starts and then share its answer; rounds are numbered,
-/// never repeated (R18), and the answer to a round answers all before it as well, so a lost message delays nobody
-/// beyond the next round (R21).
+/// Reads that wait for a read index. They are batched until a round starts, and share its result. Round numbers are
+/// never reused (R18), and confirming a round confirms all earlier ones, so a lost message delays a read only until the
+/// next round (R21).
 /// </summary>
 internal sealed class ReadIndexQueue(int maximumRequests)
 {
@@ -17,7 +17,7 @@ internal sealed class ReadIndexQueue(int maximumRequests)
     /// <summary>Whether reads wait for a round to start.</summary>
     public bool HasWaiting => _waiting.Count > 0;
 
-    /// <summary>Whether a round with reads is under way.</summary>
+    /// <summary>Whether a round with reads is in flight.</summary>
     public bool HasRound => _rounds.Count > 0;
 
     /// <summary>Adds a read, unless too many wait already.</summary>
@@ -25,8 +25,8 @@ internal sealed class ReadIndexQueue(int maximumRequests)
     {
         if (!request.From.IsNone)
         {
-            // A follower numbers its questions upwards, and the answer to a later one answers those before it: only the
-            // last needs a place.
+            // A follower's request ids increase, and the response to a later request covers the earlier ones. Only the
+            // last needs an entry.
             for (var i = 0; i < _waiting.Count; i++)
             {
                 if (_waiting[i].From == request.From)
@@ -73,9 +73,7 @@ internal sealed class ReadIndexQueue(int maximumRequests)
         return true;
     }
 
-    /// <summary>
-    /// Gives up: all reads that were asked here fail. Members that forwarded theirs learn of the new leader themselves.
-    /// </summary>
+    /// <summary>Fails all local reads. Members that forwarded reads learn of the new leader on their own.</summary>
     public void FailAll(Outbox outbox)
     {
         while (TryComplete(ulong.MaxValue, out _, out var requests))
@@ -86,7 +84,7 @@ internal sealed class ReadIndexQueue(int maximumRequests)
         _waiting = [];
     }
 
-    /// <summary>The reads among these that were asked here fail.</summary>
+    /// <summary>Fails the local reads among these.</summary>
     public static void Fail(IReadOnlyList<ReadRequest> requests, Outbox outbox)
     {
         foreach (var request in requests)

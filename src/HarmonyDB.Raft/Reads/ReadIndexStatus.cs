@@ -1,7 +1,7 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// Whether <see cref="RaftNode.ReadIndex(ulong)"/> took the request (Raft dissertation, section 6.4).
+/// Whether <see cref="RaftNode.ReadIndex(ulong)"/> accepted the request (Raft dissertation, section 6.4).
 /// </summary>
 public enum ReadIndexStatus
 {

@@ -1,16 +1,16 @@
 namespace HarmonyDB.Raft;
 
-/// <summary>Numbers by which answers are told apart. None is used twice by one member.</summary>
+/// <summary>The numbers that match responses to requests. A member never reuses one.</summary>
 internal sealed class RequestNumbers(IRandomSource random)
 {
     private ulong _logRead;
 
-    // A question asked before a restart in the same term must not be mistaken for one asked after it (R18).
+    // A request from before a restart in the same term must not be mistaken for a later one (R18).
     private ulong _forwardedRound = random.NextUInt64() >> 1;
 
     /// <summary>For entries to be read back.</summary>
     public ulong NextLogRead() => ++_logRead;
 
-    /// <summary>For reads that are sent on to the leader.</summary>
+    /// <summary>For reads that are forwarded to the leader.</summary>
     public ulong NextForwardedRound() => ++_forwardedRound;
 }

@@ -2,7 +2,7 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Raft.Roles;
 
-/// <summary>Stands for election in a new term (Raft paper, section 5.2).</summary>
+/// <summary>Campaigns in a new term (Raft paper, section 5.2).</summary>
 internal sealed class Candidate(RaftNode node, bool isLeadershipTransfer) : RoleBehavior(node)
 {
     private readonly Votes _votes = new(node);
@@ -39,8 +39,8 @@ internal sealed class Candidate(RaftNode node, bool isLeadershipTransfer) : Role
         }
         if (!_isVoteDurable && !Node.IsDiskStalled)
         {
-            // Nobody was asked yet. Going on to the next term would throw away each election that a slow disk is about
-            // to let begin.
+            // No vote request has been sent yet. Moving to the next term would discard every election just before a
+            // slow disk lets it begin.
             _electionTimer.Restart(_electionTimeout);
         }
         else if (!Node.TryStandForElection())
@@ -61,7 +61,7 @@ internal sealed class Candidate(RaftNode node, bool isLeadershipTransfer) : Role
                 Count(response.From, response.VoteGranted);
                 break;
             case AppendEntries or Heartbeat or InstallSnapshot:
-                // Somebody else won this term.
+                // Another member won this term.
                 Node.Follow(message.From, message);
                 break;
             case ReadIndexRequest request:
@@ -76,7 +76,7 @@ internal sealed class Candidate(RaftNode node, bool isLeadershipTransfer) : Role
     /// <inheritdoc/>
     public override void Persisted()
     {
-        // Its own vote counts like any other: once it cannot be forgotten (R24).
+        // Its own vote counts like any other: only once it is durable (R24).
         var durable = Log.Durability.HardState;
         if (!_isVoteDurable && durable.Term == Node.Term && durable.Vote == Node.Id)
         {

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// How long a member waits for others before it acts on their silence: an election timeout, drawn afresh each time
-/// (Raft paper, section 5.2).
+/// How long a member waits before it acts on its peers' silence: an election timeout, drawn at random each time (Raft
+/// paper, section 5.2).
 /// </summary>
 internal sealed class ElectionTimer(RaftNode node)
 {
@@ -11,10 +11,10 @@ internal sealed class ElectionTimer(RaftNode node)
     /// <summary>When it elapses.</summary>
     public TimeSpan Deadline { get; private set; }
 
-    /// <summary>Somebody was heard, or is waited for from now on.</summary>
+    /// <summary>Restarts the timer with a random timeout.</summary>
     public void Restart() => Restart(node.Options.DrawElectionTimeout(node.Random));
 
-    /// <summary>The same, for a given time.</summary>
+    /// <summary>Restarts the timer with a given timeout.</summary>
     public void Restart(TimeSpan timeout)
     {
         Deadline = node.Now + timeout;
@@ -22,8 +22,8 @@ internal sealed class ElectionTimer(RaftNode node)
     }
 
     /// <summary>
-    /// Whether it has elapsed. Where the host could not run, what others said in time may not have been taken yet: then
-    /// it lasts two more heartbeat intervals, but once only, or a member that is always late would wait for ever.
+    /// Whether it has elapsed. After a late tick, timely messages may still be queued, so the timer is extended by two
+    /// heartbeat intervals. It is extended only once, or a member that is always late would wait forever.
     /// </summary>
     public bool HasElapsed(bool isLate)
     {

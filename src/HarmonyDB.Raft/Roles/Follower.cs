@@ -3,8 +3,7 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// Grants votes, takes entries from the leader of the term, forwards reads to it, and stands for election when it falls
-/// silent.
+/// Grants votes, accepts entries from the term's leader, forwards reads to it, and campaigns when it falls silent.
 /// </summary>
 internal sealed class Follower(RaftNode node) : RoleBehavior(node)
 {
@@ -36,7 +35,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             {
                 return;
             }
-            // One that may not stand waits on, but no longer sends anyone to a leader that is silent.
+            // A member that may not campaign keeps waiting, but stops redirecting clients to the silent leader.
             _electionTimer.Restart();
             Node.Leader = MemberId.None;
             _reads.FailAll(Node.Outbox);
@@ -107,8 +106,8 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     {
         if (!Node.Ballot.CanStand)
         {
-            // A leader that its own change removes says this right after it told of the commit, and then no more (R15):
-            // it must not be lost because that is not applied yet.
+            // A leader that removes itself sends this once, right after it announces the commit (R15). The request must
+            // not be lost because that change is not applied yet.
             _standsWhenApplied = Node.HasUnappliedConfiguration;
             if (!_standsWhenApplied)
             {
@@ -116,8 +115,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             }
             return;
         }
-        // The leader has given up its claim: neither its followers' patience nor a pre-vote stands between it and its
-        // successor.
+        // The leader has resigned, so its successor needs no pre-vote and the followers do not withhold their votes.
         Node.Campaign(isLeadershipTransfer: true);
     }
 
@@ -128,7 +126,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             Node.Drop(DropReason.SecondLeader);
             return false;
         }
-        // A leader that goes on repeats its wish with the next answer; a notice gets none.
+        // A leader that still wants the transfer repeats it after the next response. A commit notice gets no response.
         _standsWhenApplied &= message is AppendEntries { IsNotice: true };
         Node.Leader = message.From;
         Node.Ballot.LeaderHeard();
@@ -140,7 +138,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     {
         if (message.PrevLogIndex < Log.FirstIndex.Previous)
         {
-            // What is no longer in the log is committed, so the leader has it too; let it go on from there.
+            // Compacted entries are committed, so the leader has them too. Let it continue from the commit index.
             Accept(message.From, Log.Commit);
             return;
         }
@@ -189,8 +187,8 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
         }
     }
 
-    // A late or duplicate message may bring what is here already, followed by more: truncating that would lose what
-    // came after it (R40).
+    // A late or duplicate message may hold entries that the log already has, with newer ones after them. Truncating
+    // there would lose the newer ones (R40).
     private int CountKnown(IReadOnlyList<Entry> entries)
     {
         var known = 0;
@@ -240,8 +238,8 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     {
         if (message.LeaderCommit > Log.LastIndex)
         {
-            // The leader heard from this member that it holds these entries, and they are gone. Confirming anything
-            // more would be a lie (R41).
+            // This member acknowledged these entries and no longer has them. It must not confirm anything further
+            // (R41).
             Node.Drop(DropReason.CommitBeyondLast);
             return;
         }

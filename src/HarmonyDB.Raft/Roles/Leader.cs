@@ -2,10 +2,7 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Raft.Roles;
 
-/// <summary>
-/// Orders entries, replicates them, decides what is committed, and answers for its leadership when somebody wants to
-/// read.
-/// </summary>
+/// <summary>Orders and replicates entries, decides what is committed, and confirms its leadership for reads.</summary>
 internal sealed class Leader : RoleBehavior
 {
     private readonly Replication _replication;
@@ -51,16 +48,16 @@ internal sealed class Leader : RoleBehavior
     /// <inheritdoc/>
     public override LogIndex PeersHaveThrough => _replication.LowestMatch;
 
-    /// <summary>To whom leadership is being handed; <see cref="MemberId.None"/> when to nobody.</summary>
+    /// <summary>The target of the leadership transfer; <see cref="MemberId.None"/> if there is none.</summary>
     public MemberId TransferTarget => _transfer.Target;
 
-    /// <summary>How the peers stand.</summary>
+    /// <summary>The status of each peer.</summary>
     public IReadOnlyList<PeerStatus> Peers => _replication.Statuses;
 
     /// <summary>Whether a member may become a voter.</summary>
     public bool HasCaughtUp(MemberId member) => _replication.HasCaughtUp(member);
 
-    // Where nobody could take over, leading with a disk that stands still is no worse than not leading.
+    // A sole voter has no successor, so stepping down on a stalled disk would gain nothing.
     private TimeSpan HandOverAt => Node.IsOnlyVoter ? TimeSpan.MaxValue : Node.DiskStallsAt;
 
     private bool HasCommittedInOwnTerm => Log.TryTermAt(Log.Commit, out var term) && term == Node.Term;
@@ -70,8 +67,8 @@ internal sealed class Leader : RoleBehavior
     {
         _replication.Reconfigure();
         _heartbeatDeadline = Node.Now + Node.Options.HeartbeatInterval;
-        // What it holds of earlier terms counts too, as far as it is in memory: leading again and again without a
-        // commit must not add up (R59).
+        // Uncommitted entries of earlier terms count too, as far as they are in memory. Repeated terms without a commit
+        // must not accumulate entries (R59).
         foreach (var entry in Log.Slice(
             LogIndex.Max(Log.Commit.Next, Log.TailFirstIndex), Log.LastIndex.Next, long.MaxValue))
         {
@@ -95,7 +92,8 @@ internal sealed class Leader : RoleBehavior
         }
         if (Node.Options.CheckQuorum && _lease.IsLost(isLate))
         {
-            // Others may lead already; its clients must not wait here for what cannot be committed (R16, R35).
+            // Another leader may exist already. Clients must not wait here for entries that cannot be committed (R16,
+            // R35).
             Node.BecomeFollower();
             return;
         }
@@ -144,8 +142,8 @@ internal sealed class Leader : RoleBehavior
         if (refusal == ProposeStatus.Accepted
             && Log.Commit.Value - Node.Applied.Value >= (ulong)Node.Options.MaximumUnappliedEntries)
         {
-            // Whoever proposes waits for it to be applied, behind all that. Changes of membership are taken: one may be
-            // the remedy.
+            // A new command would only wait behind that backlog. Membership changes are still accepted, since one may
+            // be the remedy.
             refusal = ProposeStatus.TooManyUnapplied;
         }
         return refusal == ProposeStatus.Accepted
@@ -180,8 +178,7 @@ internal sealed class Leader : RoleBehavior
     {
         if (mayUseLease && HasCommittedInOwnTerm && _lease.HasLease)
         {
-            // Whatever was acknowledged before this moment was committed by this member: nobody else can have led
-            // since.
+            // This member committed every write acknowledged so far, since the lease rules out another leader.
             Node.Outbox.Answer(new ReadState(requestId, Log.Commit));
             return ReadIndexStatus.Accepted;
         }
@@ -221,8 +218,8 @@ internal sealed class Leader : RoleBehavior
         _replication.Send();
         if (_hasLostVote)
         {
-            // The change that took this member's vote is committed, and the others are being told: it has no more
-            // business leading (R15).
+            // The change that removed this member's vote is committed and being announced, so it must stop leading
+            // (R15).
             HandOver();
         }
     }
@@ -241,9 +238,8 @@ internal sealed class Leader : RoleBehavior
         {
             return ProposeStatus.TransferInProgress;
         }
-        // One proposal always fits, or a large one could never be made. What waits for this member's own disk is
-        // bounded too: with a slow disk here and fast ones elsewhere, entries are committed long before they may leave
-        // memory.
+        // One proposal always fits, or a large one could never be made. Locally undurable bytes are bounded too: if
+        // this disk is slower than the others, entries are committed long before they can be evicted.
         var bytes = (long)payload.Length + Entry.OverheadBytes;
         var maximum = Node.Options.MaximumUncommittedBytes;
         var tooMany = Log.LastIndex.Value - Log.Commit.Value >= (ulong)Node.Options.MaximumUncommittedEntries;
@@ -308,8 +304,8 @@ internal sealed class Leader : RoleBehavior
     {
         var reached = new LogIndex(
             Quorum.Reached(Node.Configuration, this, static (leader, member) => leader.DurableAt(member).Value));
-        // Counting replicas commits entries of the own term only; those before follow along (R28). An entry of an
-        // earlier term may be on a majority and still be replaced by a leader that never saw it.
+        // Counting replicas commits entries of the own term only; those before are committed with them (R28). An entry
+        // of an earlier term may be on a majority and still be replaced by a leader that never saw it.
         if (reached <= Log.Commit || !Log.Matches(reached, Node.Term))
         {
             return;
@@ -321,8 +317,8 @@ internal sealed class Leader : RoleBehavior
         StartReadRound();
     }
 
-    // A joint configuration is left as soon as it is committed, whoever proposed it, and not before: only then is no
-    // majority of the old voters enough any more (Raft paper, section 6, R4).
+    // Leaves a joint configuration as soon as it is committed, whichever leader proposed it. Not earlier: until then a
+    // majority of the old voters alone could still decide (Raft paper, section 6, R4).
     private void FollowConfiguration()
     {
         if (Node.ConfigurationIndex > Log.Commit)
@@ -409,11 +405,11 @@ internal sealed class Leader : RoleBehavior
         Node.Outbox.Send(new ReadIndexResponse(Node.Id, request.From, Node.Term, request.RequestId, index, false));
     }
 
-    // ---- Giving up
+    // ---- Stepping down
 
-    // Because the disk has not completed a write for so long that this member holds up everybody (R38), or because it
-    // is no voter any more (R15). Whoever is best prepared takes over at once instead of after an election timeout; if
-    // nobody is, the timeouts decide.
+    // Steps down because the disk is stalled and blocks the cluster (R38), or because this member is no longer a voter
+    // (R15). The most up-to-date peer takes over at once instead of after an election timeout. Without one, a normal
+    // election follows.
     private void HandOver()
     {
         var successor = _transfer.FindSuccessor();

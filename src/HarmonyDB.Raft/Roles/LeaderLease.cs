@@ -1,8 +1,8 @@
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// What entitles a leader to act for the cluster: which heartbeat rounds a quorum has confirmed, when a quorum was last
-/// heard from (Raft dissertation, section 6.2), and the lease that follows from it (section 6.4.1).
+/// A leader's proof of leadership: which heartbeat rounds a quorum has confirmed, when a quorum was last heard from
+/// (Raft dissertation, section 6.2), and the resulting lease (section 6.4.1).
 /// </summary>
 internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
 {
@@ -26,8 +26,7 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
             (long)Quorum.Reached(node.Configuration, this, static (authority, member) => authority.HeardFrom(member)));
 
     /// <summary>
-    /// When a leader that hears from nobody any more must give up: by then each of its followers will have stood for
-    /// election itself.
+    /// When a leader that hears from no quorum must step down. By then each of its followers will have campaigned.
     /// </summary>
     public TimeSpan LostAt
     {
@@ -39,13 +38,13 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
         }
     }
 
-    /// <summary>Whether a quorum was heard so lately that it surely still follows.</summary>
+    /// <summary>Whether a quorum was heard so recently that it certainly still follows.</summary>
     public bool IsConfirmedOfLate => node.Now - QuorumHeardAt < node.Options.ElectionTimeoutMinimum;
 
     /// <summary>
-    /// Whether no other leader can exist now: a quorum that answered heartbeats sent at some moment withholds its votes
-    /// for the minimum election timeout from then on, and that has not passed even if the clocks drift apart as far as
-    /// they may.
+    /// Whether no other leader can exist now. A quorum that responded to a heartbeat withholds its votes for the
+    /// minimum election timeout from the time of sending, and that period has not passed even with the maximum clock
+    /// drift.
     /// </summary>
     public bool HasLease => LeaseUntil is { } until && node.Now < until;
 
@@ -54,8 +53,8 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
         _leaseFrom is { } from && !_leaseForfeited ? from + node.Options.LeaseDuration : null;
 
     /// <summary>
-    /// Whether no quorum was heard for too long. A host that could not run may not have taken yet what a quorum said in
-    /// time: then, once, it listens for two more heartbeat intervals.
+    /// Whether no quorum was heard for too long. After a late tick, timely responses may still be queued, so the
+    /// deadline is extended once by two heartbeat intervals.
     /// </summary>
     public bool IsLost(bool isLate)
     {
@@ -67,7 +66,7 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
         return node.Now >= LostAt;
     }
 
-    /// <summary>A round of heartbeats leaves.</summary>
+    /// <summary>Starts a round of heartbeats.</summary>
     public void StartRound()
     {
         Round++;
@@ -78,8 +77,7 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
     }
 
     /// <summary>
-    /// Peers have answered: extends the lease to what the last confirmed round allows, counted from when that round was
-    /// sent.
+    /// Extends the lease to what the last confirmed round allows, counted from when that round was sent.
     /// </summary>
     public void Confirmed()
     {
@@ -92,14 +90,14 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
     }
 
     /// <summary>
-    /// A member is asked to stand for election against this one: from now on votes are not withheld. For good, because
-    /// the message that asks it may arrive long after the transfer was given up here.
+    /// Gives up the lease when a member is asked to campaign, since votes are then no longer withheld. This is
+    /// permanent for the term: the request may arrive long after the transfer has timed out here.
     /// </summary>
     public void ForfeitLease() => _leaseForfeited = true;
 
     /// <summary>
-    /// Another configuration is in force. Rounds sent before do not extend the lease any more: those who confirm them
-    /// need not be a quorum of it.
+    /// The configuration has changed. Earlier rounds no longer extend the lease, since the members that confirm them
+    /// need not be a quorum of the new configuration.
     /// </summary>
     public void Reconfigured()
     {

@@ -3,24 +3,24 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// Hands leadership to another voter (Raft dissertation, section 3.10): proposals stop, the target is brought up to
-/// date, then told to stand for election at once. If it has not taken over within an election timeout the leader leads
-/// on (R12).
+/// Transfers leadership to another voter (Raft dissertation, section 3.10). Proposals stop, the target is brought up to
+/// date, and it is then asked to campaign at once. If it has not taken over within an election timeout, the leader
+/// resumes (R12).
 /// </summary>
 internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, LeaderLease authority)
 {
     private TimeSpan _deadline = TimeSpan.MaxValue;
 
-    /// <summary>To whom leadership is going; <see cref="MemberId.None"/> when to nobody.</summary>
+    /// <summary>The intended leader; <see cref="MemberId.None"/> if there is no transfer.</summary>
     public MemberId Target { get; private set; }
 
-    /// <summary>When it is given up.</summary>
+    /// <summary>When the transfer times out.</summary>
     public TimeSpan Deadline => _deadline;
 
-    /// <summary>Begins.</summary>
-    /// <param name="target">To whom it shall go.</param>
+    /// <summary>Starts a transfer.</summary>
+    /// <param name="target">The intended leader.</param>
     /// <param name="mayLag">
-    /// Whether it may lack much of the log, because it is the best there is and this member has to go.
+    /// Whether the target may lag far behind, because it is the best candidate and this member must stop.
     /// </param>
     public TransferResult Start(MemberId target, bool mayLag)
     {
@@ -39,7 +39,7 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
         return new TransferResult(TransferStatus.Started, target);
     }
 
-    /// <summary>Time passed: the deadline may have.</summary>
+    /// <summary>Aborts the transfer if its deadline has passed.</summary>
     public void Tick()
     {
         if (node.Now >= _deadline)
@@ -50,8 +50,8 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
     }
 
     /// <summary>
-    /// The peer has answered: if it is the target and holds the whole log it is told to stand, again if it was told
-    /// before.
+    /// Call it when a peer has responded. If the peer is the target and holds the whole log, asks it to campaign, even
+    /// if it was asked before.
     /// </summary>
     public void Urge(Progress peer)
     {
@@ -61,7 +61,9 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
         }
     }
 
-    /// <summary>The voter that would take over soonest: the one with the longest log of those heard of late.</summary>
+    /// <summary>
+    /// The voter that would take over soonest: the one with the longest log among those heard recently.
+    /// </summary>
     public MemberId FindSuccessor()
     {
         Progress? best = null;
@@ -81,7 +83,7 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
         {
             return TransferStatus.AlreadyLeader;
         }
-        // One that is about to lose its vote in a joint configuration would lead only to step down.
+        // A voter that is about to lose its vote in a joint configuration would lead only to step down.
         if (!node.Configuration.Voters.Contains(target))
         {
             return TransferStatus.NotVoter;
@@ -95,7 +97,7 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
             : TransferStatus.NotReady;
     }
 
-    // Until it has everything nobody can propose anything.
+    // All proposals are blocked until the target has caught up.
     private bool IsLagging(Progress peer) =>
         peer.Match + (ulong)node.Options.MaximumPromotionLagEntries < node.LastIndex;
 

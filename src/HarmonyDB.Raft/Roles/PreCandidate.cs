@@ -3,8 +3,8 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// Asks whether it would win an election before it leaves its term for one (Raft dissertation, section 9.6). It knows
-/// no leader, or it would refuse the very votes that the next one needs (R30).
+/// Asks whether it would win an election before it increments its term (Raft dissertation, section 9.6). It forgets its
+/// leader, or it would reject the votes that the next leader needs (R30).
 /// </summary>
 internal sealed class PreCandidate(RaftNode node) : RoleBehavior(node)
 {
@@ -28,13 +28,13 @@ internal sealed class PreCandidate(RaftNode node) : RoleBehavior(node)
             Node.Outbox.Send(
                 new RequestPreVote(Node.Id, voter, Node.Term, Node.Term.Next, Log.LastIndex, Log.LastTerm));
         }
-        // Its own answer asserts nothing, so unlike a vote it counts at once.
+        // Its own pre-vote asserts nothing about the disk, so unlike a vote it counts at once.
         Count(Node.Id, true);
     }
 
-    // Two that ask each other at once would both be encouraged, and both then vote for themselves. Where the logs do
-    // not decide, the lower id goes first; but not for longer than an answer may take, or one that nobody else hears
-    // could stop one that could win.
+    // Two pre-candidates that ask each other at once would both succeed, and then split the vote. If their logs are
+    // equal, the lower id has priority. The priority lasts only as long as a response may take, or a member that no
+    // other can hear could block one that could win.
     /// <inheritdoc/>
     public override bool Precedes(RequestPreVote message) =>
         message.CandidateTerm == Node.Term.Next
@@ -82,7 +82,7 @@ internal sealed class PreCandidate(RaftNode node) : RoleBehavior(node)
     {
         if (!message.VoteGranted && message.Term > Node.Term)
         {
-            // Nobody grants a vote in a term that is over. From the current one the next try may succeed (R33).
+            // No member grants a vote in an old term. The next attempt may succeed from the current one (R33).
             Node.AdoptTerm(message.Term);
             return;
         }

@@ -3,8 +3,8 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Raft.Roles;
 
 /// <summary>
-/// A leader brings its peers forward: what each is sent next, and what its answers say (Raft paper, sections 5.3 and
-/// 7). The peers are the members of the configuration in force, and for a while those that it removed.
+/// Replicates a leader's log: decides what each peer is sent next, and processes its responses (Raft paper, sections
+/// 5.3 and 7). The peers are the members of the configuration in force and, for a while, those that it removed.
 /// </summary>
 internal sealed class Replication(RaftNode node)
 {
@@ -13,7 +13,7 @@ internal sealed class Replication(RaftNode node)
     /// <summary>The peers.</summary>
     public List<Progress> Peers => _peers;
 
-    /// <summary>How the peers stand.</summary>
+    /// <summary>The status of each peer.</summary>
     public IReadOnlyList<PeerStatus> Statuses
     {
         get
@@ -50,7 +50,7 @@ internal sealed class Replication(RaftNode node)
 
     private RaftLog Log => node.Log;
 
-    /// <summary>The progress of a peer, or null when it is none.</summary>
+    /// <summary>The progress of a peer; null if the member is not a peer.</summary>
     public Progress? Find(MemberId member)
     {
         foreach (var peer in _peers)
@@ -63,7 +63,9 @@ internal sealed class Replication(RaftNode node)
         return null;
     }
 
-    /// <summary>Follows the configuration in force. Who is in it no more is still told so (R5).</summary>
+    /// <summary>
+    /// Follows the configuration in force. A removed member stays a peer until it has learned of its removal (R5).
+    /// </summary>
     public void Reconfigure()
     {
         foreach (var peer in _peers)
@@ -90,8 +92,8 @@ internal sealed class Replication(RaftNode node)
     }
 
     /// <summary>
-    /// Whether a member may become a voter: it follows closely (Raft dissertation, section 4.2.1), and is there. One
-    /// that is gone would make the quorum larger without adding to it, perhaps for good.
+    /// Whether a member may become a voter: it is active and not lagging (Raft dissertation, section 4.2.1). An absent
+    /// voter would enlarge the quorum without contributing to it, perhaps permanently.
     /// </summary>
     public bool HasCaughtUp(MemberId member) =>
         member == node.Id
@@ -100,8 +102,8 @@ internal sealed class Replication(RaftNode node)
             && node.Now - peer.HeardAt < node.Options.ElectionTimeoutMaximum
             && peer.Match + (ulong)node.Options.MaximumPromotionLagEntries >= Log.LastIndex);
 
-    /// <summary>A peer answered an AppendEntries.</summary>
-    /// <returns>Whether it holds more than it was known to.</returns>
+    /// <summary>Processes a peer's response to AppendEntries.</summary>
+    /// <returns>Whether its match index advanced.</returns>
     public bool Answered(Progress peer, AppendEntriesResponse message)
     {
         if (message.MatchIndex > Log.LastIndex)
@@ -127,13 +129,12 @@ internal sealed class Replication(RaftNode node)
         return moved;
     }
 
-    /// <summary>A peer answered a heartbeat: it is alive.</summary>
+    /// <summary>Processes a peer's heartbeat response.</summary>
     public void Confirmed(Progress peer, ulong round)
     {
         peer.Confirmed(round);
-        // Sending is at most once, so anything may be missing at a peer that is behind. If there is nothing new to
-        // send, an empty AppendEntries after the last one sent makes it either assert that it has all of them or
-        // refuse.
+        // Delivery is at most once, so a lagging peer may have missed any message. If there is nothing new to send, an
+        // empty AppendEntries after the last entry sent makes it either acknowledge all entries or reject.
         if (peer.Match < Log.LastIndex && !TrySendEntries(peer) && peer.PendingRead is null
             && peer.State != ProgressState.Snapshot)
         {
@@ -157,7 +158,7 @@ internal sealed class Replication(RaftNode node)
         }
         Log.CheckRead(request, entries);
         peer.ReadBack = entries;
-        // After an empty answer asking again at once would spin; the next heartbeat's answer asks again.
+        // Retrying at once after an empty read would spin. The next heartbeat response triggers the retry.
         IsDue |= entries.Count > 0;
     }
 
@@ -233,7 +234,7 @@ internal sealed class Replication(RaftNode node)
         }
         if (!peer.CanSend(entries, node.Options))
         {
-            // What was read back is kept for when it fits; reading it again and again would not make room.
+            // Keep the entries until they fit the in-flight limit. Reading them again would not help.
             peer.ReadBack = peer.Next < Log.TailFirstIndex ? entries : [];
             return false;
         }
@@ -254,8 +255,8 @@ internal sealed class Replication(RaftNode node)
         }
     }
 
-    // A member that was removed needs no state; it learns of its removal when it asks for votes. And before a sign of
-    // life a probe is on its way.
+    // A removed member needs no snapshot; it learns of its removal when it requests votes. A peer with an unanswered
+    // probe gets none until it responds.
     private void RequestSnapshot(Progress peer)
     {
         if (peer.RemovedAt == LogIndex.Zero && !peer.IsProbeSent)

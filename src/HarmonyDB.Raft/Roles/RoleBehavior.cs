@@ -11,19 +11,18 @@ internal abstract class RoleBehavior(RaftNode node)
     /// <summary>The role.</summary>
     public abstract Role Role { get; }
 
-    /// <summary>When <see cref="Tick"/> has something to do.</summary>
+    /// <summary>When <see cref="Tick"/> is next due.</summary>
     public abstract TimeSpan Deadline { get; }
 
     /// <summary>Whether <see cref="PrepareReady"/> has something to do.</summary>
     public virtual bool HasWork => false;
 
     /// <summary>
-    /// Whether this member leads with a quorum behind it, and so need not let itself be deposed (Raft dissertation,
-    /// section 4.2.3).
+    /// Whether this member leads with a quorum, and so may ignore vote requests (Raft dissertation, section 4.2.3).
     /// </summary>
     public virtual bool LeadsWithQuorum => false;
 
-    /// <summary>Up to where this member need not send entries to anybody.</summary>
+    /// <summary>The last index that this member need not send to any peer.</summary>
     public virtual LogIndex PeersHaveThrough => Log.LastIndex;
 
     /// <summary>The member that has the role.</summary>
@@ -32,7 +31,7 @@ internal abstract class RoleBehavior(RaftNode node)
     /// <summary>The member's log.</summary>
     protected RaftLog Log => Node.Log;
 
-    /// <summary>Whom this member asks when it stands for election.</summary>
+    /// <summary>The members that this one asks for votes.</summary>
     protected IEnumerable<MemberId> OtherVoters =>
         Node.Configuration.Members.Where(member => member != Node.Id && Node.Configuration.IsVoter(member));
 
@@ -46,18 +45,18 @@ internal abstract class RoleBehavior(RaftNode node)
 
     /// <summary>Time passed.</summary>
     /// <param name="isLate">
-    /// Whether the host could not run when it should have: whoever is about to act on others' silence then listens a
-    /// little longer.
+    /// Whether the tick is late because the host could not run. A role that is about to time out then waits a little
+    /// longer.
     /// </param>
     public abstract void Tick(bool isLate);
 
     /// <summary>
-    /// Whether this member stands for the same election and goes before the one that asks: of two whose questions
-    /// cross, one must.
+    /// Whether this member campaigns in the same election and has priority over the sender. When two pre-vote requests
+    /// cross, one member must have it.
     /// </summary>
     public virtual bool Precedes(RequestPreVote message) => false;
 
-    /// <summary>A pre-vote was granted to another.</summary>
+    /// <summary>A pre-vote was granted to another member.</summary>
     public virtual void Yield()
     {
     }
@@ -73,23 +72,23 @@ internal abstract class RoleBehavior(RaftNode node)
     public virtual ProposeResult ProposeConfiguration(Configuration target) =>
         new(ProposeStatus.NotLeader, LogIndex.Zero, Node.Term, Node.Leader);
 
-    /// <summary>When the lease ends that it may answer reads by; null without one.</summary>
+    /// <summary>When the lease for local reads ends; null if there is none.</summary>
     public virtual TimeSpan? LeaseUntil => null;
 
-    /// <summary>A question for a read index.</summary>
-    /// <param name="requestId">Its name.</param>
-    /// <param name="mayUseLease">Whether the time is known well enough to answer by a lease.</param>
+    /// <summary>Requests a read index.</summary>
+    /// <param name="requestId">Identifies the request.</param>
+    /// <param name="mayUseLease">Whether the time is current enough to respond from a lease.</param>
     public abstract ReadIndexStatus ReadIndex(ulong requestId, bool mayUseLease);
 
-    /// <summary>Hands leadership over, to this member or to whom it suits best.</summary>
+    /// <summary>Transfers leadership to the given member or, if that is null, to the best candidate.</summary>
     public virtual TransferResult TransferLeadership(MemberId? target) => new(TransferStatus.NotLeader, MemberId.None);
 
-    /// <summary>More is durable than before.</summary>
+    /// <summary>The durable index or hard state has advanced.</summary>
     public virtual void Persisted()
     {
     }
 
-    /// <summary>More is applied than before.</summary>
+    /// <summary>The applied index has advanced.</summary>
     public virtual void Applied()
     {
     }
@@ -110,13 +109,13 @@ internal abstract class RoleBehavior(RaftNode node)
     }
 
     /// <summary>
-    /// The host is about to take a Ready: everything decided since the last one can now be sent in few messages.
+    /// The host is about to take a Ready, so the output since the last one can be coalesced into few messages.
     /// </summary>
     public virtual void PrepareReady()
     {
     }
 
-    /// <summary>Refuses a forwarded read: this member does not lead.</summary>
+    /// <summary>Rejects a forwarded read: this member does not lead.</summary>
     protected void RefuseRead(ReadIndexRequest message) =>
         Node.Outbox.Send(
             new ReadIndexResponse(Node.Id, message.From, Node.Term, message.RequestId, LogIndex.Zero, true));

@@ -7,9 +7,9 @@ namespace HarmonyDB.Raft;
 /// <param name="Member">The peer.</param>
 /// <param name="Match">The last index that the peer is known to hold durably.</param>
 /// <param name="Next">The next index to send it; always beyond <paramref name="Match"/>.</param>
-/// <param name="State">How it is brought forward.</param>
-/// <param name="InflightAppends">How many AppendEntries with entries are unanswered.</param>
-/// <param name="InflightBytes">How many bytes of entries are unanswered.</param>
+/// <param name="State">Its replication state.</param>
+/// <param name="InflightAppends">How many AppendEntries with entries are unacknowledged.</param>
+/// <param name="InflightBytes">How many bytes of entries are unacknowledged.</param>
 public sealed record PeerStatus(
     MemberId Member, LogIndex Match, LogIndex Next, ProgressState State, int InflightAppends, long InflightBytes)
 {

@@ -1,9 +1,9 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// What a leader knows of one peer's log. While probing it sends one AppendEntries and waits, to find where the logs
-/// agree; once they do it replicates: sends ahead without waiting, within the bounds on what may be unanswered. A peer
-/// that needs what the log no longer holds waits for a snapshot (Raft paper, sections 5.3 and 7; etcd's Progress).
+/// What a leader knows of one peer's log. While probing, the leader sends one AppendEntries at a time to find where the
+/// logs agree. Then it replicates: it pipelines entries within the in-flight limits. A peer that needs compacted
+/// entries waits for a snapshot (Raft paper, sections 5.3 and 7; etcd's Progress).
 /// </summary>
 internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
 {
@@ -15,11 +15,11 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     /// <summary>The peer.</summary>
     public MemberId Member { get; } = member;
 
-    /// <summary>The last index that the peer asserted in this term to hold durably.</summary>
+    /// <summary>The last index that the peer acknowledged as durable in this term.</summary>
     public LogIndex Match { get; private set; }
 
     /// <summary>
-    /// What the peer counts for when a commit is decided: <see cref="Match"/>, or nothing once it has lost some of that
+    /// The index that counts towards a commit: <see cref="Match"/>, or zero once the peer has lost acknowledged entries
     /// (R41).
     /// </summary>
     public LogIndex CountedMatch => _hasLostEntries ? LogIndex.Zero : Match;
@@ -27,19 +27,21 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     /// <summary>The next index to send. Always beyond <see cref="Match"/> (R43).</summary>
     public LogIndex Next { get; private set; } = next;
 
-    /// <summary>How the peer is brought forward.</summary>
+    /// <summary>The peer's replication state.</summary>
     public ProgressState State { get; private set; }
 
-    /// <summary>Whether entries are sent ahead.</summary>
+    /// <summary>Whether entries are pipelined.</summary>
     public bool IsReplicating => State == ProgressState.Replicate;
 
     /// <summary>
-    /// Where the configuration stands that removed this peer; zero while it is a member. It is sent entries until it
-    /// knows that it is out (R5).
+    /// The index of the configuration that removed this peer; zero while it is a member. It is sent entries until it
+    /// has learned of its removal (R5).
     /// </summary>
     public LogIndex RemovedAt { get; set; }
 
-    /// <summary>When to stop telling a removed peer; it learns from others if it asks for votes.</summary>
+    /// <summary>
+    /// When to stop sending to a removed peer. After that it learns of its removal when it requests votes.
+    /// </summary>
     public TimeSpan RemovalDeadline { get; set; } = TimeSpan.MaxValue;
 
     /// <summary>Whether a probe is unanswered.</summary>
@@ -60,10 +62,10 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     /// <summary>Entries that were read back for this peer and not sent yet.</summary>
     public IReadOnlyList<Entry> ReadBack { get; set; } = [];
 
-    /// <summary>How many AppendEntries with entries are unanswered.</summary>
+    /// <summary>How many AppendEntries with entries are unacknowledged.</summary>
     public int InflightAppends => _inflight.Count;
 
-    /// <summary>How many bytes of entries are unanswered.</summary>
+    /// <summary>How many bytes of entries are unacknowledged.</summary>
     public long InflightBytes => _inflight.Bytes;
 
     /// <summary>How many bytes of entries may be sent now; zero when none.</summary>
@@ -78,31 +80,31 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     }
 
     /// <summary>
-    /// Whether these entries fit the bounds on what may be unanswered; a single entry larger than a bound waits until
-    /// nothing is.
+    /// Whether these entries fit the in-flight limits. A single entry that exceeds a limit waits until nothing is in
+    /// flight.
     /// </summary>
     public bool CanSend(IReadOnlyList<Entry> entries, RaftOptions options) =>
         _inflight.Count == 0 || InflightBytes + Entry.SizeOf(entries) <= options.MaximumInflightBytes;
 
-    /// <summary>Whether the peer is known to hold this entry and was told that it is committed.</summary>
+    /// <summary>Whether the peer is known to hold this entry and was sent a commit index that covers it.</summary>
     public bool Knows(LogIndex index) => Match >= index && _toldCommit >= index;
 
-    /// <summary>Whether a message without entries would tell the peer of more that is committed.</summary>
+    /// <summary>Whether a message without entries would advance the peer's commit index.</summary>
     public bool CanLearn(LogIndex commit) => IsReplicating && LogIndex.Min(commit, Next.Previous) > _toldCommit;
 
     /// <summary>
-    /// A message left that tells the peer what is committed. If it is lost, the next heartbeat tells again.
+    /// Records the commit index sent to the peer. If the message is lost, the next heartbeat repeats it.
     /// </summary>
     public void Told(LogIndex commit) => _toldCommit = LogIndex.Max(_toldCommit, commit);
 
-    /// <summary>An AppendEntries left.</summary>
+    /// <summary>Records a sent AppendEntries.</summary>
     public void Sent(IReadOnlyList<Entry> entries, LogIndex commit)
     {
         var last = entries.Count > 0 ? entries[^1].Index : Next.Previous;
         Told(LogIndex.Min(commit, last));
         if (!IsReplicating)
         {
-            // One that waits for a snapshot is sent nothing, but what was decided before it had to may still leave.
+            // A peer that waits for a snapshot is sent nothing new, but a message prepared earlier may still be sent.
             IsProbeSent |= State == ProgressState.Probe;
             return;
         }
@@ -114,8 +116,8 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         CheckOrder();
     }
 
-    /// <summary>The peer holds everything up to here. Late and duplicate answers change nothing (R40).</summary>
-    /// <param name="match">The last index that the peer asserts to hold durably.</param>
+    /// <summary>The peer holds everything up to here. Late and duplicate responses change nothing (R40).</summary>
+    /// <param name="match">The last index that the peer acknowledges as durable.</param>
     /// <param name="firstIndex">The first index of the leader's log.</param>
     /// <returns>Whether <see cref="Match"/> moved.</returns>
     public bool Accepted(LogIndex match, LogIndex firstIndex)
@@ -124,8 +126,8 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         _hasLostEntries &= match < Match;
         Match = LogIndex.Max(Match, match);
         Next = LogIndex.Max(Next, Match.Next);
-        // One that waits for a snapshot goes on as soon as the log can continue from where it stands, however it got
-        // there. One that is installing it may still answer something earlier.
+        // A peer that waits for a snapshot resumes as soon as the log can continue from its position, however it got
+        // there. A peer that is installing one may still respond to earlier messages.
         var isBehind = State == ProgressState.Snapshot ? match.Next < firstIndex : _isInstalling && match.Next < Next;
         if (!IsReplicating && match >= Match && !isBehind)
         {
@@ -139,13 +141,13 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         return moved;
     }
 
-    /// <summary>The peer refused the entries after <paramref name="refused"/>.</summary>
+    /// <summary>The peer rejected the entries after <paramref name="refused"/>.</summary>
     /// <param name="refused">The index at which the logs differ.</param>
     /// <param name="possibleMatch">The highest index at which they may still agree.</param>
-    /// <returns>Whether the refusal was news; a late one says nothing about what was sent since (R40).</returns>
+    /// <returns>Whether the rejection is current. A stale one says nothing about later messages (R40).</returns>
     public bool Refused(LogIndex refused, LogIndex possibleMatch)
     {
-        // While a snapshot is on its way or being installed, a refusal is of something sent before it.
+        // While a snapshot is in transit or being installed, a rejection refers to an earlier message.
         if (State == ProgressState.Snapshot || _isInstalling)
         {
             return false;
@@ -156,7 +158,7 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
             {
                 return false;
             }
-            // Something sent ahead was lost or overtaken; everything up to Match is certain.
+            // A pipelined message was lost or reordered. Everything up to Match is certain.
             Probe(Match.Next);
             return true;
         }
@@ -167,8 +169,8 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         var next = LogIndex.Max(LogIndex.Min(refused, possibleMatch.Next), Match.Next);
         if (next >= Next)
         {
-            // It refuses what it asserted to hold: its disk went back in time (R41). Asking the same again at once
-            // would never end.
+            // The peer rejects entries that it acknowledged, so its disk lost data (R41). Retrying at once would loop
+            // forever.
             return false;
         }
         Probe(next);
@@ -176,8 +178,8 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     }
 
     /// <summary>
-    /// The peer refuses what it asserted in this term to hold. Until it asserts as much again, which one that only
-    /// answered late soon does, it is none of those who make an entry safe.
+    /// The peer rejects entries that it acknowledged in this term. It counts towards no commit until it acknowledges
+    /// them again, which happens soon if the rejection was only late.
     /// </summary>
     public void Lost() => _hasLostEntries = true;
 
@@ -194,21 +196,21 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
     }
 
     /// <summary>
-    /// The peer's host has all of a snapshot up to this index; without an answer from the peer itself this is worth a
-    /// probe.
+    /// The peer's host has the whole snapshot up to this index. Probe the peer if it does not respond itself.
     /// </summary>
     public void SnapshotSent(LogIndex index)
     {
         if (State == ProgressState.Snapshot)
         {
             Probe(LogIndex.Max(Match, index).Next);
-            // The answer to the installation is on its way; the next heartbeat's answer probes if it gets lost.
+            // The response to the installation is expected. If it is lost, the next heartbeat response triggers a
+            // probe.
             IsProbeSent = true;
             _isInstalling = true;
         }
     }
 
-    /// <summary>The peer did not get the snapshot. It is asked for again after the next sign of life.</summary>
+    /// <summary>The peer did not get the snapshot. It is requested again when the peer next responds.</summary>
     public void SnapshotFailed()
     {
         if (State == ProgressState.Snapshot)
@@ -218,7 +220,7 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         }
     }
 
-    /// <summary>The peer answered a heartbeat: it is alive, so a probe that got no answer may be repeated.</summary>
+    /// <summary>The peer responded to a heartbeat, so it is alive and an unanswered probe may be repeated.</summary>
     public void Confirmed(ulong round)
     {
         ConfirmedRound = Math.Max(ConfirmedRound, round);

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Raft;
 
 /// <summary>
-/// How a leader brings a peer forward (Raft paper, sections 5.3 and 7; Raft dissertation, section 10.2.2; etcd's
+/// How a leader replicates to a peer (Raft paper, sections 5.3 and 7; Raft dissertation, section 10.2.2; etcd's
 /// progress states).
 /// </summary>
 public enum ProgressState
@@ -9,7 +9,7 @@ public enum ProgressState
     /// <summary>Where the logs agree is not known: one AppendEntries at a time looks for it.</summary>
     Probe,
 
-    /// <summary>The logs agree: entries are sent ahead, without waiting for responses.</summary>
+    /// <summary>The logs agree: entries are pipelined, without waiting for responses.</summary>
     Replicate,
 
     /// <summary>

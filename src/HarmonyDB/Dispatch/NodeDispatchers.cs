@@ -32,7 +32,7 @@ internal static class NodeDispatchers
     /// <summary>The mailbox of actors without a dispatcher of their own.</summary>
     internal const string Mailbox = "harmony-mailbox";
 
-    /// <summary>Their definitions, laid under the system's own configuration.</summary>
+    /// <summary>Their definitions, used as a fallback of the ActorSystem's configuration.</summary>
     public const string Definitions = $$"""
         harmony-mailbox { mailbox-type = {{Unbounded}} }
         harmony-dispatchers {
@@ -47,8 +47,7 @@ internal static class NodeDispatchers
         }
         """;
 
-    // Not the default of the system, to which an application may have given an order of its own: here it is that in
-    // which messages come.
+    // An explicit FIFO mailbox, since the application may have given the default mailbox another order.
     private const string Unbounded = "\"Akka.Dispatch.UnboundedMailbox, Akka\"";
 
     private const string Pinned = "\"HarmonyDB.Dispatch.PinnedThreadConfigurator, HarmonyDB\"";

@@ -5,7 +5,7 @@ using Akka.Event;
 
 namespace HarmonyDB.Dispatch;
 
-/// <summary>One thread that runs what it is given, in order, and sleeps while there is nothing.</summary>
+/// <summary>One thread that runs its work items in order, and sleeps while it has none.</summary>
 internal sealed class PinnedThread(string id, EventStream events) : ExecutorService(id)
 {
     [ThreadStatic]
@@ -20,7 +20,7 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
     // Used by this thread alone. There are two at most.
     private readonly List<(IRunnable Run, long At)> _alarms = [];
 
-    /// <summary>The one that the caller runs on; null on any other thread.</summary>
+    /// <summary>The pinned thread that the caller runs on; null on any other thread.</summary>
     public static PinnedThread? Current => _current;
 
     /// <summary>
@@ -57,7 +57,7 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
         {
             if (_isShutDown)
             {
-                // After the end only stragglers come, such as the continuation of a task; they must run somewhere.
+                // Late work after shutdown, such as a task's continuation, must still run somewhere.
                 ThreadPool.UnsafeQueueUserWorkItem(_ => run.Run(), null);
                 return;
             }
@@ -77,7 +77,7 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
             _isIdle = false;
         }
 
-        // Not under the lock, where the other thread would wake up only to wait for it.
+        // Outside the lock, or the woken thread would block on it at once.
         _wakeUp.One();
     }
 
@@ -124,7 +124,7 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
         }
     }
 
-    // False at the end: shut down, and nothing left.
+    // False once the thread is shut down and its queue is empty.
     private bool TryTake([NotNullWhen(true)] out IRunnable? run)
     {
         while (true)
@@ -158,7 +158,7 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
         }
     }
 
-    // Whoever wakes it has marked it as at work already.
+    // The thread that wakes this one has already marked it as running.
     private void Sleep(TimeSpan? longest)
     {
         if (longest is { } timeout)
@@ -177,7 +177,7 @@ internal sealed class PinnedThread(string id, EventStream events) : ExecutorServ
                 }
             }
 
-            // Somebody is about to wake it, and that must not be left over for the next sleep.
+            // Another thread is about to signal. Consume that signal, or it would end the next sleep.
         }
 
         _wakeUp.Wait();

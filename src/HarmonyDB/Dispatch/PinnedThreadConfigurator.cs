@@ -4,9 +4,9 @@ using Akka.Dispatch;
 namespace HarmonyDB.Dispatch;
 
 /// <summary>
-/// Makes a dispatcher with a <see cref="PinnedThread"/> for each actor. What <c>type = PinnedDispatcher</c> makes has
-/// threads that look out for work a while before they sleep: seven of them in a node cost a client that puts one key
-/// after the other a sixth of its puts, and the node half as much processor time again for each.
+/// Creates a dispatcher with a <see cref="PinnedThread"/> for each actor. The threads of <c>type = PinnedDispatcher</c>
+/// spin before they sleep. With seven of them in a node, a sequential client lost 17 % of its puts, and each put cost
+/// the node 50 % more CPU time.
 /// </summary>
 internal sealed class PinnedThreadConfigurator(Config config, IDispatcherPrerequisites prerequisites)
     : MessageDispatcherConfigurator(config, prerequisites)

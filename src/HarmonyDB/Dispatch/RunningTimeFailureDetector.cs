@@ -5,13 +5,13 @@ using Akka.Remote;
 namespace HarmonyDB.Dispatch;
 
 /// <summary>
-/// Takes a connection for lost when nothing came through it for <c>acceptable-heartbeat-pause</c> in which this process
-/// could run. Akka.NET's own detector also counts the time in which the process, or its whole machine, stood still:
-/// when that goes on, it gives up all connections at once, and a healthy leader loses its followers.
+/// Considers a connection lost after <c>acceptable-heartbeat-pause</c> of silence, counting only the time in which this
+/// process could run. Akka.NET's own detector also counts pauses of the process or machine. After a pause it drops all
+/// connections at once, and a healthy leader loses its followers.
 /// </summary>
 /// <remarks>
-/// Asked every <c>heartbeat-interval</c>; what passes between two questions beyond twice that is no silence of the
-/// peer's. Only the actor of the connection uses it.
+/// It is polled every <c>heartbeat-interval</c>. Time between two polls beyond twice that interval does not count as
+/// the peer's silence. Only the connection's actor uses it.
 /// </remarks>
 internal sealed class RunningTimeFailureDetector : FailureDetector
 {
@@ -22,7 +22,7 @@ internal sealed class RunningTimeFailureDetector : FailureDetector
     private TimeSpan _silence;
     private bool _isMonitoring;
 
-    /// <summary>As Akka.Remote makes it.</summary>
+    /// <summary>Called by Akka.Remote.</summary>
     /// <param name="config">The section <c>akka.remote.transport-failure-detector</c>.</param>
     /// <param name="events">Not used; Akka.Remote gives it to every detector.</param>
     public RunningTimeFailureDetector(Config config, EventStream events)
@@ -33,8 +33,8 @@ internal sealed class RunningTimeFailureDetector : FailureDetector
     {
     }
 
-    /// <summary>With a clock of one's own.</summary>
-    /// <param name="interval">How often it is asked.</param>
+    /// <summary>Creates a detector with a given clock.</summary>
+    /// <param name="interval">How often it is polled.</param>
     /// <param name="pause">How long a peer may be silent beyond that.</param>
     /// <param name="time">The clock.</param>
     internal RunningTimeFailureDetector(TimeSpan interval, TimeSpan pause, TimeProvider time)

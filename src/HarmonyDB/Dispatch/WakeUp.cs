@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Dispatch;
 
 /// <summary>
-/// Lets threads sleep until they are woken, one for each call. On Linux this is the system's own semaphore: a monitor
-/// makes three to five system calls and often two switches of threads of each, and a message passes a dozen threads on
-/// its way through a node.
+/// A semaphore that wakes one sleeping thread for each call. On Linux it is a POSIX semaphore: a monitor costs three to
+/// five system calls and often two context switches for each wake-up, and a message passes through a dozen threads in a
+/// node.
 /// </summary>
 internal sealed class WakeUp
 {
@@ -45,7 +45,7 @@ internal sealed class WakeUp
 
         while (Wait(ref _semaphore[0]) != 0)
         {
-            // A signal came between: it sleeps on.
+            // Interrupted by a signal: wait again.
         }
     }
 

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Leases;
 
 /// <summary>
-/// Leases by when to look at them: a binary heap whose elements know their place, so that a lease that ends early
-/// leaves at once and the queue is never longer than there are leases.
+/// Leases ordered by when they are due. It is a binary heap whose elements know their index, so a lease that ends early
+/// is removed at once and the queue never outgrows the number of leases.
 /// </summary>
 internal sealed class LeaseQueue
 {
@@ -19,7 +19,7 @@ internal sealed class LeaseQueue
         Rise(lease);
     }
 
-    /// <summary>Removes a lease that is in it.</summary>
+    /// <summary>Removes a queued lease.</summary>
     public void Remove(LeaseTimer lease)
     {
         LeaseTimer last = _heap[^1];
@@ -31,14 +31,14 @@ internal sealed class LeaseQueue
         }
     }
 
-    /// <summary>Changes when a lease that is in it is due.</summary>
+    /// <summary>Changes when a queued lease is due.</summary>
     public void Move(LeaseTimer lease, TimeSpan due)
     {
         lease.Due = due;
         Sift(lease);
     }
 
-    /// <summary>Removes all.</summary>
+    /// <summary>Removes all leases.</summary>
     public void Clear() => _heap.Clear();
 
     private void Sift(LeaseTimer lease)

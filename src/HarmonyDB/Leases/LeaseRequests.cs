@@ -4,11 +4,11 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Leases;
 
 /// <summary>
-/// What the leader is asked about leases, by whom, and what it may answer when: a question that came before a proof of
-/// leadership was begun may be answered when that succeeds, and a renewal only when the replicated state does not say
-/// less than is promised. Pure.
+/// The lease requests that wait at the leader. A request gets its response when a proof of leadership succeeds that
+/// began after the request arrived. A renewal also waits until the replicated state grants at least the promised time.
+/// Pure.
 /// </summary>
-/// <typeparam name="TAsker">Who asks.</typeparam>
+/// <typeparam name="TAsker">Identifies a requester.</typeparam>
 internal sealed class LeaseRequests<TAsker>
     where TAsker : notnull
 {
@@ -20,10 +20,11 @@ internal sealed class LeaseRequests<TAsker>
     private readonly Dictionary<TAsker, List<LeaseAnswer>> _answers = [];
     private int _underProof;
 
-    /// <summary>Creates it without questions.</summary>
-    /// <param name="lessor">Counts the time; its owner promotes it and demotes it.</param>
+    /// <summary>Starts with no requests.</summary>
+    /// <param name="lessor">Times the leases. Its owner promotes and demotes it.</param>
     /// <param name="questionsMaximum">
-    /// Most questions that wait for a proof, and most renewals that wait for the replicated state; at least 1.
+    /// The maximum number of requests that wait for a proof, and of renewals that wait for the replicated state; at
+    /// least 1.
     /// </param>
     public LeaseRequests(Lessor lessor, int questionsMaximum)
     {
@@ -31,21 +32,21 @@ internal sealed class LeaseRequests<TAsker>
         _questionsMaximum = questionsMaximum;
     }
 
-    /// <summary>Whether a question waits for a proof of leadership that is not begun yet.</summary>
+    /// <summary>Whether a request waits for a proof of leadership that has not begun yet.</summary>
     public bool NeedsProof => _waiting.Count > _underProof;
 
-    /// <summary>Takes a question in.</summary>
+    /// <summary>Queues a request.</summary>
     public void Ask(TAsker asker, LeaseQuestion question, TimeSpan now)
     {
         if (question.Renews)
         {
-            // Without room for the question, too: its holder lives.
+            // Defer the expiry even if the queue is full: the holder is alive.
             _lessor.Defer(question.Lease, now);
         }
 
         if (_waitingIds.Contains((asker, question.Id)))
         {
-            // Asked again, as the proof takes long.
+            // A retry of a request whose proof is slow.
             return;
         }
 
@@ -59,7 +60,7 @@ internal sealed class LeaseRequests<TAsker>
         _waitingIds.Add((asker, question.Id));
     }
 
-    /// <summary>A proof of leadership begins: it will count for what has been asked up to now.</summary>
+    /// <summary>A proof of leadership begins. It covers all requests so far.</summary>
     public void ProofBegun() => _underProof = _waiting.Count;
 
     /// <summary>This node was the leader at some moment since the proof was begun.</summary>
@@ -76,7 +77,7 @@ internal sealed class LeaseRequests<TAsker>
             }
             else if (status == RenewalStatus.NotFound)
             {
-                // Its end may be on its way through the log: the lease is still known, and must not look renewed.
+                // Its revocation may be in flight. The lease is still known, but must not appear renewed.
                 AnswerNotFound(asker, question);
             }
             else
@@ -85,7 +86,7 @@ internal sealed class LeaseRequests<TAsker>
             }
         }
 
-        // The others wait for the next proof: what is proposed now must not end their leases.
+        // The remaining requests wait for the next proof. The next proposal must not expire their leases.
         foreach ((_, LeaseQuestion question) in _waiting)
         {
             if (question.Renews)
@@ -95,7 +96,7 @@ internal sealed class LeaseRequests<TAsker>
         }
     }
 
-    /// <summary>The proof came to nothing: what was asked waits for the next.</summary>
+    /// <summary>The proof failed. Its requests wait for the next one.</summary>
     public void NotProved() => _underProof = 0;
 
     /// <summary>An entry was applied that changed a lease.</summary>
@@ -109,8 +110,8 @@ internal sealed class LeaseRequests<TAsker>
     }
 
     /// <summary>
-    /// What became of the last proposal, as for <see cref="Lessor.Settled"/>: renewals need not wait for one that was
-    /// refused.
+    /// Reports the outcome of the last proposal, as for <see cref="Lessor.Settled"/>. Renewals need not wait for a
+    /// rejected one.
     /// </summary>
     public void Settled(bool isTaken, TimeSpan now)
     {
@@ -118,7 +119,7 @@ internal sealed class LeaseRequests<TAsker>
         AnswerRenewals(_lessor.IsRenewed, now);
     }
 
-    /// <summary>This node does not lead any more: whoever asked has to ask another.</summary>
+    /// <summary>Leadership is lost. The requesters must retry with the next leader.</summary>
     public void LeadershipLost()
     {
         foreach ((TAsker asker, LeaseQuestion question) in _waiting.Concat(_renewing))
@@ -133,8 +134,7 @@ internal sealed class LeaseRequests<TAsker>
     }
 
     /// <summary>
-    /// Takes the answers gathered since the last call, by whom they are for, in messages that every frame can take
-    /// (A1).
+    /// Returns the responses since the last call, by requester, in messages small enough for any frame (A1).
     /// </summary>
     public IReadOnlyList<(TAsker Asker, LeaseAnswers Answers)> TakeAnswers()
     {
@@ -152,8 +152,8 @@ internal sealed class LeaseRequests<TAsker>
         return answers;
     }
 
-    // While nothing can be written these only become more, though most have given up: the older half makes way. Whoever
-    // still waits asks again.
+    // While nothing can be written, this list only grows, though most of its requests have timed out. Drop the older
+    // half; a requester that still waits retries.
     private void AwaitState(TAsker asker, LeaseQuestion question)
     {
         if (_renewing.Count >= _questionsMaximum)

@@ -1,12 +1,12 @@
 namespace HarmonyDB.Leases;
 
-/// <summary>A lease as the leader that counts its time sees it. Times are of that leader's monotonic clock.</summary>
+/// <summary>The leader's timer for one lease. Times are on that leader's monotonic clock.</summary>
 internal sealed class LeaseTimer
 {
-    /// <summary>Begins to count.</summary>
+    /// <summary>Creates the timer.</summary>
     /// <param name="id">The lease.</param>
     /// <param name="grantedAt">The entry that granted it.</param>
-    /// <param name="timeToLive">What it was granted.</param>
+    /// <param name="timeToLive">The granted time to live.</param>
     public LeaseTimer(long id, ulong grantedAt, TimeSpan timeToLive)
     {
         Id = id;
@@ -18,46 +18,46 @@ internal sealed class LeaseTimer
     public long Id { get; }
 
     /// <summary>
-    /// The log entry that granted it. What is proposed names it: by the time it is applied, another lease may have the
-    /// id.
+    /// The log entry that granted it. Proposals carry it, since another lease may have the id by the time they are
+    /// applied.
     /// </summary>
     public ulong GrantedAt { get; }
 
-    /// <summary>What it was granted, and what each renewal gives it anew.</summary>
+    /// <summary>The granted time to live, which each renewal restores.</summary>
     public TimeSpan TimeToLive { get; }
 
-    /// <summary>From when on it may be ended.</summary>
+    /// <summary>The earliest time at which it may be revoked.</summary>
     public TimeSpan Expiry { get; set; }
 
-    /// <summary>When what is left of it is to be replicated; never, for one that ends before.</summary>
+    /// <summary>When to replicate its remaining time; never, if it expires earlier.</summary>
     public TimeSpan CheckpointAt { get; set; }
 
     /// <summary>
-    /// When to look at it next: its key in the <see cref="LeaseQueue"/>. At or before what is due; a renewal need not
-    /// move it.
+    /// When to check it next: its key in the <see cref="LeaseQueue"/>. It may be earlier than necessary, so a renewal
+    /// need not move it.
     /// </summary>
     public TimeSpan Due { get; set; }
 
-    /// <summary>Its place in the <see cref="LeaseQueue"/>.</summary>
+    /// <summary>Its index in the <see cref="LeaseQueue"/>.</summary>
     public int QueueIndex { get; set; }
 
-    /// <summary>Whether the replicated state has less than the whole time to live as what is left.</summary>
+    /// <summary>Whether the replicated remaining time is less than the full time to live.</summary>
     public bool IsCheckpointed { get; set; }
 
     /// <summary>
-    /// Whether it was renewed since, and the replicated state must say so before anybody hears of it.
+    /// Whether it was renewed since its checkpoint. The replicated state must be reset before the renewal is confirmed.
     /// </summary>
     public bool NeedsReset { get; set; }
 
     /// <summary>
-    /// What was proposed about it and is not applied yet; one thing at a time, so that what is applied is what was
+    /// Its proposal that is not applied yet. There is one at a time, so an applied change is always the one that was
     /// proposed.
     /// </summary>
     public LeaseProposal UnderWay { get; set; }
 
     /// <summary>
-    /// Whether an earlier proposal, of which nothing was heard, may still end it: until that is known it cannot be
-    /// renewed, whatever became of later ones.
+    /// Whether an earlier proposal with an unknown outcome may still revoke it. Until that is known it cannot be
+    /// renewed, whatever the outcome of later proposals.
     /// </summary>
     public bool MayStillEnd { get; set; }
 }
@@ -68,9 +68,9 @@ internal enum LeaseProposal
     /// <summary>Nothing.</summary>
     None,
 
-    /// <summary>That it ends.</summary>
+    /// <summary>Its revocation.</summary>
     Revoke,
 
-    /// <summary>What is left of it, or that all of it is.</summary>
+    /// <summary>Its remaining time, or a reset to the full time to live.</summary>
     Checkpoint,
 }

@@ -4,22 +4,18 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Leases;
 
 /// <summary>
-/// Counts the time of leases, on the leader only. It proposes the end of those that ran out and, from time to time,
-/// what is left of the long ones, so that the next leader need not give them all of it again. Pure: time comes with
-/// each call, what was decided comes with <see cref="Apply"/>.
+/// Times the leases, on the leader only. It proposes the revocation of expired leases. It also periodically replicates
+/// the remaining time of long leases, so that the next leader need not restart them in full. Pure: each call passes the
+/// time, and <see cref="Apply"/> passes the committed changes.
 /// </summary>
 /// <remarks>
-/// <para>
-/// Never early: a lease is ended no sooner than its time to live after it was granted or last renewed, whoever led in
-/// between. A new leader begins with what the replicated state says is left and counts from its own promotion, which is
-/// later than whatever its predecessor could confirm; what is left is replicated rounded up; and a renewal is confirmed
-/// only once the replicated state does not say less (<see cref="RenewalStatus.Waits"/>).
-/// </para>
-/// <para>
-/// A leader that was deposed and does not know it can do no harm (R39): its proposals are for its own term and reach no
+/// <para>A lease never ends early: it lasts at least its time to live after its grant or last renewal, across any
+/// leader changes. A new leader starts from the replicated remaining time and counts from its own promotion, which is
+/// later than any renewal that its predecessor could confirm. Remaining times are replicated rounded up. A renewal is
+/// confirmed only once the replicated state grants at least as much (<see cref="RenewalStatus.Waits"/>).</para>
+/// <para>A deposed leader that has not noticed can do no harm (R39): its proposals are bound to its term and reach no
 /// quorum, and the caller proves leadership before each <see cref="Renew"/> and <see cref="TakeProposal"/>. Not
-/// thread-safe. Renewing and looking allocate nothing.
-/// </para>
+/// thread-safe. Renewals and lookups allocate nothing.</para>
 /// </remarks>
 internal sealed class Lessor
 {
@@ -38,13 +34,13 @@ internal sealed class Lessor
         _options = options;
     }
 
-    /// <summary>Whether it counts: between <see cref="Promote"/> and <see cref="Demote"/>.</summary>
+    /// <summary>Whether it is timing leases: between <see cref="Promote"/> and <see cref="Demote"/>.</summary>
     public bool IsPromoted { get; private set; }
 
-    /// <summary>Number of leases; 0 unless it counts.</summary>
+    /// <summary>The number of leases; 0 unless it is promoted.</summary>
     public int Count => _leases.Count;
 
-    /// <summary>When <see cref="IsDue"/> is to be looked at next; later is safe.</summary>
+    /// <summary>When to check <see cref="IsDue"/> next. A later check is safe.</summary>
     public TimeSpan NextDeadline
     {
         get
@@ -60,8 +56,8 @@ internal sealed class Lessor
     }
 
     /// <summary>
-    /// This node leads, has proved it, and has applied all that was committed before: from now on it counts, beginning
-    /// with what is left of each lease.
+    /// Starts timing, from each lease's remaining time. This node must have proved its leadership and applied all
+    /// earlier commits.
     /// </summary>
     /// <param name="leases">All leases of the replicated state.</param>
     /// <param name="now">The time.</param>
@@ -75,7 +71,7 @@ internal sealed class Lessor
         }
     }
 
-    /// <summary>This node does not lead any more, or in another term: what it counted means nothing.</summary>
+    /// <summary>Discards all timers when this node stops leading, or leads in another term.</summary>
     public void Demote()
     {
         IsPromoted = false;
@@ -88,7 +84,7 @@ internal sealed class Lessor
         _isProposing = false;
     }
 
-    /// <summary>An entry was applied that changed a lease, whoever proposed it.</summary>
+    /// <summary>Applies a committed lease change, whichever node proposed it.</summary>
     public void Apply(LeaseChange change, TimeSpan now)
     {
         if (change.Kind == LeaseChangeKind.Granted)
@@ -112,8 +108,7 @@ internal sealed class Lessor
             lease.IsCheckpointed = change.Record.Checkpointed != 0;
             if (lease is { NeedsReset: true, IsCheckpointed: true })
             {
-                // It was renewed while the checkpoint was on its way: now that it is replicated, it has to be taken
-                // back.
+                // It was renewed while the checkpoint was in flight, so the checkpoint must now be reset.
                 _resets.Enqueue(lease);
             }
             else
@@ -126,14 +121,14 @@ internal sealed class Lessor
     }
 
     /// <summary>
-    /// Leadership is to be handed over: what is left of each lease is due to be replicated now, so that the next leader
-    /// need not give it all of its time again.
+    /// Makes a checkpoint of every lease due before a leadership transfer, so that the next leader need not restart
+    /// them in full.
     /// </summary>
     public void CheckpointAll(TimeSpan now)
     {
         foreach (LeaseTimer lease in _leases.Values)
         {
-            // What is left is replicated in whole seconds: of the others nothing would be gained.
+            // Remaining times are replicated in whole seconds, so a checkpoint would gain nothing for the other leases.
             if (lease is { UnderWay: LeaseProposal.None, NeedsReset: false } && lease.Expiry > now
                 && lease.Expiry - now <= lease.TimeToLive - TimeSpan.FromSeconds(1))
             {
@@ -143,10 +138,10 @@ internal sealed class Lessor
         }
     }
 
-    /// <summary>Whether all that was due is decided.</summary>
+    /// <summary>Whether nothing is due and no proposal is in flight.</summary>
     public bool IsSettled(TimeSpan now) => !_isProposing && !(_queue.First?.Due <= now);
 
-    /// <summary>Whether there is something to propose, so that a proof of leadership is worth its messages.</summary>
+    /// <summary>Whether there is something to propose, which justifies a proof of leadership.</summary>
     public bool IsDue(TimeSpan now)
     {
         while (NextDeadline <= now)
@@ -163,10 +158,7 @@ internal sealed class Lessor
         return false;
     }
 
-    /// <summary>
-    /// A holder wants to renew a lease and waits for this node to prove that it leads: meanwhile the lease does not
-    /// end.
-    /// </summary>
+    /// <summary>Keeps a lease from expiring while its renewal waits for a proof of leadership.</summary>
     public void Defer(long id, TimeSpan now)
     {
         if (_leases.TryGetValue(id, out LeaseTimer? lease) && lease.Expiry < now + _options.FailoverExtension)
@@ -175,23 +167,23 @@ internal sealed class Lessor
         }
     }
 
-    /// <summary>Gives a lease its whole time to live again, from now on.</summary>
+    /// <summary>Restores a lease's full time to live, starting now.</summary>
     /// <param name="id">The lease.</param>
     /// <param name="now">
-    /// The time, after which the caller has been proved to lead at some moment since the renewal was asked for.
+    /// The current time. The caller has proved that it led at some moment since the renewal was requested.
     /// </param>
     public RenewalStatus Renew(long id, TimeSpan now)
     {
         if (!_leases.TryGetValue(id, out LeaseTimer? lease) || lease.UnderWay == LeaseProposal.Revoke)
         {
-            // What was proposed cannot be taken back.
+            // A proposed revocation cannot be withdrawn.
             return RenewalStatus.NotFound;
         }
 
         lease.Expiry = Max(lease.Expiry, now + lease.TimeToLive);
         lease.CheckpointAt = CheckpointTime(lease, now);
 
-        // A checkpoint that is under way may be applied after this.
+        // A checkpoint that is in flight may be applied after this.
         if (!lease.IsCheckpointed && lease.UnderWay != LeaseProposal.Checkpoint)
         {
             return RenewalStatus.Renewed;
@@ -212,11 +204,11 @@ internal sealed class Lessor
     /// <summary>Whether a renewal of this lease that had to wait can be confirmed now.</summary>
     public bool IsRenewed(long id) => _leases.TryGetValue(id, out LeaseTimer? lease) && !lease.NeedsReset;
 
-    /// <summary>What is left of a lease.</summary>
+    /// <summary>Gets a lease's remaining time.</summary>
     /// <param name="id">The lease.</param>
     /// <param name="now">The time.</param>
-    /// <param name="timeToLive">What it was granted.</param>
-    /// <param name="remaining">What is left; zero when its end is only a matter of being decided.</param>
+    /// <param name="timeToLive">The granted time to live.</param>
+    /// <param name="remaining">The remaining time; zero if the lease has expired and awaits its revocation.</param>
     public bool TryGet(long id, TimeSpan now, out TimeSpan timeToLive, out TimeSpan remaining)
     {
         if (_leases.TryGetValue(id, out LeaseTimer? lease))
@@ -231,11 +223,10 @@ internal sealed class Lessor
     }
 
     /// <summary>
-    /// What to propose now, if anything is due: the end of leases that ran out, what is left of others, and that
-    /// renewed ones have all of their time again. One proposal is under way at a time; <see cref="Settled"/> says what
-    /// became of it.
+    /// The proposal that is due, if any: revocations of expired leases, checkpoints of others, and resets of renewed
+    /// ones. One proposal is in flight at a time; <see cref="Settled"/> reports its outcome.
     /// </summary>
-    /// <param name="now">The time, after which the caller has just been proved to lead.</param>
+    /// <param name="now">The current time. The caller has just proved its leadership.</param>
     /// <returns>Commands for one log entry, or null.</returns>
     public CommandBatch? TakeProposal(TimeSpan now)
     {
@@ -261,10 +252,10 @@ internal sealed class Lessor
         return _isProposing ? batch : null;
     }
 
-    /// <summary>What became of the last proposal.</summary>
+    /// <summary>Reports the outcome of the last proposal.</summary>
     /// <param name="isTaken">
-    /// False when it is certain that it is not in the log: then it is proposed again, a little later. Otherwise it is
-    /// applied in time, or this node stops to lead; whether leases end by it is for <see cref="PutOffEnds"/>.
+    /// False if it is certainly not in the log; it is then proposed again after a delay. Otherwise it will be applied,
+    /// or this node will lose leadership. <see cref="PutOffEnds"/> handles revocations that did not take effect.
     /// </param>
     /// <param name="now">The time.</param>
     public void Settled(bool isTaken, TimeSpan now)
@@ -282,14 +273,14 @@ internal sealed class Lessor
             {
                 lease.UnderWay = lease.MayStillEnd ? LeaseProposal.Revoke : LeaseProposal.None;
 
-                // A checkpoint that is in no log need not be taken back.
+                // A checkpoint that reached no log needs no reset.
                 lease.NeedsReset &= lease.IsCheckpointed;
                 if (lease.NeedsReset && !lease.MayStillEnd)
                 {
                     _resets.Enqueue(lease);
                 }
 
-                // What was due still is: at once, as far as the lease goes, but no sooner than the next proposal.
+                // The lease is due again at once, subject to the delay before the next proposal.
                 _queue.Move(lease, now);
             }
         }
@@ -298,13 +289,13 @@ internal sealed class Lessor
     }
 
     /// <summary>
-    /// The last proposal did not end its leases, as far as is known: their ends are proposed again. To be called before
-    /// <see cref="Settled"/>; what else was proposed is not affected.
+    /// Schedules the revocations of the last proposal again, since they are not known to have taken effect. Call it
+    /// before <see cref="Settled"/>. The proposal's other commands are not affected.
     /// </summary>
     /// <param name="until">When to propose them again.</param>
     /// <param name="mayStillEnd">
-    /// Whether they may end by the last proposal yet, so that they cannot be renewed. Otherwise it was applied, and
-    /// they were kept.
+    /// Whether the last proposal may still revoke the leases, so that they cannot be renewed. If not, it was applied
+    /// and the leases were kept.
     /// </param>
     public void PutOffEnds(TimeSpan until, bool mayStillEnd)
     {
@@ -405,7 +396,8 @@ internal sealed class Lessor
         _queue.Move(lease, Min(lease.Expiry, lease.CheckpointAt));
     }
 
-    // One that ends within an interval is no later for a new leader's ignorance than the interval allows.
+    // A lease that expires within one interval needs no checkpoint: a new leader would extend it by no more than the
+    // interval allows.
     private TimeSpan CheckpointTime(LeaseTimer lease, TimeSpan now) =>
         lease.Expiry - now > _options.CheckpointInterval ? now + _options.CheckpointInterval : TimeSpan.MaxValue;
 
@@ -414,17 +406,18 @@ internal sealed class Lessor
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 }
 
-/// <summary>What became of a renewal.</summary>
+/// <summary>The outcome of a renewal.</summary>
 internal enum RenewalStatus
 {
-    /// <summary>There is no such lease, or its end is being decided.</summary>
+    /// <summary>There is no such lease, or its revocation is in flight.</summary>
     NotFound,
 
-    /// <summary>It has its whole time to live again.</summary>
+    /// <summary>The lease has its full time to live again.</summary>
     Renewed,
 
     /// <summary>
-    /// It has, but the replicated state must say so before its holder hears of it: see <see cref="Lessor.IsRenewed"/>.
+    /// The lease is renewed, but the replicated state must be reset before that is confirmed: see
+    /// <see cref="Lessor.IsRenewed"/>.
     /// </summary>
     Waits,
 }

@@ -1,26 +1,27 @@
 namespace HarmonyDB.Leases;
 
-/// <summary>How a <see cref="Lessor"/> counts.</summary>
+/// <summary>The settings of a <see cref="Lessor"/>.</summary>
 /// <param name="CheckpointInterval">
-/// How often what is left of a lease is replicated, and how much later than without it a lease may end after a
-/// failover.
+/// How often a lease's remaining time is replicated. It is also the most by which a stale checkpoint can delay an
+/// expiry after a failover.
 /// </param>
 /// <param name="FailoverExtension">
-/// What a new leader gives every lease on top, for holders that could reach none: the longest election timeout.
+/// The time that a new leader adds to every lease, for holders that could reach no leader: the longest election
+/// timeout.
 /// </param>
 internal sealed record LessorOptions(TimeSpan CheckpointInterval, TimeSpan FailoverExtension)
 {
     /// <summary>
-    /// Most leases ended by one proposal. Each may have many keys, and all of it is one step of applying.
+    /// The most leases that one proposal revokes. Each may have many keys, and all are deleted in one apply step.
     /// </summary>
     public int RevokesMaximum { get; init; } = 250;
 
-    /// <summary>Most leases told of by one proposal.</summary>
+    /// <summary>The most lease checkpoints in one proposal.</summary>
     public int CheckpointsMaximum { get; init; } = 1000;
 
     /// <summary>
-    /// Least time from one proposal to the next, so that a million leases that end together leave room for writes. What
-    /// renewals wait for does not wait for it.
+    /// The minimum time between proposals, so that a million simultaneous expiries leave capacity for writes. Resets
+    /// that renewals wait for are exempt.
     /// </summary>
     public TimeSpan ProposalInterval { get; init; } = TimeSpan.FromMilliseconds(50);
 }

@@ -6,8 +6,8 @@ using Akka.Serialization;
 namespace HarmonyDB.Remoting;
 
 /// <summary>
-/// Takes the place of Akka.NET's serializers in a system that is for a node alone. Their identifiers are then unknown,
-/// so remoting drops their messages before it looks at a type name.
+/// Replaces Akka.NET's serializers in a node's own ActorSystem. Their identifiers are then unknown, so remoting drops
+/// their messages before it looks at a type name.
 /// </summary>
 internal sealed class ClosedSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {

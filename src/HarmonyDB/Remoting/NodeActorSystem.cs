@@ -34,8 +34,8 @@ public static class NodeActorSystem
         """;
 
     /// <summary>
-    /// Creates a system as <see cref="HarmonyConfig.CreateActorSystem"/> does, with two differences. It first waits
-    /// for the node's own host name to resolve. And its port takes only HarmonyDB's messages: no JSON, no remote
+    /// Creates a system as <see cref="HarmonyConfig.CreateActorSystem"/> does, with two differences. It first waits for
+    /// the node's own host name to resolve. And its port accepts only HarmonyDB's messages: no JSON, no remote
     /// deployment, no death watch, no <c>PoisonPill</c>. Do not use it for remote actors of your own.
     /// </summary>
     /// <param name="config">As for <see cref="HarmonyConfig.ForActorSystem"/>.</param>

@@ -1,20 +1,20 @@
 namespace HarmonyDB.Watches;
 
 /// <summary>
-/// Copies values out of the store's memory. Who wants a large one that somebody still has gets the same copy: however
-/// many do not come back with it, it is in memory once (S2). Safe for use from any thread.
+/// Copies values out of the store's memory. A large value that is still referenced is shared, so it is in memory once
+/// however many slow readers hold it (S2). Thread-safe.
 /// </summary>
 internal static class LargeValues
 {
     private const int LargeBytes = 64 << 10;
 
-    // Values that were copied lately, each in the place of its key and revision. They go with the last who has them.
+    // Recently copied values, in slots chosen by key and revision. A value is collected when its last user drops it.
     private static readonly WeakReference<byte[]>?[] Recent = new WeakReference<byte[]>?[1024];
 
     /// <param name="value">The value.</param>
-    /// <param name="key">Whose it is.</param>
-    /// <param name="revision">The revision that it is of.</param>
-    /// <returns>The copy, which nobody may change.</returns>
+    /// <param name="key">The value's key.</param>
+    /// <param name="revision">The value's revision.</param>
+    /// <returns>The copy, which must not be modified.</returns>
     public static byte[] Copy(ReadOnlySpan<byte> value, ReadOnlySpan<byte> key, long revision)
     {
         if (value.Length < LargeBytes)

@@ -12,7 +12,7 @@ internal sealed class RangeIndex
     private Node? _root;
     private ulong _random = 0x9E3779B97F4A7C15;
 
-    /// <summary>Whether nobody watches a range.</summary>
+    /// <summary>Whether there are no range watchers.</summary>
     public bool IsEmpty => _root is null;
 
     public void Add(Watcher watcher)
@@ -139,7 +139,7 @@ internal sealed class RangeIndex
         return node;
     }
 
-    // Xorshift: what a treap needs is that its callers do not choose the priorities.
+    // Xorshift is enough: a treap only needs priorities that its callers do not choose.
     private ulong NextRandom()
     {
         _random ^= _random << 13;

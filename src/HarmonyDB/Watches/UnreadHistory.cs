@@ -4,18 +4,16 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Watches;
 
 /// <summary>
-/// What compactions took away before watchers were told of it: a snapshot from just before each, until the
-/// <see cref="WatchHub"/> has read it. So a watcher that keeps up loses nothing, however near to the newest revision
-/// the history is compacted (S3).
+/// Keeps a snapshot from just before each compaction until the <see cref="WatchHub"/> has read it. A watcher that keeps
+/// up therefore loses nothing, however close to the newest revision the history is compacted (S3).
 /// </summary>
 /// <remarks>
-/// Snapshots may be kept from any thread; the hub's thread reads them. There are at most
-/// <see cref="SnapshotsMaximum"/>: if compactions follow each other faster than the hub gets to read, watchers find out
-/// from the history what they have lost.
+/// Any thread may add snapshots; the hub's thread reads them. At most <see cref="SnapshotsMaximum"/> are kept. If
+/// compactions outpace the hub, watchers detect their loss when they read the history.
 /// </remarks>
 internal sealed class UnreadHistory : IDisposable
 {
-    /// <summary>Most snapshots that are kept.</summary>
+    /// <summary>The maximum number of kept snapshots.</summary>
     public const int SnapshotsMaximum = 16;
 
     private readonly ConcurrentQueue<ReadTransaction> _snapshots = new();
@@ -36,8 +34,8 @@ internal sealed class UnreadHistory : IDisposable
     }
 
     /// <summary>
-    /// Tells watchers of all that is kept. To be called when a newer snapshot is open already, and before it is
-    /// published: then all that its compactions took away is here.
+    /// Publishes the events of all kept snapshots. Call it after a newer snapshot is opened and before that is
+    /// published: every event that its compactions removed is then here.
     /// </summary>
     public void PublishTo(WatchHub hub)
     {
@@ -52,7 +50,7 @@ internal sealed class UnreadHistory : IDisposable
         }
     }
 
-    /// <summary>Lets go of all that is kept.</summary>
+    /// <summary>Releases all kept snapshots.</summary>
     public void Dispose()
     {
         while (_snapshots.TryDequeue(out var snapshot))

@@ -1,8 +1,6 @@
 namespace HarmonyDB.Watches;
 
-/// <summary>
-/// The bytes that may wait in the buffers of all watchers of a node together (S2). Safe for use from any thread.
-/// </summary>
+/// <summary>The bytes that may wait in the buffers of all watchers of a node together (S2). Thread-safe.</summary>
 internal sealed class WatchBudget
 {
     private readonly long _bytesMax;
@@ -14,20 +12,20 @@ internal sealed class WatchBudget
     }
 
     /// <summary>
-    /// Bytes that wait. Events that wait for several watchers count for each, though they are in memory once.
+    /// The buffered bytes. An event that several watchers buffer counts once for each, though it is in memory once.
     /// </summary>
     public long UsedBytes => Interlocked.Read(ref _used);
 
     /// <summary>Whether less than an eighth is left.</summary>
     public bool IsNearlyFull => UsedBytes > _bytesMax - (_bytesMax / 8);
 
-    /// <summary>Bytes that are left; fewer than none when more were taken with <see cref="Take"/>.</summary>
+    /// <summary>The remaining bytes; negative if <see cref="Take"/> has exceeded the budget.</summary>
     public long LeftBytes => _bytesMax - UsedBytes;
 
-    /// <summary>Takes bytes, whether there are so many or not.</summary>
+    /// <summary>Takes bytes, even beyond the budget.</summary>
     public void Take(long bytes) => Interlocked.Add(ref _used, bytes);
 
-    /// <summary>Takes bytes if there are so many.</summary>
+    /// <summary>Takes bytes if the budget allows.</summary>
     public bool TryTake(long bytes)
     {
         if (Interlocked.Add(ref _used, bytes) <= _bytesMax)
@@ -39,6 +37,6 @@ internal sealed class WatchBudget
         return false;
     }
 
-    /// <summary>Gives bytes back.</summary>
+    /// <summary>Returns bytes to the budget.</summary>
     public void Return(long bytes) => Interlocked.Add(ref _used, -bytes);
 }

@@ -3,14 +3,14 @@ using HarmonyDB.Keyspace;
 
 namespace HarmonyDB.Watches;
 
-/// <summary>Events out of the store's memory.</summary>
+/// <summary>Copies events out of the store's memory.</summary>
 internal static class WatchEvents
 {
-    // What an event takes beside its bytes: the objects around them.
+    // The object overhead of an event, in bytes.
     private const int OverheadBytes = 160;
 
     /// <summary>Copies the event that a cursor is on; the copy outlives the snapshot.</summary>
-    /// <exception cref="KeyspaceCorruptException">It is damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">The event is corrupt.</exception>
     public static WatchEvent Copy(ref EventCursor cursor, bool withPrevious)
     {
         var current = cursor.Current;
@@ -21,7 +21,7 @@ internal static class WatchEvents
             : new WatchEvent(WatchEventType.Put, ToKeyValue(key, current.Record), previous);
     }
 
-    /// <summary>What an event takes in memory, about.</summary>
+    /// <summary>The approximate size of an event in memory.</summary>
     public static long BytesOf(WatchEvent @event) =>
         OverheadBytes + @event.KeyValue.Key.Length + @event.KeyValue.Value.Length
         + (@event.Previous?.Value.Length ?? 0);

@@ -4,18 +4,18 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Watches;
 
-/// <summary>A part of the history, as one watcher wants it.</summary>
-/// <param name="Events">What happened.</param>
-/// <param name="Next">Where the next part begins.</param>
+/// <summary>A chunk of the history, filtered for one watcher.</summary>
+/// <param name="Events">The events.</param>
+/// <param name="Next">Where the next chunk begins.</param>
 /// <param name="IsFragment">
-/// Whether the next part has more events of the same revision; all other parts end with a revision.
+/// Whether the next chunk has more events of the same revision. All other chunks end at a revision boundary.
 /// </param>
 internal readonly record struct WatchHistoryPart(List<WatchEvent> Events, HistoryKey Next, bool IsFragment)
     : IDisposable
 {
     private (WatchBudget Budget, long Bytes)? Taken { get; init; }
 
-    /// <summary>Takes what the events need of a budget, until the part is disposed.</summary>
+    /// <summary>Charges the events to a budget until the chunk is disposed.</summary>
     public WatchHistoryPart CountIn(WatchBudget budget)
     {
         var bytes = Events.Sum(WatchEvents.BytesOf);
@@ -23,27 +23,27 @@ internal readonly record struct WatchHistoryPart(List<WatchEvent> Events, Histor
         return this with { Taken = (budget, bytes) };
     }
 
-    /// <summary>The reader is done with it.</summary>
+    /// <summary>Returns the chunk's bytes to the budget.</summary>
     public void Dispose() => Taken?.Budget.Return(Taken.Value.Bytes);
 }
 
-/// <summary>Reads what a watcher has missed, in parts of bounded size.</summary>
+/// <summary>Reads what a watcher has missed, in chunks of bounded size.</summary>
 internal static class WatchHistory
 {
-    // Each watch may keep as much, however little room there is.
+    // Each watch may hold this much, even if the budget is exhausted.
     private const long SmallRevisionBytes = 4 << 10;
 
-    /// <summary>Reads a part.</summary>
+    /// <summary>Reads a chunk.</summary>
     /// <param name="snapshot">The snapshot; may be closed afterwards.</param>
-    /// <param name="target">What is wanted.</param>
+    /// <param name="target">The events to select.</param>
     /// <param name="from">Where to begin.</param>
     /// <param name="through">The last revision that is wanted; the snapshot has it.</param>
     /// <param name="limits">The bounds.</param>
     /// <param name="bytesMaximum">
-    /// Bytes after which the part ends, no more than those of the limits. A small revision is not divided.
+    /// The size at which the chunk ends, at most that of the limits. A small revision is not split.
     /// </param>
-    /// <exception cref="CompactedRevisionException">Events from there on are gone.</exception>
-    /// <exception cref="KeyspaceCorruptException">The history is damaged.</exception>
+    /// <exception cref="CompactedRevisionException">The requested events have been compacted.</exception>
+    /// <exception cref="KeyspaceCorruptException">The history is corrupt.</exception>
     public static WatchHistoryPart Read(
         ReadTransaction snapshot,
         WatchTarget target,
@@ -57,7 +57,7 @@ internal static class WatchHistory
         var looked = 0;
         var bytes = 0L;
 
-        // Where the part ends if its revision turns out to be large.
+        // Where the chunk ends if its revision turns out to be large.
         (int Events, HistoryKey Next)? cut = null;
         var revision = from.Revision;
         var cursor = KeyspaceReader.ReadEvents(snapshot, from);
@@ -93,7 +93,7 @@ internal static class WatchHistory
                 }
                 else if (isFull)
                 {
-                    // The revision that does not fit as a whole is left to the next part.
+                    // The revision that does not fit as a whole is left to the next chunk.
                     events.RemoveRange(complete, events.Count - complete);
                     return new WatchHistoryPart(events, new HistoryKey(revision, 0), IsFragment: false);
                 }

@@ -5,34 +5,34 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Watches;
 
 /// <summary>
-/// Tells watchers what happens, as it happens. It reads each new event once, out of the history that applying has just
-/// written, finds who wants it, and puts it into their buffers; whose buffer is full leaves, and reads on from the
-/// history by itself until it joins again.
+/// Pushes new events to watchers. It reads each event once, from the history that the apply path has just written, and
+/// adds it to the buffer of each matching watcher. A watcher whose buffer is full leaves the hub, and reads the history
+/// itself until it joins again.
 /// </summary>
 /// <remarks>
-/// For one thread, and pure: what it does follows from what is asked of it and from the snapshots it is given. Its
-/// position is one revision, so it knows nothing of logs, leaders, leases and replaced stores: whatever changed a key
-/// is in the history.
+/// Single-threaded and pure: its behaviour depends only on its calls and the snapshots that it is given. Its position
+/// is one revision, so it knows nothing of logs, leaders, leases or replaced stores: every change of a key is in the
+/// history.
 /// </remarks>
 internal sealed class WatchHub
 {
     private readonly WatcherIndex _index = new();
     private readonly HashSet<Watcher> _joined = [];
 
-    // Also those who read the history: what the hub told them before may still wait.
+    // Includes watchers that read the history, since their buffers may still hold earlier events.
     private readonly HashSet<Watcher> _known = [];
 
-    // Asked how far they are before they have begun.
+    // Watchers that requested progress before their start revision was reached.
     private readonly HashSet<Watcher> _early = [];
     private readonly List<Watcher> _found = [];
     private readonly List<Watcher> _touched = [];
     private readonly WatchLimits _limits;
 
-    // In this round, and counted for each watcher: an event is in memory once, but many who want many of them take room
-    // as well.
+    // The bytes of this round, counted for each watcher. An event is in memory once, but the watchers' lists of events
+    // take memory too.
     private long _gatheredBytes;
 
-    // Those who may have to make room in this round; null while nobody needs any.
+    // The watchers whose buffers may be evicted in this round; null until an eviction is needed.
     private Queue<Watcher>? _unread;
 
     public WatchHub(WatchLimits limits)
@@ -40,15 +40,14 @@ internal sealed class WatchHub
         _limits = limits;
     }
 
-    /// <summary>Everything up to here has been told.</summary>
+    /// <summary>The last revision that has been published.</summary>
     public long Revision { get; private set; }
 
-    /// <summary>Whether nobody is told of events.</summary>
+    /// <summary>Whether no watcher has joined.</summary>
     public bool IsEmpty => _joined.Count == 0;
 
     /// <summary>
-    /// Tells a watcher of everything after <see cref="Revision"/> from now on; what was before, it reads from the
-    /// history.
+    /// Pushes all events after <see cref="Revision"/> to a watcher. It reads earlier ones from the history.
     /// </summary>
     public void Join(Watcher watcher)
     {
@@ -67,7 +66,7 @@ internal sealed class WatchHub
         }
     }
 
-    /// <summary>Forgets a watcher; nothing happens when it is not there.</summary>
+    /// <summary>Removes a watcher, if it is present.</summary>
     public void Leave(Watcher watcher)
     {
         _known.Remove(watcher);
@@ -75,8 +74,8 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// Tells a watcher how far it is: now, or as soon as it has joined again and all is there that comes before its
-    /// first revision.
+    /// Sends a watcher a progress notice: now, or as soon as it has rejoined and all revisions before its start are
+    /// published.
     /// </summary>
     public void RequestProgress(Watcher watcher)
     {
@@ -93,7 +92,7 @@ internal sealed class WatchHub
     }
 
     /// <summary>
-    /// Tells those who want to know, and have not heard anything since this was called last, how far they are.
+    /// Sends a progress notice to each watcher that wants them and has received nothing since the last call.
     /// </summary>
     public void NotifyProgress()
     {
@@ -108,9 +107,9 @@ internal sealed class WatchHub
         }
     }
 
-    /// <summary>Tells what is new in a snapshot, as far as a round goes.</summary>
+    /// <summary>Publishes one round of a snapshot's new events.</summary>
     /// <returns>Whether there is more; call it again with the same snapshot or a newer one.</returns>
-    /// <exception cref="KeyspaceCorruptException">The history is damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">The history is corrupt.</exception>
     public bool Publish(ReadTransaction snapshot)
     {
         var state = KeyspaceReader.State(snapshot);
@@ -127,8 +126,8 @@ internal sealed class WatchHub
 
         if (Revision + 1 < state.OldestEventRevision)
         {
-            // A snapshot of another member took the store's place, and its history begins later; what this member's own
-            // compactions take away is in UnreadHistory. Each watcher finds out by itself whether it lost anything.
+            // Another member's snapshot replaced the store, and its history begins later. (Events that local
+            // compactions remove are in UnreadHistory.) Each watcher checks for itself whether it lost events.
             LoseAll(Revision + 1);
             Revision = state.Revision;
             return false;
@@ -145,7 +144,7 @@ internal sealed class WatchHub
         return Revision < state.Revision;
     }
 
-    // Clients resume after the revision of a notice: an earlier one would take them back before their beginning.
+    // Clients resume after a notice's revision. An earlier one would move them back before their start revision.
     private bool HasBegun(Watcher watcher) => watcher.StartRevision <= Revision + 1;
 
     private long Gather(ReadTransaction snapshot, long newest)
@@ -209,8 +208,7 @@ internal sealed class WatchHub
 
             if (isTooLarge)
             {
-                // One revision of a great many changes would have to be held in memory whole. The history gives it in
-                // parts.
+                // A very large revision would have to be held in memory whole. The history delivers it in chunks.
                 LoseRevision(watcher, cursor.At.Revision);
                 continue;
             }
@@ -260,7 +258,7 @@ internal sealed class WatchHub
             watcher.Gathered = null;
             watcher.GatheredBytes = 0;
 
-            // One that made room for others knows already from where on it has to read.
+            // A watcher that was evicted already knows where to resume.
             if (watcher.LostFrom > 0 && watcher.IsJoined)
             {
                 Lose(watcher, watcher.LostFrom);
@@ -272,8 +270,8 @@ internal sealed class WatchHub
         _unread = null;
     }
 
-    // Whoever has left events of earlier rounds unread for longest gives them back and reads them from the history, so
-    // that those who keep up need not.
+    // Evicts the events that have been unread for longest, from earlier rounds. Their watchers reread them from the
+    // history, so that watchers that keep up need not.
     private void MakeRoom(WatchBudget budget, long before)
     {
         _unread ??= new Queue<Watcher>(_known

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Watches;
 
 /// <summary>
-/// What watches of a node may take. A watcher that reaches a limit reads on from the history; it loses nothing and
-/// holds nobody back.
+/// The resource limits of a node's watches. A watcher that reaches a limit continues from the history; it loses nothing
+/// and delays no other.
 /// </summary>
 internal sealed record WatchLimits
 {
@@ -13,33 +13,33 @@ internal sealed record WatchLimits
     public long BufferBytesMaximum { get; init; } = 1 << 20;
 
     /// <summary>
-    /// Most bytes that wait for all watchers together. The hub hands out what it has gathered after an eighth, and
-    /// leaves one revision that takes more to the history. The parts that readers have of that take a quarter more, and
-    /// one event, or one small revision, for each.
+    /// The most bytes buffered for all watchers together. The hub delivers a round once it holds 1/8 of this, and
+    /// leaves a larger revision to the history. Chunks read from the history take another 1/4, plus one event or one
+    /// small revision for each reader.
     /// </summary>
     public long TotalBytesMaximum { get; init; } = 64 << 20;
 
     /// <summary>
-    /// Bytes after which the hub hands out what it has gathered, and after which one revision is left to the history.
+    /// The size at which the hub delivers a round, and above which a single revision is left to the history.
     /// </summary>
     public long RoundBytesMaximum { get; init; } = 1 << 20;
 
-    /// <summary>Bytes after which a watcher that reads the history hands out what it has.</summary>
+    /// <summary>The size at which a watcher that reads the history delivers a chunk.</summary>
     public long CatchUpBytesMaximum { get; init; } = 64 << 10;
 
     /// <summary>
-    /// Events that are looked at in one snapshot; an open snapshot keeps space from being used again.
+    /// The most events scanned in one snapshot, since an open snapshot keeps pages from being reused.
     /// </summary>
     public int CatchUpEventsMaximum { get; init; } = 8192;
 
     /// <summary>
-    /// Most watchers that read the history at the same time; the others wait for their turn, between parts.
+    /// Most watchers that read the history at the same time; the others wait for their turn, between chunks.
     /// </summary>
     public int CatchUpReadersMaximum { get; init; } = 4;
 
     /// <summary>
-    /// Whether a waiting reader goes on within the hub's call instead of on the thread pool: only where one thread is
-    /// to do everything, in its order.
+    /// Whether a waiting reader resumes inside the hub's call instead of on the thread pool. Only for hosts that run
+    /// everything on one thread, in a fixed order.
     /// </summary>
     public bool ReadersGoOnInline { get; init; }
 }

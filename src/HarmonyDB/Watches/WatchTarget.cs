@@ -3,7 +3,7 @@ using HarmonyDB.Keyspace;
 
 namespace HarmonyDB.Watches;
 
-/// <summary>Which events a watcher wants, and what of them.</summary>
+/// <summary>Which events a watcher wants, and with which fields.</summary>
 internal sealed class WatchTarget
 {
     private readonly bool _withoutPuts;
@@ -11,7 +11,7 @@ internal sealed class WatchTarget
 
     public WatchTarget(WatchRequest request)
     {
-        // The caller's memory is its own again before the watch begins.
+        // The caller may reuse its memory before the watch begins.
         Key = request.Key.ToArray();
         RangeEnd = request.RangeEnd.ToArray();
         WantsPrevious = request.PreviousKeyValues;
@@ -25,7 +25,7 @@ internal sealed class WatchTarget
     /// <summary>By etcd's rules; see <see cref="RangeBounds"/>.</summary>
     public byte[] RangeEnd { get; }
 
-    /// <summary>Whether events carry what was there before.</summary>
+    /// <summary>Whether events carry the previous key-value.</summary>
     public bool WantsPrevious { get; }
 
     /// <summary>Whether the filters let an event through.</summary>

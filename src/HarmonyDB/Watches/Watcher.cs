@@ -3,11 +3,11 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Watches;
 
-/// <summary>What the hub tells a watcher, in order.</summary>
-/// <param name="Kind">What it is.</param>
-/// <param name="Revision">Up to where, or from where on.</param>
+/// <summary>A notice from the hub to a watcher. Notices arrive in order.</summary>
+/// <param name="Kind">The kind of notice.</param>
+/// <param name="Revision">The last revision covered, or the first one lost.</param>
 /// <param name="Events">The events, for <see cref="WatchNoticeKind.Events"/>.</param>
-/// <param name="Bytes">What they take of the budget.</param>
+/// <param name="Bytes">The events' share of the budget.</param>
 internal readonly record struct WatchNotice(
     WatchNoticeKind Kind, long Revision, IReadOnlyList<WatchEvent> Events, long Bytes);
 
@@ -30,10 +30,10 @@ internal enum WatchNoticeKind
 }
 
 /// <summary>
-/// One watcher's buffer between the hub, which never waits for it, and its reader, which takes its time. When it is
-/// full the watcher loses its place in the hub, and nothing else: the history has what follows.
+/// One watcher's buffer between the hub, which never blocks on it, and its reader, which may be slow. When it is full
+/// the watcher leaves the hub but loses no events: the history has the rest.
 /// </summary>
-/// <remarks>One thread puts in, another takes out. The scratch members are the hub's own.</remarks>
+/// <remarks>One thread writes and another reads. Only the hub uses the scratch members.</remarks>
 internal sealed class Watcher
 {
     private readonly object _gate = new();
@@ -43,7 +43,7 @@ internal sealed class Watcher
     private readonly Channel<bool> _signal;
     private long _bytes;
 
-    // How far it is, if that comes after all notices: asked again and again while nobody reads, it is still one.
+    // A progress revision that follows all queued notices. Repeated requests coalesce into it while the reader is idle.
     private long? _progress;
     private bool _closed;
 
@@ -64,25 +64,25 @@ internal sealed class Watcher
     /// <summary>What all watchers of the node share.</summary>
     public WatchBudget Budget { get; }
 
-    /// <summary>What it wants.</summary>
+    /// <summary>The events that it wants.</summary>
     public WatchTarget Target { get; }
 
-    /// <summary>Whether it wants to hear now and then how far it is.</summary>
+    /// <summary>Whether it wants periodic progress notices.</summary>
     public bool ProgressNotify { get; }
 
-    /// <summary>The revision that it begins with, which may be still to come; 0 for when it joins.</summary>
+    /// <summary>Its start revision, which may be in the future; 0 to start when it joins.</summary>
     public long StartRevision { get; init; }
 
-    /// <summary>The hub's: whether it is told of events.</summary>
+    /// <summary>Hub only: whether events are pushed to it.</summary>
     public bool IsJoined { get; set; }
 
-    /// <summary>The hub's: whether it has asked how far it is, and has not been told.</summary>
+    /// <summary>Hub only: whether it has a pending progress request.</summary>
     public bool IsProgressWanted { get; set; }
 
-    /// <summary>The hub's: whether it was told anything since the last round of progress notices.</summary>
+    /// <summary>Hub only: whether it received anything since the last round of progress notices.</summary>
     public bool WasTold { get; set; }
 
-    /// <summary>Up to where the first events go that wait for the reader; null when none do.</summary>
+    /// <summary>The last revision of the oldest unread batch of events; null if there is none.</summary>
     public long? UnreadRevision
     {
         get
@@ -102,17 +102,17 @@ internal sealed class Watcher
         }
     }
 
-    /// <summary>The hub's: events gathered for it in this round; null for none.</summary>
+    /// <summary>Hub only: its events of this round; null if there are none.</summary>
     public List<WatchEvent>? Gathered { get; set; }
 
-    /// <summary>The hub's: what they take.</summary>
+    /// <summary>Hub only: the size of those events.</summary>
     public long GatheredBytes { get; set; }
 
-    /// <summary>The hub's: from which revision on the history has to serve it; 0 while the hub does.</summary>
+    /// <summary>Hub only: the revision from which it must read the history; 0 while the hub serves it.</summary>
     public long LostFrom { get; set; }
 
     /// <summary>Puts events into the buffer.</summary>
-    /// <returns>False when there is no room, or nobody reads any more.</returns>
+    /// <returns>False if the buffer is full or closed.</returns>
     public bool TryTell(IReadOnlyList<WatchEvent> events, long bytes, long revision)
     {
         lock (_gate)
@@ -132,8 +132,8 @@ internal sealed class Watcher
     }
 
     /// <summary>
-    /// Puts a notice without events into the buffer. There is always room: of those that only say how far it is the
-    /// newest counts, and the others come once for each time that the watcher joins the hub.
+    /// Puts a notice without events into the buffer. It always fits: only the newest progress notice is kept, and the
+    /// other kinds occur once each time the watcher joins the hub.
     /// </summary>
     public void Tell(WatchNoticeKind kind, long revision)
     {
@@ -157,11 +157,8 @@ internal sealed class Watcher
         _signal.Writer.TryWrite(true);
     }
 
-    /// <summary>
-    /// Takes events back that wait for the reader, and all that comes after them, if the first are not newer than a
-    /// revision.
-    /// </summary>
-    /// <returns>The revision from which on the history has to serve it; null when nothing was taken back.</returns>
+    /// <summary>Evicts all unread events and later notices, if the oldest are not newer than a revision.</summary>
+    /// <returns>The revision from which the watcher must read the history; null if nothing was evicted.</returns>
     public long? TakeBack(long upTo)
     {
         lock (_gate)
@@ -208,7 +205,7 @@ internal sealed class Watcher
         }
     }
 
-    /// <summary>Lets all that waits go: nobody reads any more.</summary>
+    /// <summary>Releases the buffer when its reader is gone.</summary>
     public void Close()
     {
         lock (_gate)

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace HarmonyDB.Watches;
 
-/// <summary>The watchers that are told of events, found by the key of an event at a cost of what is found.</summary>
+/// <summary>The joined watchers, indexed by key. A lookup's cost depends on the number of matches.</summary>
 internal sealed class WatcherIndex
 {
     private readonly Dictionary<byte[], HashSet<Watcher>> _keys = new(KeyComparer.Instance);
@@ -43,7 +43,7 @@ internal sealed class WatcherIndex
         }
     }
 
-    /// <summary>Finds who watches a key.</summary>
+    /// <summary>Finds the watchers of a key.</summary>
     /// <param name="key">The key.</param>
     /// <param name="found">Cleared, then filled.</param>
     public void Find(ReadOnlySpan<byte> key, List<Watcher> found)
