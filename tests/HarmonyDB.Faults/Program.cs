@@ -60,7 +60,7 @@ const string Usage = """
                     --rounds N (10)  --writers N (8)
       dataless      a node without data works on while the leader is killed or stopped; no caller may see an error
                     --rounds N (50)
-      journal       sharded persistent actors under kills, pauses and partitions; no event may be lost, repeated or skipped
+      journal       sharded actors and a projection under kills, pauses and partitions; no event lost, repeated or skipped
                     --rounds N (30)  --seed N (random)
       lifecycle     restarts, moves, wipes, scales and restores the nodes of a sharded application, waiting only for
                     readiness; one database may serve, and no event may be lost

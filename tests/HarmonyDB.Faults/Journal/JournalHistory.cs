@@ -40,6 +40,8 @@ internal sealed class JournalHistory
         string[][] tag = Of("event");
         long[] offsets = [.. tag.Select(e => Number(e[0]))];
         ILookup<string, string> tagged = tag.ToLookup(e => e[1], e => e[3]);
+        Dictionary<string, string> chain = new() { ["0"] = HashChain.Empty };
+        string last = tag.Aggregate(HashChain.Empty, (hash, e) => chain[e[0]] = HashChain.Fold(hash, e[3]));
         return
         [
             .. Of("error").Select(words => string.Join(' ', words)),
@@ -60,6 +62,12 @@ internal sealed class JournalHistory
                let next = tag.ElementAtOrDefault(found < 0 ? ~found : found + 1)
                where next is null || next[0] != read[1] || next[3] != read[2]
                select $"After offset {read[0]} a reader got {read[2]} at {read[1]}; not {next?[3]} at {next?[0]}.",
+            .. from sample in Of("chain")
+               where chain.GetValueOrDefault(sample[0]) != sample[1]
+               select $"At its checkpoint {sample[0]} the projection differed from the journal.",
+            .. from final in Of("final-chain")
+               where final[0] != last
+               select "After WaitAsync the projection differed from the journal.",
         ];
     }
 

@@ -18,6 +18,9 @@ public sealed class JournalHistoryTests
     [InlineData("|read 3 9 b", "a reader got b")]
     [InlineData("|read 5 5 c", "a reader got c")]
     [InlineData("|read 9 10 d", "a reader got d")]
+    [InlineData("|chain 0 -", null)]
+    [InlineData("|chain 3 -", "checkpoint 3")]
+    [InlineData("|final-chain -", "After WaitAsync")]
     [InlineData("|error it broke", "it broke")]
     public void Violations_NameWhatIsLostRepeatedOrOutOfOrder(string more, string? expected)
     {

@@ -19,8 +19,9 @@ using Microsoft.Extensions.Hosting;
 namespace HarmonyDB.Faults.Journal;
 
 /// <summary>
-/// A process of the run <c>journal</c>: an application with sharded persistent actors, writers and a tag reader. It
-/// prints what it sees for <see cref="JournalHistory"/>, and ends when its input closes or its node is downed.
+/// A process of the run <c>journal</c>: an application with sharded persistent actors, writers, a tag reader and a
+/// projection. It prints what it sees for <see cref="JournalHistory"/>, and ends when its input closes or its node is
+/// downed.
 /// </summary>
 internal static class JournalNode
 {
@@ -74,6 +75,7 @@ internal static class JournalNode
             .WithClustering(new() { SeedNodes = seeds, Roles = [index < Members ? "harmony" : "web"] })
             .WithHarmonyDb(db => (db.DataDirectory, db.Hocon) = (directory, "log.segment-bytes = 4MiB"))
             .WithHarmonyPersistence()
+            .WithHarmonyProjection(_ => new HashChain { Tag = Tag })
             .WithShardRegion<Entity>(
                 "entities",
                 id => Props.Create(() => new Entity(id)),
@@ -109,6 +111,7 @@ internal static class JournalNode
             IEnumerable<Task> started = command == Dump
                 ? [DumpAsync(system, region, queries)]
                 : [ReadAsync(system, queries, new Random(seed)), ReportVersionAsync(HarmonyDb.Connect(system)),
+                    HashChain.SampleAsync(HarmonyDb.Connect(system)),
                     .. Enumerable.Range(0, Writers).Select(i => WriteAsync(region, index, seed, i))];
             foreach (Task task in started)
             {
@@ -192,6 +195,7 @@ internal static class JournalNode
         await queries.CurrentEventsByTag(Tag).RunForeach(
             e => Report($"event {((Sequence)e.Offset).Value} {e.PersistenceId} {e.SequenceNr} {e.Event}"),
             system.Materializer());
+        await HashChain.ReportFinalAsync(new HarmonyProjections(system));
         Report("dumped");
     }
 

@@ -102,8 +102,9 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         await EveryEntityWritesAsync();
         for (int round = 0; round < rounds; round++)
         {
-            // The founder has the shard coordinator at first.
-            int victim = round == 0 ? 0 : _random.Next(Nodes);
+            // The founder has the shard coordinator at first. Then three faults hit the projection's owner, and so on.
+            int owner = await ProjectingAsync();
+            int victim = round == 0 ? 0 : (round - 1) % 6 < 3 ? owner : _random.Next(Nodes);
             int seconds = _random.Next(2, 9);
             string fault = $"paused for {seconds} s";
             if (round % 3 == 1 && network is not null)
@@ -125,8 +126,28 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
 
             await ProgressAsync();
             Console.WriteLine(
-                $"  {_time.Elapsed.TotalSeconds:F0} s: node {victim} was {fault}; {_history.Of("ack").Length} events");
+                $"  {_time.Elapsed.TotalSeconds:F0} s: node {victim}{(victim == owner ? ", the owner," : "")} was "
+                + $"{fault}; {_history.Of("ack").Length} events");
         }
+
+        await ProjectingAsync();
+    }
+
+    // Until the projection has moved on since now. Returns its owner.
+    private async Task<int> ProjectingAsync()
+    {
+        long before = Checkpoint();
+        int owner = -1;
+        _history.Forget("owner");
+        await UntilAsync("the projection moves", () =>
+        {
+            owner = Array.IndexOf(_addresses, _history.Of("owner").LastOrDefault()?[0]);
+            return owner >= 0 && Checkpoint() > before;
+        });
+        return owner;
+
+        long Checkpoint() =>
+            _history.Of("chain").Select(sample => long.Parse(sample[0], provider: null)).Append(0).Max();
     }
 
     private async Task<int> CheckAsync()
@@ -145,7 +166,7 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         {
             if (asked != _nodes[^1])
             {
-                _history.Forget("state", "event");
+                _history.Forget("state", "event", "final-chain");
                 (asked = _nodes[^1]!).Send(JournalNode.Dump);
             }
 
@@ -156,13 +177,15 @@ internal sealed class JournalRun(NetworkNamespaces? network, int seed, Cancellat
         figures.Add("events-acknowledged", _history.Of("ack").Length, "events");
         figures.Add("events-recovered", _history.Of("event").Length, "events");
         figures.Add("events-read-by-tag", _history.Of("read").Length, "events");
+        figures.Add("projection-samples", _history.Of("chain").Length, "samples");
         figures.Add("writers-fenced", _history.Of("fenced").Length, "actors");
         figures.Add("node-starts", _starts, "starts");
         figures.Print(Console.Out);
         string[] violations = [.. _history.Violations().Take(20)];
         Array.ForEach(violations, violation => Console.WriteLine($"VIOLATION: {violation}"));
         Console.WriteLine(violations is []
-            ? "ok: every acknowledged event was recovered once and in order; no reader missed one" : "FAILED");
+            ? "ok: every acknowledged event was recovered once and in order; no reader or projection missed one"
+            : "FAILED");
         return violations is [] ? 0 : 1;
     }
 
