@@ -17,21 +17,26 @@ fail() {
   exit 1
 }
 
-snippet=$(awk '/^```csharp/ { inside = 1; next } inside && /^```/ { exit } inside && !/^(using |$)/' README.md)
-[[ -n $snippet && $(grep -v '^$' samples/Quickstart/Program.cs) == *"$snippet"* ]] ||
-  fail "the README's first snippet differs from samples/Quickstart/Program.cs"
+# Each paragraph of the snippet must be in one of the sample's files.
+snippet=$(awk '/^```csharp/ { inside = 1; next } inside && /^```/ { exit } inside && !/^using /' README.md)
+[[ $snippet == *WithHarmonyProjection* ]] || fail "the README's first snippet has no projection"
+sources=$(cat samples/Quickstart/*.cs)
+while IFS= read -r -d '' paragraph; do
+  [[ $sources == *"$paragraph"* ]] || fail "samples/Quickstart lacks these lines of the README:"$'\n'"$paragraph"
+done < <(awk -v RS= '{ printf "%s%c", $0, 0 }' <<<"$snippet")
 
 start() {
   (cd "$work" && exec dotnet "$program" "$1" >"$1.log" 2>&1) &
   pids[$1]=$!
 }
 
+# expect PORT START ALL: the node's own count, and a pattern for the projection's.
 expect() {
   for _ in $(seq 450); do
-    grep -qs "^Start $2 of node $1\." "$work/$1.log" && echo "start $2 of node $1" && return
+    grep -s "^Start $2 of node $1\. Starts of all nodes: $3\.$" "$work/$1.log" && return
     sleep 0.2
   done
-  fail "node $1 did not count start $2"
+  fail "node $1 did not count start $2, with $3 of all nodes"
 }
 
 restart() {
@@ -39,11 +44,12 @@ restart() {
   wait "${pids[$1]}" 2>/dev/null || [ "$2" = KILL ] || fail "node $1 did not stop gracefully"
   [ "${3:-}" != wiped ] || rm -r "$work/data/$1"
   start "$1"
-  expect "$1" 2
+  expect "$1" 2 $((++starts))
 }
 
 for port in 4051 4052 4053; do start $port; done
-for port in 4051 4052 4053; do expect $port 1; done
+for port in 4051 4052 4053; do expect $port 1 '[123]'; done
+starts=3
 restart 4053 TERM wiped
 restart 4052 TERM
 restart 4051 KILL

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Cluster.Hosting;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
-using HarmonyDB.Client;
 using HarmonyDB.Hosting;
 using HarmonyDB.Persistence;
 using HarmonyDB.Samples.Quickstart;
@@ -25,26 +24,30 @@ builder.Services.AddAkka("shop", akka => akka
     .WithRemoting("127.0.0.1", port)
     .WithClustering(new() { SeedNodes = seeds, Roles = ["harmony"] })
     .WithHarmonyDb(db => db.DataDirectory = $"data/{port}")
-    .WithHarmonyPersistence());
+    .WithHarmonyPersistence()
+    .WithHarmonyProjection<EventCounts>());
 
 using IHost host = builder.Build();
 await host.StartAsync();
 
-// An actor's recovery times out, and you may take longer than that to start the other nodes.
 CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-IHarmonyDb database = host.Services.GetRequiredService<IHarmonyDb>();
-while (!stopping.IsCancellationRequested)
+var projections = host.Services.GetRequiredService<HarmonyProjections>();
+try
 {
-    try
-    {
-        await database.GetAsync("any"u8.ToArray());
-        host.Services.GetRequiredService<ActorSystem>().ActorOf(Props.Create(() => new StartCounter(port)));
-        break;
-    }
-    catch (HarmonyException)
-    {
-        // The log says what the database is waiting for.
-    }
+    // An actor's recovery times out, and you may take longer than that to start the other nodes.
+    await projections.WaitAsync("counts", stopping);
+    IActorRef counter = host.Services.GetRequiredService<ActorSystem>().ActorOf(Props.Create<StartCounter>(port));
+    int start = await counter.Ask<int>("started", stopping);
+
+    // After this wait the read model has the event.
+    await projections.WaitAsync("counts", stopping);
+    long all = await projections.ReadModel("counts").Open(EventCounts.ByActor).ScanAsync()
+        .Select(actor => actor.Value).SumAsync(stopping);
+    Console.WriteLine($"Start {start} of node {port}. Starts of all nodes: {all}.");
+}
+catch (Exception) when (stopping.IsCancellationRequested)
+{
+    // The program was stopped while it waited.
 }
 
 await host.WaitForShutdownAsync();

@@ -1,12 +1,11 @@
+using Akka.Actor;
 using Akka.Persistence;
 
 namespace HarmonyDB.Samples.Quickstart;
 
-/// <summary>Persists an event each time that its node starts, and prints how many there are.</summary>
+/// <summary>Persists an event each time that its node starts, and answers how many there are.</summary>
 internal sealed class StartCounter : ReceivePersistentActor
 {
-    private const string Started = "started";
-
     private int _starts;
 
     /// <summary>Creates the counter of the node at a port.</summary>
@@ -14,8 +13,7 @@ internal sealed class StartCounter : ReceivePersistentActor
     {
         PersistenceId = $"node-{port}";
         Recover<string>(_ => _starts++);
-        Command<string>(started => Persist(started, _ => Console.WriteLine($"Start {++_starts} of node {port}.")));
-        Self.Tell(Started, Self);
+        Command<string>(started => Persist(started, _ => Sender.Tell(++_starts)));
     }
 
     /// <inheritdoc/>
