@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Google.Protobuf;
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Dispatch;
@@ -13,36 +12,28 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// What a cluster does by itself from time to time, so that nothing grows for ever and nothing goes wrong unnoticed: on the leader it proposes compactions, the end of sessions and
-/// checks of the state's hash, each for its term alone (R39); on every node it reports that hash, compares it with the others', and now and then reads its whole store to see
-/// whether it is what its record says. Each also tells all how it is, by its alarms.
+/// Drives a node's periodic work (<see cref="LeaderUpkeep"/>, <see cref="StoreScrubber"/>), and reports the node's
+/// health to the cluster: its alarms, and its state hash, which it compares with the other members'.
 /// </summary>
 internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
-    // As a client's: a batch lives as long as the longest of its commands, and a report that is lost is missed in one check only.
+    // As long as a client's timeout, since a batch lives as long as its longest command.
+    // A lost report is missing from one check only.
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan AlarmTimeout = TimeSpan.FromSeconds(1);
 
     private readonly HousekeepingSettings _settings;
     private readonly IActorRef _client;
-    private readonly AutoCompaction _compaction;
-    private readonly SessionExpiry _sessions;
+    private readonly LeaderUpkeep _upkeep;
+    private readonly StoreScrubber _scrubber;
     private readonly StreamUpkeep _streams;
     private readonly SpaceMonitor _space;
     private readonly HashComparison _comparison = new();
     private readonly OwnAlarms _alarms = new();
     private readonly NodeLog _log = NodeLog.Of(Context);
-    private LeaderKnown? _leader;
-    private ulong _lastProposal;
-    private bool _isProposing;
-    private bool _isScanning;
-    private bool _isSecondScan;
     private bool _hasFailed;
-    private TimeSpan _checkedAt;
-    private TimeSpan _scannedAt;
-    private StateSummary? _checked;
 
     /// <summary>Creates the actor.</summary>
     /// <param name="settings">What it needs.</param>
@@ -51,17 +42,12 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
     {
         _settings = settings;
         _client = client;
-        _compaction = new AutoCompaction(settings.Compaction);
-        _sessions = new SessionExpiry(settings.SessionsExpireAfter);
+        _upkeep = new LeaderUpkeep(settings, client, _log);
+        _scrubber = new StoreScrubber(settings, Self, _log);
         _streams = new StreamUpkeep(settings.UploadTimeout);
         _space = new SpaceMonitor(settings.QuotaBytes, settings.Compaction.Mode != CompactionMode.Off);
-        _checkedAt = _scannedAt = settings.Clock();
 
-        Receive<LeaderKnown>(leader =>
-        {
-            _isProposing &= leader.IsSelf && leader.Term == _leader?.Term;
-            _leader = leader;
-        });
+        Receive<LeaderKnown>(_upkeep.Follow);
         Receive<ClockTick>(_ =>
         {
             try
@@ -73,15 +59,27 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
                 // Clients have all the readers of the store; the next tick is soon.
             }
         });
-        Receive<ForwardedBatchAnswer>(Settled);
+        Receive<ForwardedBatchAnswer>(_upkeep.Settled);
         Receive<HashesReported>(Compare);
         Receive<CommandAnswer>(_ =>
         {
-            // A report that did not get into the log is missing from this check, and there will be another; alarms are told again.
+            // Nothing to retry: the next check brings another report, and alarms are sent again.
         });
-        Receive<ScanDone>(Scanned);
+        Receive<ScanDone>(scan =>
+        {
+            if (_scrubber.Scanned(scan) is { } mismatch)
+            {
+                Fail(mismatch);
+            }
+        });
         Receive<PartFailed>(failed => Context.Parent.Tell(failed));
-        Receive<Status.Failure>(ScanFailed);
+        Receive<Status.Failure>(failure =>
+        {
+            if (_scrubber.ScanFailed(failure.Cause.GetBaseException()) is { } failed)
+            {
+                Context.Parent.Tell(failed);
+            }
+        });
     }
 
     /// <inheritdoc/>
@@ -108,19 +106,15 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
             CheckSpace(now, read, alarms);
         }
 
-        foreach (AlarmCommand change in _alarms.Due(now, _settings.Members().Self, _settings.Health(), alarms, _leader is { IsSelf: true }))
+        ulong self = _settings.Members().Self;
+        foreach (AlarmCommand change in _alarms.Due(now, self, _settings.Health(), alarms, _upkeep.IsLeader))
         {
             _client.Tell(new SubmitCommand(new Command { Alarm = change }, ReportTimeout));
         }
 
-        _compaction.Observe(now, state.Revision);
-        _sessions.Observe(now, applied);
-        Scan(now);
-        if (_leader is { IsSelf: true } && !_isProposing
-            && Due(now, state, streamCommands) is { Commands.Count: > 0 } batch)
-        {
-            Propose(batch);
-        }
+        _upkeep.Observe(now, applied, state);
+        _scrubber.ScanIfDue(now);
+        _upkeep.ProposeDue(now, state, streamCommands);
     }
 
     private void CheckSpace(TimeSpan now, ReadTransaction read, AlarmSet alarms)
@@ -132,86 +126,10 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
             _log.HistoryFillsStore(space.UsedBytes >> 20, changes, keys);
         }
 
-        if (_space.QuotaAlarm(space, _settings.Members().Self, alarms) is { } alarm && _leader is not null)
+        if (_space.QuotaAlarm(space, _settings.Members().Self, alarms) is { } alarm && _upkeep.Leader is not null)
         {
             _log.QuotaExceeded(space.FileBytes, _settings.QuotaBytes);
             _client.Tell(new SubmitCommand(new Command { Alarm = alarm }, AlarmTimeout));
-        }
-    }
-
-    private CommandBatch Due(TimeSpan now, KeyspaceState state, List<Command> streamCommands)
-    {
-        // First, as no reader of the store may be free: then nothing of the rest may count as proposed.
-        ulong? unusedSince = _sessions.Due(now, ReadSessions);
-        var batch = new CommandBatch { Commands = { streamCommands } };
-        if (_compaction.Due(now, state.Revision, state.CompactedRevision) is { } revision)
-        {
-            _compaction.Proposed(now);
-            _log.Compacting(revision);
-            batch.Commands.Add(new Command { Compact = new CompactCommand { Revision = revision } });
-        }
-        else if (state.IsSweeping)
-        {
-            batch.Commands.Add(new Command { Compact = new CompactCommand { SweepOnly = true } });
-        }
-
-        if (unusedSince is not null)
-        {
-            batch.Commands.Add(new Command { SessionExpire = new SessionExpireCommand { UnusedSince = unusedSince.Value } });
-        }
-
-        // A cluster that does nothing is left in peace.
-        StateSummary summary = StateHashReport.Of(0, state).Content;
-        if (_settings.HashCheck.Enabled && now - _checkedAt >= _settings.HashCheck.Interval && summary != _checked)
-        {
-            (_checkedAt, _checked) = (now, summary);
-            batch.Commands.Add(new Command { HashCheck = new HashCheckCommand() });
-        }
-
-        return batch;
-    }
-
-    private List<(ulong Id, SessionRecord Record)> ReadSessions()
-    {
-        using ReadTransaction read = _settings.BeginRead();
-        return SessionReader.All(read);
-    }
-
-    private void Propose(CommandBatch batch)
-    {
-        _isProposing = true;
-        _client.Tell(new ProposeInTerm(_leader!.Term, ++_lastProposal, batch.ToByteArray()));
-    }
-
-    // What a compaction leaves to be done goes on at once, an entry at a time, so that others' entries come between.
-    private void Settled(ForwardedBatchAnswer answer)
-    {
-        if (answer.BatchId != _lastProposal)
-        {
-            return;
-        }
-
-        _isProposing = false;
-        if (answer.Outcome != BatchOutcome.Applied)
-        {
-            // Nothing need be written any more for what was not compared to be due again.
-            _checked = null;
-        }
-
-        var next = new CommandBatch();
-        if (answer.Results.Any(r => r.SweepUnfinished))
-        {
-            next.Commands.Add(new Command { Compact = new CompactCommand { SweepOnly = true } });
-        }
-
-        if (answer.Results.Any(r => r.Stream?.Outcome == StreamResult.Types.Outcome.Unfinished))
-        {
-            next.Commands.Add(StreamUpkeep.Sweep);
-        }
-
-        if (_leader is { IsSelf: true } && next.Commands.Count > 0)
-        {
-            Propose(next);
         }
     }
 
@@ -225,7 +143,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
 
         if (!_settings.HashCheck.Enabled)
         {
-            // What an operator let serve again finds the verdict that stopped it in its log.
+            // A node that an operator restarted without the check still has the verdict that stopped it in its log.
             return;
         }
 
@@ -241,7 +159,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         }
     }
 
-    // The others are told before the node stops, if there is a leader to tell: it may be for good.
+    // Raises the alarm first, if there is a leader to take it: the node may stop for good.
     private void Fail(PartFailed failed)
     {
         if (_hasFailed)
@@ -259,95 +177,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
         }
 
         var alarm = new Command { Alarm = OwnAlarms.Change(self, AlarmKind.Corrupt, isRaised: true) };
-        _client.Ask<CommandAnswer>(new SubmitCommand(alarm, AlarmTimeout), 2 * AlarmTimeout).PipeTo(Self, success: _ => failed, failure: _ => failed);
-    }
-
-    // On a thread of the pool, over a snapshot: applying goes on meanwhile.
-    private void Scan(TimeSpan now)
-    {
-        if (_settings.HashCheck.Enabled && !_isScanning && now - _scannedAt >= _settings.HashCheck.ScanInterval)
-        {
-            (_isScanning, _scannedAt) = (true, now);
-            (Func<ReadTransaction> beginRead, CancellationToken stopping) = (_settings.BeginRead, _settings.Stopping);
-            Task.Run(() =>
-            {
-                using ReadTransaction read = beginRead();
-                return new ScanDone(read.Mark, KeyspaceReader.Hash(read), KeyspaceReader.ComputeHash(read, stopping));
-            }).PipeTo(Self);
-        }
-    }
-
-    private void ScanFailed(Status.Failure failure)
-    {
-        if (failure.Cause.GetBaseException() is TooManyReadersException)
-        {
-            (_isScanning, _scannedAt) = (false, _settings.Clock() - _settings.HashCheck.ScanInterval);
-            return;
-        }
-
-        if (failure.Cause.GetBaseException() is not OperationCanceledException)
-        {
-            Context.Parent.Tell(
-                new PartFailed("The background scan of the store failed", failure.Cause.GetBaseException()));
-        }
-    }
-
-    private void Scanned(ScanDone scan)
-    {
-        _isScanning = false;
-        if (scan.Recorded.Value == scan.Computed.Value)
-        {
-            _isSecondScan = false;
-        }
-        else if (!_isSecondScan)
-        {
-            // A snapshot of the leader's may have taken the store's place meanwhile, or a bit of memory have flipped. What is in the store shows again.
-            _isSecondScan = true;
-            _log.ContentDoubted(scan.Index, $"{scan.Computed.Value:x16}", $"{scan.Recorded.Value:x16}");
-            _scannedAt = _settings.Clock() - _settings.HashCheck.ScanInterval;
-            Scan(_settings.Clock());
-        }
-        else
-        {
-            Fail(new PartFailed("The store does not match its recorded hash", new StateDivergedException(
-                $"After entry {scan.Index} its content hashes to {scan.Computed.Value:x16}, and its record says {scan.Recorded.Value:x16}.")));
-        }
+        _client.Ask<CommandAnswer>(new SubmitCommand(alarm, AlarmTimeout), 2 * AlarmTimeout)
+            .PipeTo(Self, success: _ => failed, failure: _ => failed);
     }
 }
-
-/// <summary>What a <see cref="HousekeepingActor"/> needs.</summary>
-/// <param name="Compaction">What history is let go of.</param>
-/// <param name="SessionsExpireAfter">How long a session lives that is not used.</param>
-/// <param name="HashCheck">How often states are compared and read through.</param>
-/// <param name="Clock">The monotonic clock.</param>
-/// <param name="BeginRead">Opens a snapshot of the store.</param>
-/// <param name="Members">This node's member id, 0 before it has one, and those of all that vote.</param>
-internal sealed record HousekeepingSettings(
-    CompactionSettings Compaction,
-    TimeSpan SessionsExpireAfter,
-    HashCheckSettings HashCheck,
-    Func<TimeSpan> Clock,
-    Func<ReadTransaction> BeginRead,
-    Func<(ulong Self, IReadOnlyCollection<ulong> Voters)> Members)
-{
-    /// <summary>How this node is.</summary>
-    public Func<MemberHealth> Health { get; init; } = () => new MemberHealth(false, false, []);
-
-    /// <summary>Measures the store.</summary>
-    public Func<StoreSpace> Space { get; init; } = () => new StoreSpace(0, 0, long.MaxValue);
-
-    /// <summary>The quota of the store's file in bytes; 0 for none.</summary>
-    public long QuotaBytes { get; init; }
-
-    /// <summary>Keeps callers from reading a state that was found wrong.</summary>
-    public Action StopServing { get; init; } = () => { };
-
-    /// <summary>Cancelled when the node is to stop: ends the reading of the whole store.</summary>
-    public CancellationToken Stopping { get; init; }
-
-    /// <summary>How long an upload to a stream may be without a new chunk.</summary>
-    public TimeSpan UploadTimeout { get; init; } = TimeSpan.FromSeconds(30);
-}
-
-/// <summary>From a reader of the whole store: what its content hashes to, and what its record says.</summary>
-internal sealed record ScanDone(ulong Index, StateHash Recorded, StateHash Computed) : INoSerializationVerificationNeeded;

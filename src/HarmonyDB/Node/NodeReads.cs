@@ -158,7 +158,7 @@ internal sealed class NodeReads
         using ReadTransaction snapshot = _node.BeginRead(incarnation);
         TResult result = read(Find(incarnation, snapshot, key), state);
 
-        // As in LocalNode.Read: the next node writes to the same file.
+        // As in StoreReads.Read: the next node writes to the same file.
         return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : result;
     }
 
@@ -202,7 +202,7 @@ internal sealed class NodeReads
                 isInReader = false;
             }
 
-            // As in LocalNode.Read: the next node writes to the same file.
+            // As in StoreReads.Read: the next node writes to the same file.
             return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : keyspace.Revision;
         }
         catch (Exception e) when (!isInReader && incarnation.Ended.IsCancellationRequested

@@ -182,7 +182,7 @@ internal sealed partial class Replica
         if (Greets)
         {
             _effects.AddRange(_bootstrap.Due(_identity, Configuration, now));
-            Warn(_bootstrap.Remind(_identity, now));
+            Warn(_bootstrap.Reminder.Remind(_identity, now));
         }
 
         if (now >= _discovery?.NextStep)

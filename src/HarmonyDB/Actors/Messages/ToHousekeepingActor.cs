@@ -8,3 +8,7 @@ namespace HarmonyDB.Actors;
 /// another member.
 /// </summary>
 internal sealed record HashesReported(IReadOnlyList<StateHashReport> Reports) : INoSerializationVerificationNeeded;
+
+/// <summary>From a scan of the whole store: the hash of its content, and the hash that it has recorded.</summary>
+internal sealed record ScanDone(ulong Index, StateHash Recorded, StateHash Computed)
+    : INoSerializationVerificationNeeded;

@@ -12,23 +12,14 @@ namespace HarmonyDB.Replication;
 /// </remarks>
 internal sealed class Bootstrap
 {
-    private static readonly TimeSpan FirstReminderAfter = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(1);
-
     private readonly IReadOnlyList<string> _listed;
     private readonly IReadOnlyList<NodeIdentity> _members;
     private readonly SettingsComparison _settings;
     private readonly TimeSpan _interval;
     private readonly bool _joins;
     private readonly Dictionary<string, NodeIdentity> _blank = [];
-    private readonly Dictionary<string, (string Address, string Text)> _refusals = [];
-    private readonly HashSet<string> _answered = [];
-
-    // By the name of who says so.
-    private readonly Dictionary<string, string> _leaderAddresses = [];
+    private readonly ProbeResponses _responses = new();
     private TimeSpan _nextGreeting;
-    private TimeSpan? _nextReminder;
-    private bool _knowsCluster;
 
     /// <summary>Creates it.</summary>
     /// <param name="members">The configured list; birth, cluster and member ids in it are ignored.</param>
@@ -42,7 +33,11 @@ internal sealed class Bootstrap
         _joins = joins;
         _listed = [.. members.Select(m => $"{m.Name}@{m.RaftAddress}")];
         _interval = interval;
+        Reminder = new BootstrapReminder(members, _responses, joins);
     }
+
+    /// <summary>Says what this node is waiting for while it is uninitialized.</summary>
+    public BootstrapReminder Reminder { get; }
 
     /// <summary>
     /// Greetings that are due: while blank, or without a configuration, to all others on the list; after that to the members that have not answered yet, or not since a leader was lost.
@@ -57,61 +52,17 @@ internal sealed class Bootstrap
         _nextGreeting = now + _interval;
         foreach ((string name, string address) in Others(self, configuration))
         {
-            if (self.IsBlank || !_answered.Contains(name))
+            if (self.IsBlank || !_responses.HasResponded(name))
             {
                 yield return new SendEffect(address, new Hello(self, _listed));
             }
         }
 
-        foreach (string address in _leaderAddresses.Values.Distinct().Except([self.RaftAddress, .. Others(self, configuration).Select(o => o.Address)]))
+        string[] known = [self.RaftAddress, .. Others(self, configuration).Select(o => o.Address)];
+        foreach (string address in _responses.Leaders.Except(known))
         {
             yield return new SendEffect(address, new Hello(self, _listed));
         }
-    }
-
-    /// <summary>
-    /// Names the members that have not responded, once the node has been uninitialized for a while and then every
-    /// minute. Null when there is nothing to report.
-    /// </summary>
-    public string? Remind(NodeIdentity self, TimeSpan now)
-    {
-        _nextReminder ??= now + FirstReminderAfter;
-        if (!self.IsBlank || now < _nextReminder)
-        {
-            return null;
-        }
-
-        _nextReminder = now + ReminderInterval;
-        string[] leaders = [.. _leaderAddresses.Values.Where(address => !_refusals.Values.Any(r => IsSame(r.Address, address))).Distinct()];
-        if (leaders.Length > 0 && self.Replaces == default)
-        {
-            return $"This node is waiting to join its cluster, and the leader at {string.Join(", ", leaders)} has not "
-                + "admitted it. Check that the leader is reachable from here.";
-        }
-
-        string[] silent = [.. _members.Where(m => m.Name != self.Name && !_answered.Contains(m.Name) && !_refusals.ContainsKey(m.Name)).Select(m => $"{m.Name}@{m.RaftAddress}")];
-        string names = string.Join(", ", silent);
-        if (silent.Length == 0)
-        {
-            return null;
-        }
-
-        if (self.Replaces != default)
-        {
-            return $"This node is waiting to rejoin its cluster, and has no response from {names}. The other members "
-                + "need a quorum without it to admit it.";
-        }
-
-        if (_joins || _knowsCluster)
-        {
-            // One answer is enough for it. Where there is a cluster already, none is to be born.
-            return silent.Length < _members.Count - 1 ? null
-                : "This node is waiting to join a cluster, and has no response from any member that it knows: "
-                    + $"{names}. One of them must be running, know a leader and be reachable from here.";
-        }
-
-        return $"This node is waiting for its cluster to bootstrap, and has no response from {names}. All members in "
-            + "harmony.cluster.members must be running and reach each other.";
     }
 
     /// <summary>When the next greeting is due; the end of time when nobody is left to greet.</summary>
@@ -119,11 +70,7 @@ internal sealed class Bootstrap
         self.IsBlank || AnyIsSilent(self, configuration) ? _nextGreeting : TimeSpan.MaxValue;
 
     /// <summary>The folder belongs to a cluster now: what was said against it while it was blank means nothing any more.</summary>
-    public void Joined()
-    {
-        _refusals.Clear();
-        _leaderAddresses.Clear();
-    }
+    public void Joined() => _responses.ForgetRejections();
 
     /// <summary>
     /// No leader is heard any more, which may be because this member was removed: all are asked again, for a learner would not find out by asking for votes. Not at
@@ -131,13 +78,13 @@ internal sealed class Bootstrap
     /// </summary>
     public void LeaderLost(TimeSpan now)
     {
-        _answered.Clear();
+        _responses.ForgetResponses();
         _nextGreeting = now + _interval;
     }
 
     /// <summary>The founders, if this node is listed first and all others said that they are uninitialized.</summary>
     public NodeIdentity[]? FindFounders(NodeIdentity self) =>
-        !_joins && self.IsBlank && _members[0].Name == self.Name && _refusals.Count == 0
+        !_joins && self.IsBlank && _members[0].Name == self.Name && !_responses.HasRejections
         && _members.All(m => m.Name == self.Name || _blank.ContainsKey(m.Name))
             ? [.. _members.Select(m => m.Name == self.Name ? self : _blank[m.Name])]
             : null;
@@ -161,41 +108,38 @@ internal sealed class Bootstrap
         if (answer.Refusal.Length > 0 && (answer.GreetedBirthId != self.BirthId || answer.GreetedMemberId != self.MemberId))
         {
             // It is late, and about the folder that was here before, or from when this one was blank.
-            return new BootstrapVerdict(false, null, null);
+            return BootstrapVerdict.Ignored;
         }
 
         if (answer.RequiredVersion > 0 && answer.RequiredVersion <= self.SupportedVersion)
         {
             // It rejects the older release that ran here before.
-            return new BootstrapVerdict(false, null, null);
+            return BootstrapVerdict.Ignored;
         }
 
         string[] others = [.. Others(self, configuration).Select(o => o.Name).Distinct()];
-        if (!others.Contains(peer.Name) && !_leaderAddresses.Values.Any(a => IsSame(a, peer.RaftAddress)))
+        if (!others.Contains(peer.Name) && !_responses.IsLeader(peer.RaftAddress))
         {
-            return new BootstrapVerdict(false, null, null);
+            return BootstrapVerdict.Ignored;
         }
 
         if (answer.Refusal.Length > 0 && peer.IsBlank && (_joins || !self.IsBlank || self.Replaces != default))
         {
             // Only members say who is none; lists have to be equal only where a cluster is to be born.
-            return new BootstrapVerdict(false, null, null);
+            return BootstrapVerdict.Ignored;
         }
 
         int quorum = Math.Min((others.Length + 1) / 2 + 1, others.Length);
-        _knowsCluster |= !peer.IsBlank;
         _blank.Remove(peer.Name);
         if (answer.Refusal.Length > 0)
         {
             string text = $"{peer.Name} refuses this node: {answer.Refusal}.";
-            bool news = _refusals.GetValueOrDefault(peer.Name).Text != text;
-            _refusals[peer.Name] = (peer.RaftAddress, text);
-            _leaderAddresses.Remove(peer.Name);
-            return new BootstrapVerdict(false, news ? text : null, others.Count(IsRefusedBy) >= quorum ? text : null);
+            bool isNew = _responses.Reject(peer, text);
+            bool mustStop = others.Count(_responses.IsRejectedBy) >= quorum;
+            return new BootstrapVerdict(false, isNew ? text : null, mustStop ? text : null);
         }
 
-        _refusals.Remove(peer.Name);
-        Note(answer, self);
+        _responses.Accept(answer, self);
         string? warning = _settings.Compare(answer);
         if (!self.IsBlank)
         {
@@ -211,33 +155,12 @@ internal sealed class Bootstrap
         return new BootstrapVerdict(answer.Configuration?.Find(self.BirthId) is not null, warning, null);
     }
 
-    // A member without a leader cannot help a blank folder: it has not answered yet.
-    private void Note(HelloResponse answer, NodeIdentity self)
-    {
-        string name = answer.Sender.Name;
-        _leaderAddresses.Remove(name);
-        if (self.IsBlank && answer.LeaderAddress.Length > 0)
-        {
-            _leaderAddresses.Add(name, answer.LeaderAddress);
-        }
-
-        if (!self.IsBlank || answer.Sender.IsBlank || answer.Configuration is not null || answer.LeaderAddress.Length > 0)
-        {
-            _answered.Add(name);
-        }
-    }
-
-    private bool IsRefusedBy(string name) => _refusals.ContainsKey(name)
-        || (_leaderAddresses.TryGetValue(name, out string? leader) && _refusals.Values.Any(r => IsSame(r.Address, leader)));
-
-    private static bool IsSame(string address, string other) => string.Equals(address, other, StringComparison.OrdinalIgnoreCase);
-
     // Of those of Others, without making a list of them: this is asked after every event.
     private bool AnyIsSilent(NodeIdentity self, ClusterConfiguration? configuration)
     {
         for (int i = 0; i < _members.Count; i++)
         {
-            if (_members[i].Name != self.Name && !_answered.Contains(_members[i].Name))
+            if (_members[i].Name != self.Name && !_responses.HasResponded(_members[i].Name))
             {
                 return true;
             }
@@ -246,7 +169,7 @@ internal sealed class Bootstrap
         for (int i = 0; configuration is not null && i < configuration.Members.Count; i++)
         {
             ClusterMember member = configuration.Members[i];
-            if (member.BirthId != self.BirthId && member.IsBound && !_answered.Contains(member.Name))
+            if (member.BirthId != self.BirthId && member.IsBound && !_responses.HasResponded(member.Name))
             {
                 return true;
             }
@@ -260,9 +183,3 @@ internal sealed class Bootstrap
         _members.Where(m => m.Name != self.Name).Select(m => (m.Name, m.RaftAddress))
             .Union((configuration?.Members ?? []).Where(m => m.BirthId != self.BirthId && m.IsBound).Select(m => (m.Name, m.RaftAddress)));
 }
-
-/// <summary>What an answer to a greeting means.</summary>
-/// <param name="Adopts">Whether the answer hands over a configuration that names this folder.</param>
-/// <param name="Warning">What an operator should read, if it is news.</param>
-/// <param name="Stop">Why this node must stop, if a quorum refuses it.</param>
-internal sealed record BootstrapVerdict(bool Adopts, string? Warning, string? Stop);

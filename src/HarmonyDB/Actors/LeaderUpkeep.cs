@@ -1,0 +1,134 @@
+using Akka.Actor;
+using Google.Protobuf;
+using HarmonyDB.Housekeeping;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Messages;
+using HarmonyDB.Requests;
+using HarmonyDB.Storage.Tree;
+using HarmonyDB.Telemetry;
+
+namespace HarmonyDB.Actors;
+
+/// <summary>
+/// The periodic commands of a leader: compaction, session expiry, stream upkeep and hash checks. One batch is in flight
+/// at a time, and is valid only in its term (R39). It runs in <see cref="HousekeepingActor"/>.
+/// </summary>
+internal sealed class LeaderUpkeep(HousekeepingSettings settings, IActorRef client, NodeLog log)
+{
+    private readonly AutoCompaction _compaction = new(settings.Compaction);
+    private readonly SessionExpiry _sessions = new(settings.SessionsExpireAfter);
+    private ulong _lastProposal;
+    private bool _isProposing;
+    private TimeSpan _checkedAt = settings.Clock();
+    private StateSummary? _checked;
+
+    /// <summary>The last known leader, if any.</summary>
+    public LeaderKnown? Leader { get; private set; }
+
+    /// <summary>Whether this node leads.</summary>
+    public bool IsLeader => Leader is { IsSelf: true };
+
+    /// <summary>Notes the leader. A batch of an earlier term is no longer waited for.</summary>
+    public void Follow(LeaderKnown leader)
+    {
+        _isProposing &= leader.IsSelf && leader.Term == Leader?.Term;
+        Leader = leader;
+    }
+
+    /// <summary>Notes the progress of the store. Every member does, so that a new leader knows what is old.</summary>
+    public void Observe(TimeSpan now, ulong applied, KeyspaceState state)
+    {
+        _compaction.Observe(now, state.Revision);
+        _sessions.Observe(now, applied);
+    }
+
+    /// <summary>On the leader, proposes the commands that are due.</summary>
+    public void ProposeDue(TimeSpan now, KeyspaceState state, List<Command> streamCommands)
+    {
+        if (IsLeader && !_isProposing && Due(now, state, streamCommands) is { Commands.Count: > 0 } batch)
+        {
+            Propose(batch);
+        }
+    }
+
+    /// <summary>
+    /// Takes a batch's outcome. An unfinished sweep continues at once, one entry at a time, so that clients' entries
+    /// come in between.
+    /// </summary>
+    public void Settled(ForwardedBatchAnswer answer)
+    {
+        if (answer.BatchId != _lastProposal)
+        {
+            return;
+        }
+
+        _isProposing = false;
+        if (answer.Outcome != BatchOutcome.Applied)
+        {
+            // The hash check is due again, even if nothing more is written.
+            _checked = null;
+        }
+
+        var next = new CommandBatch();
+        if (answer.Results.Any(r => r.SweepUnfinished))
+        {
+            next.Commands.Add(new Command { Compact = new CompactCommand { SweepOnly = true } });
+        }
+
+        if (answer.Results.Any(r => r.Stream?.Outcome == StreamResult.Types.Outcome.Unfinished))
+        {
+            next.Commands.Add(StreamUpkeep.Sweep);
+        }
+
+        if (IsLeader && next.Commands.Count > 0)
+        {
+            Propose(next);
+        }
+    }
+
+    private CommandBatch Due(TimeSpan now, KeyspaceState state, List<Command> streamCommands)
+    {
+        // First, because it throws if no reader is free, and then nothing else may count as proposed.
+        ulong? unusedSince = _sessions.Due(now, ReadSessions);
+        var batch = new CommandBatch { Commands = { streamCommands } };
+        if (_compaction.Due(now, state.Revision, state.CompactedRevision) is { } revision)
+        {
+            _compaction.Proposed(now);
+            log.Compacting(revision);
+            batch.Commands.Add(new Command { Compact = new CompactCommand { Revision = revision } });
+        }
+        else if (state.IsSweeping)
+        {
+            batch.Commands.Add(new Command { Compact = new CompactCommand { SweepOnly = true } });
+        }
+
+        if (unusedSince is not null)
+        {
+            var expire = new SessionExpireCommand { UnusedSince = unusedSince.Value };
+            batch.Commands.Add(new Command { SessionExpire = expire });
+        }
+
+        // An idle cluster is not checked again.
+        StateSummary summary = StateHashReport.Of(0, state).Content;
+        if (settings.HashCheck.Enabled && now - _checkedAt >= settings.HashCheck.Interval && summary != _checked)
+        {
+            _checkedAt = now;
+            _checked = summary;
+            batch.Commands.Add(new Command { HashCheck = new HashCheckCommand() });
+        }
+
+        return batch;
+    }
+
+    private List<(ulong Id, SessionRecord Record)> ReadSessions()
+    {
+        using ReadTransaction read = settings.BeginRead();
+        return SessionReader.All(read);
+    }
+
+    private void Propose(CommandBatch batch)
+    {
+        _isProposing = true;
+        client.Tell(new ProposeInTerm(Leader!.Term, ++_lastProposal, batch.ToByteArray()));
+    }
+}

@@ -1,0 +1,150 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Akka.Actor;
+using HarmonyDB.Actors;
+using HarmonyDB.Configuration;
+using HarmonyDB.DataFolder;
+using HarmonyDB.Housekeeping;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Leases;
+using HarmonyDB.Messages;
+using HarmonyDB.Raft;
+using HarmonyDB.Replication;
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.Node;
+
+/// <summary>Connects the actors of one incarnation to its files, its settings and its node.</summary>
+internal sealed class ActorWiring(LocalNode node, NodeLifecycle lifecycle, NodeIncarnation incarnation)
+{
+    private static readonly TimeSpan RaftTick = TimeSpan.FromMilliseconds(1);
+
+    private readonly NodeFiles _files = incarnation.Files;
+
+    private HarmonySettings Settings => node.Settings;
+
+    /// <summary>What the supervisor needs to start the actors.</summary>
+    /// <param name="restore">The replica's state as read from the data directory.</param>
+    public NodeParts Parts(ReplicaRestore restore)
+    {
+        _files.AuthObserver = node.Auth;
+        return new NodeParts(
+            Log: () => LogActor.Props(_files, Settings.LogStallThreshold),
+            Storage: () => StorageActor.Props(_files, Settings.Store, Settings.LogStallThreshold),
+            Snapshots: () => SnapshotActor.Props(_files, StoreEviction.IsAllowed(Settings), incarnation.Stopping),
+            Members: () => MembershipActor.Props(ClusterId, node.Clock, node.Paths.Part("members")),
+            Client: ClientProps,
+            Leases: LeaseProps,
+            Housekeeping: HousekeepingProps,
+            Raft: parts => RaftProps(parts, restore),
+            Watch: storage =>
+                WatchActor.Props(_files, storage, Settings.Watch.ProgressInterval, Settings.Watch.ToLimits()),
+            Started: Started,
+            Stopped: lifecycle.Stopped)
+        {
+            Stopping = incarnation.Stop,
+            RebuildBlocker = lifecycle.RebuildBlocker,
+            Rebuild = lifecycle.RebuildAsync,
+            Cluster = Settings.Discovery.IsOn ? ClusterProps : null,
+        };
+    }
+
+    private Props ClientProps() => ClientActor.Props(
+        Settings,
+        ClusterId,
+        node.Clock,
+        node.Paths.Part("client"),
+        WasFoundCorrupt,
+        () => node.View.Configuration?.Version ?? ClusterVersion.V1,
+        batch => DeleteAdmission.Fits(node, batch));
+
+    private Props LeaseProps(IActorRef client)
+    {
+        var lessor = new LessorOptions(Settings.LeaseCheckpointInterval, Settings.Raft.ElectionTimeoutMaximum);
+        var settings = new LeaseActorSettings(
+            lessor, Settings.Limits, ClusterId, node.Clock, node.Paths.Part("leases"), ReadLeases)
+        {
+            WasFoundCorrupt = WasFoundCorrupt,
+        };
+        return LeaseActor.Props(settings, client);
+    }
+
+    private Props HousekeepingProps(IActorRef client)
+    {
+        var settings = new HousekeepingSettings(
+            Settings.Compaction, Settings.SessionsExpireAfter, Settings.HashCheck, node.Clock, _files.BeginRead, Voters)
+        {
+            Health = Health,
+            Space = _files.MeasureSpace,
+            QuotaBytes = Settings.Store.QuotaBytes,
+            UploadTimeout = Settings.UploadTimeout,
+            StopServing = () =>
+            {
+                node.Gateway.Suspend();
+                incarnation.StopServing();
+            },
+            Stopping = incarnation.Stopping,
+        };
+        return HousekeepingActor.Props(settings, client);
+    }
+
+    private Props RaftProps(PartRefs parts, ReplicaRestore restore)
+    {
+        DateTimeOffset epoch = TimeProvider.System.GetUtcNow() - node.Clock();
+        ReplicaOptions options = Settings.ToReplicaOptions() with { Epoch = epoch };
+        ulong seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+        var random = new SeededRandomSource(seed);
+        return RaftActor.Props(new RaftActorSettings(
+            now => new Replica(options, restore, random, now),
+            node.Clock,
+            RaftTick,
+            node.Paths.Part("raft"),
+            parts,
+            view => lifecycle.Publish(incarnation, view))
+        {
+            LateTickThreshold = Settings.Raft.ElectionTimeoutMinimum / 2,
+            CommitNoticeDelay = Settings.Raft.CommitNoticeDelay,
+        });
+    }
+
+    private Props ClusterProps(IActorRef raft) => ClusterMembershipActor.Props(
+        Settings.Discovery.Role, raft, nodes => new ClusterView(nodes, UsedBytes(), node.IsLeaving));
+
+    private void Started(PartRefs parts, IActorRef watch)
+    {
+        incarnation.Started(new NodeActors(parts, watch));
+        node.Gateway.Connect(parts.Client);
+    }
+
+    private ulong ClusterId() => node.View.Identity.ClusterId;
+
+    private bool WasFoundCorrupt() => incarnation.FoundCorrupt.IsCancellationRequested;
+
+    private long UsedBytes()
+    {
+        StoreStatistics store = _files.ReadStatistics();
+        return store.UsedPageCount * store.PageSizeBytes;
+    }
+
+    private (LogIndex Applied, IReadOnlyList<(long Id, LeaseRecord Record)> Leases) ReadLeases()
+    {
+        using ReadTransaction read = _files.BeginRead();
+        return (new LogIndex(read.Mark), LeaseReader.All(read));
+    }
+
+    private MemberHealth Health()
+    {
+        ReplicaView view = node.View;
+        return new MemberHealth(
+            view.IsDiskFull,
+            incarnation.HasCorruptState,
+            [.. view.Configuration?.Members.Select(m => m.Id.Value) ?? []]);
+    }
+
+    private (ulong Self, IReadOnlyCollection<ulong> Voters) Voters()
+    {
+        ReplicaView view = node.View;
+        IEnumerable<ClusterMember> voters = view.Configuration?.Members.Where(m => !m.IsLearner) ?? [];
+        return (view.Identity.MemberId, [.. voters.Select(m => m.Id.Value)]);
+    }
+}

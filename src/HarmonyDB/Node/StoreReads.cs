@@ -1,0 +1,88 @@
+using HarmonyDB.Actors;
+using HarmonyDB.Client;
+using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.Node;
+
+/// <summary>Reads a node's store on the caller's thread, and turns the store's failures into the API's.</summary>
+internal static class StoreReads
+{
+    /// <summary>Reads the store of the current incarnation.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="read">Gets a snapshot, which is valid while it runs.</param>
+    /// <exception cref="TooManyRequestsException">All readers of the store are in use.</exception>
+    /// <exception cref="NodeStoppedException">The node is stopping or has stopped.</exception>
+    /// <exception cref="RequestTimeoutException">The node is rebuilding its store.</exception>
+    public static TResult Read<TResult>(this LocalNode node, Func<ReadTransaction, TResult> read) =>
+        node.Read(node.Incarnation, read);
+
+    /// <summary>Reads the store of one incarnation, and fails as the other overloads do.</summary>
+    public static TResult Read<TResult>(
+        this LocalNode node, NodeIncarnation incarnation, Func<ReadTransaction, TResult> read)
+    {
+        using ReadTransaction transaction = node.BeginRead(incarnation);
+        return node.Read(incarnation, transaction, read);
+    }
+
+    /// <summary>Reads a snapshot that the caller holds, and fails as the other overloads do.</summary>
+    public static TResult Read<TResult>(
+        this LocalNode node,
+        NodeIncarnation incarnation,
+        ReadTransaction transaction,
+        Func<ReadTransaction, TResult> read)
+    {
+        try
+        {
+            TResult result = read(transaction);
+            return incarnation.EndOfScans.IsCancellationRequested ? throw incarnation.IsOver() : result;
+        }
+        catch (Exception e) when (e is ObjectDisposedException
+            || (e is StoreDamagedException or KeyspaceCorruptException && incarnation.Ended.IsCancellationRequested))
+        {
+            throw incarnation.IsOver(e);
+        }
+        catch (StoreDamagedException e)
+        {
+            throw node.StoppedBy(incarnation, e);
+        }
+    }
+
+    /// <summary>Opens a snapshot of an incarnation's store. The caller must dispose it soon.</summary>
+    /// <exception cref="TooManyRequestsException">All readers of the store are in use.</exception>
+    /// <exception cref="NodeStoppedException">The node has stopped, or stops now on a corrupt page.</exception>
+    /// <exception cref="RequestTimeoutException">The node is rebuilding its store.</exception>
+    public static ReadTransaction BeginRead(this LocalNode node, NodeIncarnation incarnation)
+    {
+        try
+        {
+            return incarnation.BeginRead();
+        }
+        catch (TooManyReadersException)
+        {
+            throw new TooManyRequestsException($"{node.Settings.Store.ReadersMaximum} reads are in progress on this "
+                + "node already (harmony.store.max-readers).");
+        }
+        catch (StoreDamagedException e)
+        {
+            throw node.StoppedBy(incarnation, e);
+        }
+    }
+
+    /// <summary>
+    /// Stops the node because a reader found a corrupt page, and returns the reader's error. The next start quarantines
+    /// the store. A store that is already being replaced does not stop the node.
+    /// </summary>
+    public static HarmonyException StoppedBy(
+        this LocalNode node, NodeIncarnation incarnation, StoreDamagedException damage)
+    {
+        if (incarnation.FoundCorrupt.IsCancellationRequested)
+        {
+            return incarnation.IsOver(damage);
+        }
+
+        string finding = damage.IsUnreadable ? "cannot be read" : "is corrupt";
+        node.Fail(new PartFailed($"The store {finding}", damage));
+        return new NodeStoppedException($"The node is stopping because its store {finding}: {damage.Message}", damage);
+    }
+}
