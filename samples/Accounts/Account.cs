@@ -37,15 +37,16 @@ public sealed class Account : ReceivePersistentActor
         Recover<Deposited>(Apply);
         Command<GetBalance>(_ => Sender.Tell(_state.Balance));
         Command<Deposit>(deposit => deposit.Number <= _state.LastNumber, _ => Sender.Tell(_state.Balance));
-        Command<Deposit>(deposit => Persist(new Tagged(new Deposited(id, deposit.Number, deposit.Amount), [Tag]), stored =>
-        {
-            Apply((Deposited)stored.Payload);
-            Sender.Tell(_state.Balance);
-            if (LastSequenceNr % EventsPerSnapshot == 0)
+        Command<Deposit>(
+            deposit => Persist(new Tagged(new Deposited(id, deposit.Number, deposit.Amount), [Tag]), stored =>
             {
-                SaveSnapshot(_state);
-            }
-        }));
+                Apply((Deposited)stored.Payload);
+                Sender.Tell(_state.Balance);
+                if (LastSequenceNr % EventsPerSnapshot == 0)
+                {
+                    SaveSnapshot(_state);
+                }
+            }));
         Command<SaveSnapshotSuccess>(
             saved => DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1)));
         Command<DeleteSnapshotsSuccess>(_ => { });

@@ -4,7 +4,9 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Samples.Counter;
 
-/// <summary>To a <see cref="CounterActor"/>: count one more of something. Answered with <see cref="Counted"/>.</summary>
+/// <summary>
+/// To a <see cref="CounterActor"/>: count one more of something. Answered with <see cref="Counted"/>.
+/// </summary>
 /// <param name="What">What is counted.</param>
 internal sealed record Count(string What);
 
@@ -14,8 +16,9 @@ internal sealed record Count(string What);
 internal sealed record Counted(long Value, HarmonyException? Failure);
 
 /// <summary>
-/// Counts, like an actor of your application: it keeps nothing itself, so it can run on every node, any number of times, and any of them can fall. A count is read and put back
-/// in a transaction that only goes through if nobody else has changed it meanwhile.
+/// Counts, like an actor of your application: it keeps nothing itself, so it can run on every node, any number of
+/// times, and any of them can fall. A count is read and put back in a transaction that only goes through if nobody else
+/// has changed it meanwhile.
 /// </summary>
 internal sealed class CounterActor : ReceiveActor
 {
@@ -43,7 +46,8 @@ internal sealed class CounterActor : ReceiveActor
             while (true)
             {
                 // Read in place: a number and a revision are all that leaves the store.
-                var (value, revision) = await _database.ReadAsync(key, 0, static (entry, _) => (Read(entry.Value), entry.ModRevision));
+                var (value, revision) = await _database.ReadAsync(
+                    key, 0, static (entry, _) => (Read(entry.Value), entry.ModRevision));
                 byte[] next = new byte[sizeof(long)];
                 BinaryPrimitives.WriteInt64BigEndian(next, value + 1);
                 var done = await _database.TxnAsync(new TxnRequest

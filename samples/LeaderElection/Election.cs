@@ -5,8 +5,9 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Samples.LeaderElection;
 
 /// <summary>
-/// One candidate for something that only one may do at a time. Whoever creates the key holds it, as long as its lease lives; the key's create revision is the fencing token: each
-/// holder's is larger than those before, and what a former holder still tries is refused by it.
+/// One candidate for something that only one may do at a time. Whoever creates the key holds it, as long as its lease
+/// lives; the key's create revision is the fencing token: each holder's is larger than those before, and what a former
+/// holder still tries is refused by it.
 /// </summary>
 internal sealed class Election
 {
@@ -22,11 +23,14 @@ internal sealed class Election
     /// <param name="name">The candidate, for others to read.</param>
     public Election(IHarmonyDb database, string what, string name)
     {
-        (_database, _key, _name) = (database, Encoding.UTF8.GetBytes($"/election/{what}"), Encoding.UTF8.GetBytes(name));
+        (_database, _key, _name) =
+            (database, Encoding.UTF8.GetBytes($"/election/{what}"), Encoding.UTF8.GetBytes(name));
     }
 
     /// <summary>Waits until this candidate is elected.</summary>
-    /// <returns>What it holds until it gives it up or loses it. Run <see cref="Leadership.KeepAsync"/> from now on.</returns>
+    /// <returns>
+    /// What it holds until it gives it up or loses it. Run <see cref="Leadership.KeepAsync"/> from now on.
+    /// </returns>
     public async Task<Leadership> CampaignAsync(CancellationToken cancellationToken)
     {
         var asked = Stopwatch.GetTimestamp();
@@ -59,7 +63,8 @@ internal sealed class Election
                 return new Leadership(_database, _key, lease, TimeToLive, renewed, txn.Header.Revision);
             }
 
-            // From the very next revision on: the deletion cannot come between the transaction and the watch. The lease is kept alive meanwhile.
+            // From the very next revision on: the deletion cannot come between the transaction and the watch. The lease
+            // is kept alive meanwhile.
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var gone = DeletedAsync(txn.Header.Revision + 1, waiting.Token);
             try
@@ -84,7 +89,8 @@ internal sealed class Election
 
     private async Task DeletedAsync(long revision, CancellationToken cancellationToken)
     {
-        await foreach (var response in _database.WatchAsync(new WatchRequest(_key) { StartRevision = revision, WithoutPuts = true }, cancellationToken))
+        await foreach (var response in _database.WatchAsync(
+            new WatchRequest(_key) { StartRevision = revision, WithoutPuts = true }, cancellationToken))
         {
             if (response.Events.Count > 0)
             {

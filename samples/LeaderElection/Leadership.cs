@@ -3,7 +3,10 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Samples.LeaderElection;
 
-/// <summary>What an elected candidate holds. It may be lost at any time, so everything that must not be done twice is done through <see cref="PutAsync"/>.</summary>
+/// <summary>
+/// What an elected candidate holds. It may be lost at any time, so everything that must not be done twice is done
+/// through <see cref="PutAsync"/>.
+/// </summary>
 internal sealed class Leadership
 {
     private readonly IHarmonyDb _database;
@@ -24,15 +27,28 @@ internal sealed class Leadership
         (_database, _key, _lease, _timeToLive, _renewed, Token) = (database, key, lease, timeToLive, renewed, token);
     }
 
-    /// <summary>The fencing token: larger than that of everyone who led before. Hand it to services beside the database, which refuse smaller ones than they have seen.</summary>
+    /// <summary>
+    /// The fencing token: larger than that of everyone who led before. Hand it to services beside the database, which
+    /// refuse smaller ones than they have seen.
+    /// </summary>
     public long Token { get; }
 
     /// <summary>Writes something only a leader may write.</summary>
     /// <returns>Whether it was written; false when another one leads, or nobody.</returns>
-    public async Task<bool> PutAsync(byte[] key, byte[] value, CancellationToken cancellationToken) => (await _database.TxnAsync(
-        new TxnRequest { Compares = [TxnCompare.CreateRevision(_key, TxnCompareResult.Equal, Token)], Success = [new PutRequest(key, value)] }, cancellationToken)).Succeeded;
+    public async Task<bool> PutAsync(byte[] key, byte[] value, CancellationToken cancellationToken) =>
+        (await _database.TxnAsync(
+                new TxnRequest
+                {
+                    Compares = [TxnCompare.CreateRevision(_key, TxnCompareResult.Equal, Token)],
+                    Success = [new PutRequest(key, value)],
+                },
+                cancellationToken))
+            .Succeeded;
 
-    /// <summary>Stays the leader for as long as it runs. It ends when that is over: so must the work, also what the database cannot refuse.</summary>
+    /// <summary>
+    /// Stays the leader for as long as it runs. It ends when that is over: so must the work, also what the database
+    /// cannot refuse.
+    /// </summary>
     /// <param name="cancellationToken">Ends it sooner.</param>
     public async Task KeepAsync(CancellationToken cancellationToken)
     {
@@ -58,7 +74,9 @@ internal sealed class Leadership
                 }
             }
         }
-        catch (Exception over) when (over is LeaseException || (over is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception over)
+            when (over is LeaseException
+                || (over is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
             // Another may lead from now on.
         }

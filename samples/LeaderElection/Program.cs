@@ -27,7 +27,8 @@ foreach (var port in nodes.Ports)
 
 await Task.WhenAll(hosts.Select(h => h.StartAsync()));
 
-// Whoever is elected is stopped, and the next one elected: its token is larger, and the former one writes nothing any more.
+// Whoever is elected is stopped, and the next one elected: its token is larger, and the former one writes nothing any
+// more.
 var isFenced = true;
 Leadership? former = null;
 for (var round = 0; round < 2; round++)
@@ -35,7 +36,9 @@ for (var round = 0; round < 2; round++)
     var (leader, leadership) = await NextLeaderAsync(former).WaitAsync(TimeSpan.FromSeconds(60));
     if (former is not null)
     {
-        var late = new Leadership(leader.Services.GetRequiredService<HarmonyDB.Client.IHarmonyDb>(), "/election/worker"u8.ToArray(), 0, default, 0, former.Token);
+        var late = new Leadership(
+            leader.Services.GetRequiredService<HarmonyDB.Client.IHarmonyDb>(), "/election/worker"u8.ToArray(), 0,
+            default, 0, former.Token);
         isFenced = !await late.PutAsync("/work/result"u8.ToArray(), "late"u8.ToArray(), CancellationToken.None);
         Console.WriteLine($"a write with the token {former.Token} is {(isFenced ? "refused" : "ACCEPTED")}");
     }

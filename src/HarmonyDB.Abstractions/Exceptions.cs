@@ -1,6 +1,8 @@
 namespace HarmonyDB.Client;
 
-/// <summary>A request failed. The type says why, <see cref="MayHaveHappened"/> whether a write may have taken effect.</summary>
+/// <summary>
+/// A request failed. The type says why, <see cref="MayHaveHappened"/> whether a write may have taken effect.
+/// </summary>
 public abstract class HarmonyException : Exception
 {
     /// <summary>Creates the exception.</summary>
@@ -9,7 +11,9 @@ public abstract class HarmonyException : Exception
     {
     }
 
-    /// <summary>False when it is certain that nothing was written: the request can be sent again without harm.</summary>
+    /// <summary>
+    /// False when it is certain that nothing was written: the request can be sent again without harm.
+    /// </summary>
     public virtual bool MayHaveHappened => false;
 
     /// <summary>
@@ -23,7 +27,10 @@ public abstract class HarmonyException : Exception
         or MembershipException { Reason: MembershipRefusal.Busy or MembershipRefusal.TransferTimedOut };
 }
 
-/// <summary>The request itself is at fault: an empty key, something over a limit, or flags that contradict each other. Nothing happened.</summary>
+/// <summary>
+/// The request itself is at fault: an empty key, something over a limit, or flags that contradict each other. Nothing
+/// happened.
+/// </summary>
 public sealed class InvalidRequestException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
@@ -58,7 +65,9 @@ public enum InvalidRequestReason
     /// <summary>Any other problem; the message names it.</summary>
     Malformed,
 
-    /// <summary>A transaction has more operations or comparisons than <c>harmony.limits.max-txn-operations</c>.</summary>
+    /// <summary>
+    /// A transaction has more operations or comparisons than <c>harmony.limits.max-txn-operations</c>.
+    /// </summary>
     TooManyOperations,
 
     /// <summary>A transaction would put a key twice, or put it and delete it.</summary>
@@ -77,7 +86,9 @@ public enum InvalidRequestReason
     InvalidSortOption,
 }
 
-/// <summary>No leader could be reached, or none could confirm itself, before the deadline. Nothing was written.</summary>
+/// <summary>
+/// No leader could be reached, or none could confirm itself, before the deadline. Nothing was written.
+/// </summary>
 public sealed class RequestTimeoutException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
@@ -100,7 +111,9 @@ public sealed class NodeTimeoutException : HarmonyException
     }
 }
 
-/// <summary>More requests are waiting than this node or the leader takes. Nothing was written; try again a little later.</summary>
+/// <summary>
+/// More requests are waiting than this node or the leader takes. Nothing was written; try again a little later.
+/// </summary>
 public sealed class TooManyRequestsException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
@@ -220,7 +233,9 @@ public sealed class FutureRevisionException : HarmonyException
     public long NewestRevision { get; internal init; }
 }
 
-/// <summary>This node has stopped or is stopping; the reason is in the message and in its log. Ask another node.</summary>
+/// <summary>
+/// This node has stopped or is stopping; the reason is in the message and in its log. Ask another node.
+/// </summary>
 public sealed class NodeStoppedException : HarmonyException
 {
     /// <summary>Creates the exception.</summary>
@@ -234,8 +249,8 @@ public sealed class NodeStoppedException : HarmonyException
 }
 
 /// <summary>
-/// A node that was asked over the network failed in a way that has no type of its own: an error inside it, or a request that it does not know. Its own words are in the
-/// message.
+/// A node that was asked over the network failed in a way that has no type of its own: an error inside it, or a request
+/// that it does not know. Its own words are in the message.
 /// </summary>
 public sealed class ServerFailedException : HarmonyException
 {

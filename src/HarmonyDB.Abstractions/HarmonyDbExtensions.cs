@@ -13,7 +13,10 @@ public static class HarmonyDbExtensions
     /// <returns>The key, or null if it does not exist.</returns>
     /// <inheritdoc cref="IHarmonyDb.RangeAsync" path="/exception"/>
     public static async Task<KeyValue?> GetAsync(
-        this IHarmonyDb database, ReadOnlyMemory<byte> key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default)
+        this IHarmonyDb database,
+        ReadOnlyMemory<byte> key,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(database);
         var request = new RangeRequest(key) { Consistency = consistency };
@@ -26,33 +29,44 @@ public static class HarmonyDbExtensions
     /// <returns>The value; null when there is no such key.</returns>
     /// <inheritdoc cref="IHarmonyDb.RangeAsync" path="/exception"/>
     public static ValueTask<PooledValue?> RentAsync(
-        this IHarmonyDb database, ReadOnlyMemory<byte> key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default)
+        this IHarmonyDb database,
+        ReadOnlyMemory<byte> key,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(database);
         return database.ReadAsync<object?, PooledValue?>(
-            key, null, static (entry, _) => entry.Exists ? new PooledValue(entry.Value, entry.ModRevision) : null, consistency, cancellationToken);
+            key, null, static (entry, _) => entry.Exists ? new PooledValue(entry.Value, entry.ModRevision) : null,
+            consistency, cancellationToken);
     }
 
     /// <summary>Stores a value under a key.</summary>
     /// <inheritdoc cref="IHarmonyDb.PutAsync" path="/returns"/>
     /// <inheritdoc cref="IHarmonyDb.PutAsync" path="/exception"/>
     public static Task<PutResult> PutAsync(
-        this IHarmonyDb database, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
+        this IHarmonyDb database,
+        ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte> value,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(database);
         return database.PutAsync(new PutRequest(key, value), cancellationToken);
     }
 
-    /// <summary>Reads a range of any size, key by key, all as it was at one revision, with a page in memory at a time.</summary>
+    /// <summary>
+    /// Reads a range of any size, key by key, all as it was at one revision, with a page in memory at a time.
+    /// </summary>
     /// <inheritdoc cref="IHarmonyDb.ScanPagesAsync" path="/param"/>
     /// <inheritdoc cref="IHarmonyDb.ScanPagesAsync" path="/exception"/>
-    public static IAsyncEnumerable<KeyValue> ScanAsync(this IHarmonyDb database, ScanRequest request, CancellationToken cancellationToken = default)
+    public static IAsyncEnumerable<KeyValue> ScanAsync(
+        this IHarmonyDb database, ScanRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(database);
         return KeysAsync(database.ScanPagesAsync(request, cancellationToken), cancellationToken);
     }
 
-    private static async IAsyncEnumerable<KeyValue> KeysAsync(IAsyncEnumerable<ScanPage> pages, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<KeyValue> KeysAsync(
+        IAsyncEnumerable<ScanPage> pages, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (ScanPage page in pages.WithCancellation(cancellationToken).ConfigureAwait(false))
         {

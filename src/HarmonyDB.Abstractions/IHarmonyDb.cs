@@ -1,25 +1,34 @@
 namespace HarmonyDB.Client;
 
-/// <summary>The database as its users see it. The same in every node of a cluster; a request may be given to any of them.</summary>
+/// <summary>
+/// The database as its users see it. The same in every node of a cluster; a request may be given to any of them.
+/// </summary>
 /// <remarks>
-/// Writes through a node itself are requests of that node's session: when a leader falls, or is silent, they are given to the next one until their deadline, are carried out once, and get
-/// their first answer. Safe for use from any thread. Memory passed in is copied before a method returns its task. Every failure is a
-/// <see cref="HarmonyException"/>, whose <see cref="HarmonyException.MayHaveHappened"/> says whether a write may have taken effect.
-/// A cancellation token gives up waiting: a write that was on its way may happen all the same. <c>HarmonyDb</c> is a
-/// node in this process; a client of nodes elsewhere has the same methods. Besides what each method names, any may fail
-/// with a <see cref="NodeStoppedException"/>, a <see cref="TooManyRequestsException"/> (nothing happened; again in a
-/// moment), and for writes with a <see cref="DiskSpaceException"/> or <see cref="CorruptClusterException"/>; nothing
-/// happened then, either. A cancelled write may or may not have happened.
+/// Writes through a node itself are requests of that node's session: when a leader falls, or is silent, they are given
+/// to the next one until their deadline, are carried out once, and get their first answer. Safe for use from any
+/// thread. Memory passed in is copied before a method returns its task. Every failure is a
+/// <see cref="HarmonyException"/>, whose <see cref="HarmonyException.MayHaveHappened"/> says whether a write may have
+/// taken effect. A cancellation token gives up waiting: a write that was on its way may happen all the same.
+/// <c>HarmonyDb</c> is a node in this process; a client of nodes elsewhere has the same methods. Besides what each
+/// method names, any may fail with a <see cref="NodeStoppedException"/>, a <see cref="TooManyRequestsException"/>
+/// (nothing happened; again in a moment), and for writes with a <see cref="DiskSpaceException"/> or
+/// <see cref="CorruptClusterException"/>; nothing happened then, either. A cancelled write may or may not have
+/// happened.
 /// <para>
-/// After an <see cref="OutcomeUnknownException"/> a new call is a new request, and may be the second to happen. What the node itself repeats within the deadline of one call is carried out
-/// once: so the safe way to retry is to let it, with a longer <see cref="WithTimeout"/>. Without a session, as over the network, nothing is repeated that may have happened. Safe there, too, is a
-/// transaction that first compares the revision of a key that it changes (<see cref="TxnCompare.ModRevision"/>): sent again after it happened, it finds another one.
+/// After an <see cref="OutcomeUnknownException"/> a new call is a new request, and may be the second to happen. What
+/// the node itself repeats within the deadline of one call is carried out once: so the safe way to retry is to let it,
+/// with a longer <see cref="WithTimeout"/>. Without a session, as over the network, nothing is repeated that may have
+/// happened. Safe there, too, is a transaction that first compares the revision of a key that it changes
+/// (<see cref="TxnCompare.ModRevision"/>): sent again after it happened, it finds another one.
 /// </para>
 /// </remarks>
 public interface IHarmonyDb
 {
     /// <summary>Stores a value under a key.</summary>
-    /// <returns>After the write is committed by a quorum, flushed there, and applied on the leader: it survives the loss of a minority.</returns>
+    /// <returns>
+    /// After the write is committed by a quorum, flushed there, and applied on the leader: it survives the loss of a
+    /// minority.
+    /// </returns>
     /// <exception cref="InvalidRequestException">The key is empty, or key or value is over its limit.</exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
     /// <exception cref="LeaseException">The lease does not exist; nothing was written.</exception>
@@ -34,12 +43,19 @@ public interface IHarmonyDb
     Task<DeleteRangeResult> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Compares keys, and does one thing or another, in one step. Linearizable, also when it writes nothing, unless all it can do are reads with another <see cref="RangeRequest.Consistency"/>.
+    /// Compares keys, and does one thing or another, in one step. Linearizable, also when it writes nothing, unless all
+    /// it can do are reads with another <see cref="RangeRequest.Consistency"/>.
     /// </summary>
     /// <returns>After all it wrote is committed by a quorum, flushed there, and applied on the leader.</returns>
-    /// <exception cref="InvalidRequestException">A key is empty or too long, a key would be written twice, or there are too many operations. Nothing happened.</exception>
-    /// <exception cref="CompactedRevisionException">It reads at a revision that is compacted. Nothing happened.</exception>
-    /// <exception cref="FutureRevisionException">It reads at a revision that is still to come. Nothing happened.</exception>
+    /// <exception cref="InvalidRequestException">
+    /// A key is empty or too long, a key would be written twice, or there are too many operations. Nothing happened.
+    /// </exception>
+    /// <exception cref="CompactedRevisionException">
+    /// It reads at a revision that is compacted. Nothing happened.
+    /// </exception>
+    /// <exception cref="FutureRevisionException">
+    /// It reads at a revision that is still to come. Nothing happened.
+    /// </exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
     /// <exception cref="OutcomeUnknownException">
     /// The leader failed or did not respond in time: it may or may not have been applied. Also thrown if it was
@@ -51,7 +67,9 @@ public interface IHarmonyDb
     /// Discards the history before a revision. Reads and watches at older revisions are rejected from then on. The
     /// newest version of each key is kept.
     /// </summary>
-    /// <returns>After it is committed, and with <see cref="CompactRequest.Physical"/> after all of it is taken out of the store.</returns>
+    /// <returns>
+    /// After it is committed, and with <see cref="CompactRequest.Physical"/> after all of it is taken out of the store.
+    /// </returns>
     /// <exception cref="CompactedRevisionException">That revision, or a later one, was compacted before.</exception>
     /// <exception cref="FutureRevisionException">That revision is still to come.</exception>
     /// <exception cref="RequestTimeoutException">No leader was found before the deadline; nothing happened.</exception>
@@ -63,9 +81,13 @@ public interface IHarmonyDb
     /// </exception>
     Task<CompactResult> CompactAsync(CompactRequest request, CancellationToken cancellationToken = default);
 
-    /// <summary>Reads a key, or the keys of a range. Linearizable unless <see cref="RangeRequest.Consistency"/> says otherwise.</summary>
+    /// <summary>
+    /// Reads a key, or the keys of a range. Linearizable unless <see cref="RangeRequest.Consistency"/> says otherwise.
+    /// </summary>
     /// <exception cref="CompactedRevisionException">It asks for a revision that is compacted.</exception>
-    /// <exception cref="FutureRevisionException">It asks for a revision that is still to come, or that this node has not applied yet.</exception>
+    /// <exception cref="FutureRevisionException">
+    /// It asks for a revision that is still to come, or that this node has not applied yet.
+    /// </exception>
     /// <exception cref="InvalidRequestException">The request contradicts itself.</exception>
     /// <exception cref="RequestTimeoutException">Leadership could not be confirmed before the deadline.</exception>
     /// <exception cref="TooManyRequestsException">Too many requests or reads are in progress on this node.</exception>
@@ -80,7 +102,10 @@ public interface IHarmonyDb
     /// <typeparam name="TResult">What it makes of the key.</typeparam>
     /// <param name="key">The key; at least 1 byte. Unchanged until the read is done.</param>
     /// <param name="state">Handed through to the reader.</param>
-    /// <param name="read">Makes something of the key. Runs on the caller's thread, or on one of the pool if there was something to wait for.</param>
+    /// <param name="read">
+    /// Makes something of the key. Runs on the caller's thread, or on one of the pool if there was something to wait
+    /// for.
+    /// </param>
     /// <param name="consistency">What the read may be.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
@@ -102,14 +127,21 @@ public interface IHarmonyDb
     /// </remarks>
     /// <typeparam name="TState">What is handed through to the reader.</typeparam>
     /// <param name="key">The first key of the range; at least 1 byte. Unchanged until the read is done.</param>
-    /// <param name="rangeEnd">As in <see cref="DeleteRangeRequest"/>; <see cref="RangeEnd"/> makes it of a prefix. Unchanged until the read is done.</param>
+    /// <param name="rangeEnd">
+    /// As in <see cref="DeleteRangeRequest"/>; <see cref="RangeEnd"/> makes it of a prefix. Unchanged until the read is
+    /// done.
+    /// </param>
     /// <param name="state">Handed through to the reader, the same each time.</param>
-    /// <param name="read">Gets each key, and says whether it wants the next one. Runs where that of <see cref="ReadAsync"/> does.</param>
+    /// <param name="read">
+    /// Gets each key, and says whether it wants the next one. Runs where that of <see cref="ReadAsync"/> does.
+    /// </param>
     /// <param name="consistency">What the read may be.</param>
     /// <param name="cancellationToken">Cancels the wait, or ends the read between two keys.</param>
     /// <returns>The revision that was read: a watch from the next one on misses nothing.</returns>
     /// <exception cref="InvalidRequestException">The key is empty.</exception>
-    /// <exception cref="CompactedRevisionException">Only where pages are read: the revision was compacted meanwhile. Begin again.</exception>
+    /// <exception cref="CompactedRevisionException">
+    /// Only where pages are read: the revision was compacted meanwhile. Begin again.
+    /// </exception>
     /// <exception cref="RequestTimeoutException">
     /// Leadership could not be confirmed before the deadline, or the node is rebuilding its store.
     /// </exception>
@@ -123,16 +155,25 @@ public interface IHarmonyDb
         ReadConsistency consistency = ReadConsistency.Linearizable,
         CancellationToken cancellationToken = default);
 
-    /// <summary>Reads a range of any size, page by page, all of it as it was at one revision. One page is in memory at a time.</summary>
-    /// <param name="request">What to read. What is wrong with it is an exception when the first page is asked for.</param>
+    /// <summary>
+    /// Reads a range of any size, page by page, all of it as it was at one revision. One page is in memory at a time.
+    /// </summary>
+    /// <param name="request">
+    /// What to read. What is wrong with it is an exception when the first page is asked for.
+    /// </param>
     /// <param name="cancellationToken">Ends the scan.</param>
-    /// <exception cref="CompactedRevisionException">Its revision is compacted, or became so meanwhile: begin again.</exception>
-    /// <exception cref="FutureRevisionException">It asks for a revision that is still to come, or that the node has not applied yet.</exception>
+    /// <exception cref="CompactedRevisionException">
+    /// Its revision is compacted, or became so meanwhile: begin again.
+    /// </exception>
+    /// <exception cref="FutureRevisionException">
+    /// It asks for a revision that is still to come, or that the node has not applied yet.
+    /// </exception>
     /// <exception cref="RequestTimeoutException">Leadership could not be confirmed before the deadline.</exception>
     IAsyncEnumerable<ScanPage> ScanPagesAsync(ScanRequest request, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// The same database with another deadline for each request, instead of <c>harmony.limits.request-timeout</c>; watches have none. Cheap, and nothing to dispose.
+    /// The same database with another deadline for each request, instead of <c>harmony.limits.request-timeout</c>;
+    /// watches have none. Cheap, and nothing to dispose.
     /// </summary>
     /// <param name="timeout">
     /// The timeout of each request: over 0, at most a day. Each method says how it fails on a timeout.
@@ -141,9 +182,9 @@ public interface IHarmonyDb
     IHarmonyDb WithTimeout(TimeSpan timeout);
 
     /// <summary>
-    /// Creates a lease: keys that are put with its id are deleted when it ends. It ends when it is revoked, or when its time to live has passed since it was granted or
-    /// last renewed: never before, whichever leaders fall, and for each failover later by
-    /// <c>harmony.leases.checkpoint-interval</c> and the failover at most.
+    /// Creates a lease: keys that are put with its id are deleted when it ends. It ends when it is revoked, or when its
+    /// time to live has passed since it was granted or last renewed: never before, whichever leaders fall, and for each
+    /// failover later by <c>harmony.leases.checkpoint-interval</c> and the failover at most.
     /// </summary>
     /// <inheritdoc cref="PutAsync" path="/returns"/>
     /// <exception cref="LeaseException">A lease with this id exists, or the time to live is too long.</exception>
@@ -165,7 +206,9 @@ public interface IHarmonyDb
     /// <summary>Gives a lease its whole time to live again.</summary>
     /// <returns>After a leader has proved since the call that it leads, and every later one will know of it.</returns>
     /// <exception cref="LeaseException">There is no such lease, any more.</exception>
-    /// <exception cref="RequestTimeoutException">No leader could confirm it before the deadline. It may have been renewed: asking again does no harm.</exception>
+    /// <exception cref="RequestTimeoutException">
+    /// No leader could confirm it before the deadline. It may have been renewed: asking again does no harm.
+    /// </exception>
     Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken = default);
 
     /// <summary>What is left of a lease, as its leader counts.</summary>
@@ -178,15 +221,17 @@ public interface IHarmonyDb
     Task<LeasesResult> LeasesAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Watches a key or a range. The first response says that the watch is created and from where on; then come the events, each once, in order, none left out, those
-    /// of one revision together. It ends only when it is cancelled, or by an exception.
+    /// Watches a key or a range. The first response says that the watch is created and from where on; then come the
+    /// events, each once, in order, none left out, those of one revision together. It ends only when it is cancelled,
+    /// or by an exception.
     /// </summary>
     /// <remarks>
-    /// It tells what this node has applied, so it goes on across changes of the leader. A reader that is slow holds nobody back and takes a bounded amount of memory: it
-    /// reads the history at its own pace. To resume on another node, watch there from <see cref="WatchResponse.ResumeFrom"/> of the last response.
+    /// It tells what this node has applied, so it goes on across changes of the leader. A reader that is slow holds
+    /// nobody back and takes a bounded amount of memory: it reads the history at its own pace. To resume on another
+    /// node, watch there from <see cref="WatchResponse.ResumeFrom"/> of the last response.
     /// <para>
-    /// It begins when it is enumerated, and each enumeration is a watch of its own. What happens after the first response is told; to miss nothing before that, give a
-    /// <see cref="WatchRequest.StartRevision"/>.
+    /// It begins when it is enumerated, and each enumeration is a watch of its own. What happens after the first
+    /// response is told; to miss nothing before that, give a <see cref="WatchRequest.StartRevision"/>.
     /// </para>
     /// </remarks>
     /// <param name="request">What to watch.</param>
@@ -209,14 +254,16 @@ public interface IHarmonyDb
     Task<NodeStatus> StatusAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// The alarms of all members. A member whose disk is full, or whose state is not that of the others, raises one of itself, and takes it back; such a one forbids the others
-    /// nothing.
+    /// The alarms of all members. A member whose disk is full, or whose state is not that of the others, raises one of
+    /// itself, and takes it back; such a one forbids the others nothing.
     /// </summary>
     /// <exception cref="RequestTimeoutException">Leadership could not be confirmed before the deadline.</exception>
     Task<AlarmsResult> AlarmsAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Raises an alarm. Until it is disarmed, all members reject what its kind forbids.</summary>
-    /// <param name="alarm">What, and of which member. It is not looked at whether it is so, nor whether there is such a member.</param>
+    /// <param name="alarm">
+    /// What, and of which member. It is not looked at whether it is so, nor whether there is such a member.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The alarm.</returns>
     /// <exception cref="InvalidRequestException">There is no such kind of alarm.</exception>
@@ -264,7 +311,8 @@ public interface IHarmonyDb
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <inheritdoc cref="AddMemberAsync" path="/returns"/>
     /// <inheritdoc cref="AddMemberAsync" path="/exception"/>
-    Task<MemberChangeResult> ReplaceMemberAsync(ulong memberId, ulong successorId, CancellationToken cancellationToken = default);
+    Task<MemberChangeResult> ReplaceMemberAsync(
+        ulong memberId, ulong successorId, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Removes a member permanently. Its id is never reused, and its node stops when it learns of the removal.
@@ -276,13 +324,16 @@ public interface IHarmonyDb
     /// <summary>Changes where a member's peers reach it. Learner or voter, it stays what it is.</summary>
     /// <inheritdoc cref="AddMemberAsync" path="/returns"/>
     /// <inheritdoc cref="AddMemberAsync" path="/exception"/>
-    Task<MemberChangeResult> UpdateMemberAsync(ulong memberId, string raftAddress, CancellationToken cancellationToken = default);
+    Task<MemberChangeResult> UpdateMemberAsync(
+        ulong memberId, string raftAddress, CancellationToken cancellationToken = default);
 
     /// <summary>Transfers leadership to another voter. Call it on the leader.</summary>
     /// <param name="memberId">The voter that is to lead; 0 for whichever takes over soonest.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>After the other leads.</returns>
-    /// <exception cref="MembershipException">This node does not lead, the target cannot, or it did not take over in time.</exception>
+    /// <exception cref="MembershipException">
+    /// This node does not lead, the target cannot, or it did not take over in time.
+    /// </exception>
     Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken = default);
 
     /// <summary>
@@ -298,14 +349,21 @@ public interface IHarmonyDb
     /// <exception cref="TooManyRequestsException">
     /// Too many snapshots or hashes are in progress on this node.
     /// </exception>
-    /// <exception cref="NodeTimeoutException">Nothing was taken for too long: what came by then is no snapshot.</exception>
+    /// <exception cref="NodeTimeoutException">
+    /// Nothing was taken for too long: what came by then is no snapshot.
+    /// </exception>
     /// <exception cref="RequestTimeoutException">
     /// The node is rebuilding its store; discard the chunks received so far.
     /// </exception>
-    /// <exception cref="NodeStoppedException">The node stops or has stopped: what came by then is no snapshot.</exception>
+    /// <exception cref="NodeStoppedException">
+    /// The node stops or has stopped: what came by then is no snapshot.
+    /// </exception>
     IAsyncEnumerable<SnapshotPart> SnapshotAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>The hash of all that is replicated, keys and leases, as this node has it. It is kept up with each write, so asking costs nothing.</summary>
+    /// <summary>
+    /// The hash of all that is replicated, keys and leases, as this node has it. It is kept up with each write, so
+    /// asking costs nothing.
+    /// </summary>
     /// <exception cref="RequestTimeoutException">The node is rebuilding its store.</exception>
     /// <exception cref="NodeStoppedException">The node stops or has stopped.</exception>
     Task<StateHashResult> HashAsync(CancellationToken cancellationToken = default);
@@ -314,7 +372,9 @@ public interface IHarmonyDb
     /// <param name="revision">The revision; 0 for the newest that this node has applied.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <exception cref="CompactedRevisionException">That revision is compacted.</exception>
-    /// <exception cref="FutureRevisionException">That revision is still to come, or this node has not applied it yet.</exception>
+    /// <exception cref="FutureRevisionException">
+    /// That revision is still to come, or this node has not applied it yet.
+    /// </exception>
     /// <exception cref="TooManyRequestsException">
     /// Too many snapshots or hashes are in progress on this node.
     /// </exception>

@@ -3,7 +3,10 @@ namespace HarmonyDB.Client;
 /// <summary>
 /// The result of a zero-copy read: the newest version of a key, in the store's memory, or its absence.
 /// </summary>
-/// <remarks>Valid only while the <see cref="KeyReader{TState, TResult}"/> runs that it was given to; what is to outlive it is copied by the reader.</remarks>
+/// <remarks>
+/// Valid only while the <see cref="KeyReader{TState, TResult}"/> runs that it was given to; what is to outlive it is
+/// copied by the reader.
+/// </remarks>
 public readonly ref struct KeyEntry
 {
     private readonly long _revision;
@@ -47,7 +50,10 @@ public readonly ref struct KeyEntry
     /// <summary>The lease it is attached to, 0 for none.</summary>
     public long Lease { get; internal init; }
 
-    /// <summary>The revision of the database that was read: a watch from the next one on misses nothing. Looked up when it is asked for.</summary>
+    /// <summary>
+    /// The revision of the database that was read: a watch from the next one on misses nothing. Looked up when it is
+    /// asked for.
+    /// </summary>
     public long Revision => LazyRevision.Read is { } read ? read(LazyRevision.Snapshot) : _revision;
 
     /// <summary>A store snapshot and the function that reads its revision, which most callers never need.</summary>
@@ -55,11 +61,14 @@ public readonly ref struct KeyEntry
 }
 
 /// <summary>Processes a key in place, on the thread that reads.</summary>
-/// <typeparam name="TState">What the caller hands through, so that the delegate can be static and nothing is allocated.</typeparam>
+/// <typeparam name="TState">
+/// What the caller hands through, so that the delegate can be static and nothing is allocated.
+/// </typeparam>
 /// <typeparam name="TResult">What is made of it.</typeparam>
 /// <param name="entry">The key; not to be kept.</param>
 /// <param name="state">What the caller handed through.</param>
 /// <remarks>
-/// The store keeps the pages of its state until the read has ended: this should be short, and must not wait. Its exceptions go to the caller of the read.
+/// The store keeps the pages of its state until the read has ended: this should be short, and must not wait. Its
+/// exceptions go to the caller of the read.
 /// </remarks>
 public delegate TResult KeyReader<in TState, out TResult>(KeyEntry entry, TState state);

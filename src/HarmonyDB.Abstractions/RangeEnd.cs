@@ -9,7 +9,9 @@ public static class RangeEnd
     /// <summary>The smallest key that can be; with <see cref="ToLastKey"/> it is the range of all keys.</summary>
     public static ReadOnlyMemory<byte> FirstKey { get; } = new byte[] { 0 };
 
-    /// <summary>The exclusive end of the range of all keys that begin with a prefix: the first key after them.</summary>
+    /// <summary>
+    /// The exclusive end of the range of all keys that begin with a prefix: the first key after them.
+    /// </summary>
     /// <param name="prefix">What they begin with; the range begins with it, too.</param>
     public static ReadOnlyMemory<byte> OfPrefix(ReadOnlySpan<byte> prefix)
     {

@@ -4,8 +4,8 @@ namespace HarmonyDB.Client;
 public enum ReadConsistency
 {
     /// <summary>
-    /// It sees all that was done before it began, by whomever: a leader proves for it that it still leads, by asking a quorum or, with
-    /// <c>harmony.raft.lease-reads = on</c>, by its lease.
+    /// It sees all that was done before it began, by whomever: a leader proves for it that it still leads, by asking a
+    /// quorum or, with <c>harmony.raft.lease-reads = on</c>, by its lease.
     /// </summary>
     Linearizable,
 

@@ -8,7 +8,10 @@ public sealed record PutRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> V
     /// <summary>Whether the result includes the previous value.</summary>
     public bool PreviousKeyValue { get; init; }
 
-    /// <summary>The lease to attach the key to, which deletes it when it ends; 0 for none. Whatever the key was attached to before, it is not any more.</summary>
+    /// <summary>
+    /// The lease to attach the key to, which deletes it when it ends; 0 for none. Whatever the key was attached to
+    /// before, it is not any more.
+    /// </summary>
     public long Lease { get; init; }
 
     /// <summary>
@@ -31,7 +34,8 @@ public sealed record PutRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> V
 /// <param name="RangeEnd">
 /// As in etcd: empty for the single key; the exclusive end of the range; or a single zero byte for "to the last key".
 /// </param>
-public sealed record DeleteRangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> RangeEnd = default) : TxnOperation
+public sealed record DeleteRangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> RangeEnd = default)
+    : TxnOperation
 {
     /// <summary>Whether the result includes the deleted keys and values.</summary>
     public bool PreviousKeyValues { get; init; }
@@ -45,26 +49,35 @@ public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     /// <summary>Most keys to return; 0 for no limit.</summary>
     public long Limit { get; init; }
 
-    /// <summary>What the read may be. In a transaction that writes it has no meaning; one that only reads is as strict as its strictest read.</summary>
+    /// <summary>
+    /// What the read may be. In a transaction that writes it has no meaning; one that only reads is as strict as its
+    /// strictest read.
+    /// </summary>
     public ReadConsistency Consistency { get; init; }
 
     /// <summary>
-    /// Reads what this node has applied, without asking the leader: fast, works without a quorum, may be stale. The short form of
-    /// <see cref="ReadConsistency.Serializable"/> for <see cref="Consistency"/>.
+    /// Reads what this node has applied, without asking the leader: fast, works without a quorum, may be stale. The
+    /// short form of <see cref="ReadConsistency.Serializable"/> for <see cref="Consistency"/>.
     /// </summary>
     public bool Serializable
     {
         get => Consistency == ReadConsistency.Serializable;
-        init => Consistency = value ? ReadConsistency.Serializable : Consistency == ReadConsistency.Serializable ? ReadConsistency.Linearizable : Consistency;
+        init =>
+            Consistency = value ? ReadConsistency.Serializable
+                : Consistency == ReadConsistency.Serializable ? ReadConsistency.Linearizable
+                : Consistency;
     }
 
     /// <summary>
-    /// Reads the keys as they were at this revision; 0 for the newest. It must not be compacted, and not be beyond the newest revision that the node has applied
-    /// when it reads.
+    /// Reads the keys as they were at this revision; 0 for the newest. It must not be compacted, and not be beyond the
+    /// newest revision that the node has applied when it reads.
     /// </summary>
     public long Revision { get; init; }
 
-    /// <summary>Leaves out keys last changed before this revision; 0 for none. As in etcd the count is of all keys of the range nevertheless.</summary>
+    /// <summary>
+    /// Leaves out keys last changed before this revision; 0 for none. As in etcd the count is of all keys of the range
+    /// nevertheless.
+    /// </summary>
     public long MinModRevision { get; init; }
 
     /// <summary>Leaves out keys last changed after this revision; 0 for none.</summary>
@@ -137,7 +150,9 @@ public enum RangeSortTarget
 }
 
 /// <summary>Lets the history before a revision go.</summary>
-/// <param name="Revision">The oldest revision that can still be read afterwards: above that of any compaction before, at most the newest.</param>
+/// <param name="Revision">
+/// The oldest revision that can still be read afterwards: above that of any compaction before, at most the newest.
+/// </param>
 public sealed record CompactRequest(long Revision)
 {
     /// <summary>
@@ -148,7 +163,8 @@ public sealed record CompactRequest(long Revision)
 
 /// <summary>Creates a lease.</summary>
 /// <param name="TimeToLive">
-/// How long it lives unless it is renewed, in whole seconds, rounded up; at least 1.5 election timeouts, which shorter ones are raised to, and at most 9,000,000,000 s.
+/// How long it lives unless it is renewed, in whole seconds, rounded up; at least 1.5 election timeouts, which shorter
+/// ones are raised to, and at most 9,000,000,000 s.
 /// </param>
 public sealed record GrantLeaseRequest(TimeSpan TimeToLive)
 {
@@ -163,7 +179,9 @@ public sealed record TimeToLiveRequest(long Id)
     /// <summary>Whether the result names the keys attached to it.</summary>
     public bool Keys { get; init; }
 
-    /// <summary>What the memory of these keys counts in; null for nothing. Only a node in this process counts.</summary>
+    /// <summary>
+    /// What the memory of these keys counts in; null for nothing. Only a node in this process counts.
+    /// </summary>
     public AnswerShare? Share { get; init; }
 }
 
@@ -188,6 +206,8 @@ public sealed record RevokeLeaseRequest(long Id);
 /// </param>
 public sealed record AddMemberRequest(string RaftAddress)
 {
-    /// <summary>Whether it stays a learner until someone promotes it; otherwise the leader does once it has caught up.</summary>
+    /// <summary>
+    /// Whether it stays a learner until someone promotes it; otherwise the leader does once it has caught up.
+    /// </summary>
     public bool IsLearner { get; init; }
 }

@@ -17,17 +17,26 @@ public readonly record struct ResponseHeader(ulong ClusterId, ulong MemberId, lo
 /// <param name="Version">Number of changes since it came into being; 1 for a new key.</param>
 /// <param name="Lease">The lease it is attached to, 0 for none.</param>
 public sealed record KeyValue(
-    ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long CreateRevision, long ModRevision, long Version, long Lease);
+    ReadOnlyMemory<byte> Key,
+    ReadOnlyMemory<byte> Value,
+    long CreateRevision,
+    long ModRevision,
+    long Version,
+    long Lease);
 
 /// <summary>What an operation of a transaction gave: the result that belongs to its request.</summary>
-/// <param name="Header">Where and when. In a transaction the reads, and the deletes that found nothing, before its first write have the revision before it.</param>
+/// <param name="Header">
+/// Where and when. In a transaction the reads, and the deletes that found nothing, before its first write have the
+/// revision before it.
+/// </param>
 public abstract record TxnOperationResult(ResponseHeader Header);
 
 /// <summary>The result of a transaction.</summary>
 /// <param name="Header">Where and when; a transaction that wrote nothing spends no revision.</param>
 /// <param name="Succeeded">Whether all comparisons held.</param>
 /// <param name="Results">What each operation of the branch that was taken gave, in order.</param>
-public sealed record TxnResult(ResponseHeader Header, bool Succeeded, IReadOnlyList<TxnOperationResult> Results) : TxnOperationResult(Header);
+public sealed record TxnResult(ResponseHeader Header, bool Succeeded, IReadOnlyList<TxnOperationResult> Results)
+    : TxnOperationResult(Header);
 
 /// <summary>The result of a put.</summary>
 /// <param name="Header">Where and when.</param>
@@ -38,14 +47,18 @@ public sealed record PutResult(ResponseHeader Header, KeyValue? Previous) : TxnO
 /// <param name="Header">Where and when.</param>
 /// <param name="Deleted">Number of keys deleted; when 0, no revision was spent.</param>
 /// <param name="Previous">What was deleted, if asked for.</param>
-public sealed record DeleteRangeResult(ResponseHeader Header, long Deleted, IReadOnlyList<KeyValue> Previous) : TxnOperationResult(Header);
+public sealed record DeleteRangeResult(ResponseHeader Header, long Deleted, IReadOnlyList<KeyValue> Previous)
+    : TxnOperationResult(Header);
 
 /// <summary>The result of a read.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="KeyValues">The keys found, in the order asked for, at most the limit.</param>
 /// <param name="More">Whether the limit cut the result short.</param>
-/// <param name="Count">Number of keys in the range, whatever the limit and the filters; see <see cref="RangeRequest.WithoutCount"/>.</param>
-public sealed record RangeResult(ResponseHeader Header, IReadOnlyList<KeyValue> KeyValues, bool More, long Count) : TxnOperationResult(Header);
+/// <param name="Count">
+/// Number of keys in the range, whatever the limit and the filters; see <see cref="RangeRequest.WithoutCount"/>.
+/// </param>
+public sealed record RangeResult(ResponseHeader Header, IReadOnlyList<KeyValue> KeyValues, bool More, long Count)
+    : TxnOperationResult(Header);
 
 /// <summary>The result of a compaction.</summary>
 /// <param name="Header">Where and when. A compaction spends no revision.</param>
@@ -68,7 +81,8 @@ public sealed record RevokeLeaseResult(ResponseHeader Header, long Deleted);
 /// <param name="Remaining">The remaining lifetime. A failover may extend it, but never shortens it.</param>
 /// <param name="Granted">What it was granted.</param>
 /// <param name="Keys">The keys attached to it, in key order, if asked for.</param>
-public sealed record TimeToLiveResult(ResponseHeader Header, long Id, TimeSpan Remaining, TimeSpan Granted, IReadOnlyList<ReadOnlyMemory<byte>> Keys);
+public sealed record TimeToLiveResult(
+    ResponseHeader Header, long Id, TimeSpan Remaining, TimeSpan Granted, IReadOnlyList<ReadOnlyMemory<byte>> Keys);
 
 /// <summary>All leases.</summary>
 /// <param name="Header">Where and when.</param>
@@ -78,13 +92,17 @@ public sealed record LeasesResult(ResponseHeader Header, IReadOnlyList<long> Ids
 /// <summary>A part of a snapshot, in order.</summary>
 /// <param name="Header">Where and when it was begun; the revision is that of the state in it.</param>
 /// <param name="Data">The bytes. Yours to keep.</param>
-/// <param name="RemainingBytes">About how many are still to come, at least 1 before the last part, whose number is 0.</param>
+/// <param name="RemainingBytes">
+/// About how many are still to come, at least 1 before the last part, whose number is 0.
+/// </param>
 public sealed record SnapshotPart(ResponseHeader Header, ReadOnlyMemory<byte> Data, long RemainingBytes);
 
 /// <summary>A hash of all that is replicated, on one node.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="Hash">The hash: the same on every member that has applied as much.</param>
-/// <param name="AppliedIndex">The last log entry that it reflects. Only hashes of the same index can be compared.</param>
+/// <param name="AppliedIndex">
+/// The last log entry that it reflects. Only hashes of the same index can be compared.
+/// </param>
 public sealed record StateHashResult(ResponseHeader Header, ulong Hash, ulong AppliedIndex);
 
 /// <summary>A hash of what can be read at a revision, on one node.</summary>

@@ -2,10 +2,15 @@ namespace HarmonyDB.Client;
 
 /// <summary>Reads a range of any size, page by page, all of it as it was at one revision.</summary>
 /// <param name="Key">The first key of the range; at least 1 byte.</param>
-/// <param name="RangeEnd">As in <see cref="DeleteRangeRequest"/>; <see cref="Client.RangeEnd"/> makes it of a prefix.</param>
+/// <param name="RangeEnd">
+/// As in <see cref="DeleteRangeRequest"/>; <see cref="Client.RangeEnd"/> makes it of a prefix.
+/// </param>
 public sealed record ScanRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> RangeEnd)
 {
-    /// <summary>The revision to read at; 0 for the newest when it begins. It must not be compacted, nor become so before the scan has ended.</summary>
+    /// <summary>
+    /// The revision to read at; 0 for the newest when it begins. It must not be compacted, nor become so before the
+    /// scan has ended.
+    /// </summary>
     public long Revision { get; init; }
 
     /// <summary>How the first page is read; the others are of its revision, and need no more proof than that.</summary>
@@ -18,8 +23,9 @@ public sealed record ScanRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> 
     public int PageKeysMaximum { get; init; } = 1000;
 
     /// <summary>
-    /// Most bytes of keys and values in a page, unless it is a single key; at least 1. Over the wire, where only keys can be counted, pages are made as long as the
-    /// largest key so far allows, so that a page of larger ones than any before can be longer. Default: 1 MiB.
+    /// Most bytes of keys and values in a page, unless it is a single key; at least 1. Over the wire, where only keys
+    /// can be counted, pages are made as long as the largest key so far allows, so that a page of larger ones than any
+    /// before can be longer. Default: 1 MiB.
     /// </summary>
     public int PageBytesMaximum { get; init; } = 1 << 20;
 
@@ -30,12 +36,14 @@ public sealed record ScanRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> 
     {
         if (Key.IsEmpty)
         {
-            throw new InvalidRequestException(InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
+            throw new InvalidRequestException(
+                InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
         }
 
         if (Revision < 0)
         {
-            throw new InvalidRequestException(InvalidRequestReason.Malformed, $"The revision is {Revision}; it must be 0, for the newest, or more.");
+            throw new InvalidRequestException(
+                InvalidRequestReason.Malformed, $"The revision is {Revision}; it must be 0, for the newest, or more.");
         }
 
         ArgumentOutOfRangeException.ThrowIfLessThan(PageKeysMaximum, 1);
@@ -45,7 +53,9 @@ public sealed record ScanRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> 
 }
 
 /// <summary>A page of a scan.</summary>
-/// <param name="Header">Where and when; the revision is that of the whole scan, so a watch from the next one on misses nothing.</param>
+/// <param name="Header">
+/// Where and when; the revision is that of the whole scan, so a watch from the next one on misses nothing.
+/// </param>
 /// <param name="KeyValues">The next keys, in key order; none only if the range is empty.</param>
 /// <param name="More">Whether another page follows.</param>
 public sealed record ScanPage(ResponseHeader Header, IReadOnlyList<KeyValue> KeyValues, bool More);

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Client;
 
-/// <summary>What a transaction can do: <see cref="PutRequest"/>, <see cref="DeleteRangeRequest"/>, <see cref="RangeRequest"/>, and another <see cref="TxnRequest"/>.</summary>
+/// <summary>
+/// What a transaction can do: <see cref="PutRequest"/>, <see cref="DeleteRangeRequest"/>, <see cref="RangeRequest"/>,
+/// and another <see cref="TxnRequest"/>.
+/// </summary>
 public abstract record TxnOperation
 {
     private protected TxnOperation()
@@ -9,10 +12,15 @@ public abstract record TxnOperation
 }
 
 /// <summary>
-/// Comparisons, and what is done if all of them hold or if one does not: one step that nothing comes between, with one revision for all it writes. Every comparison,
-/// those of transactions inside too, is made before anything is written; reads see what was written before them.
+/// Comparisons, and what is done if all of them hold or if one does not: one step that nothing comes between, with one
+/// revision for all it writes. Every comparison, those of transactions inside too, is made before anything is written;
+/// reads see what was written before them.
 /// </summary>
-/// <remarks>As in etcd a key can be put only once, and not put and deleted, unless a transaction inside puts it and a later one inside deletes it; comparisons, and operations of a branch, are limited by <c>harmony.limits.max-txn-operations</c>, transactions inside one another to 32.</remarks>
+/// <remarks>
+/// As in etcd a key can be put only once, and not put and deleted, unless a transaction inside puts it and a later one
+/// inside deletes it; comparisons, and operations of a branch, are limited by <c>harmony.limits.max-txn-operations</c>,
+/// transactions inside one another to 32.
+/// </remarks>
 public sealed record TxnRequest : TxnOperation
 {
     /// <summary>What must hold; none always do.</summary>
@@ -24,7 +32,10 @@ public sealed record TxnRequest : TxnOperation
     /// <summary>What is done if one of them does not, in order.</summary>
     public IReadOnlyList<TxnOperation> Failure { get; init; } = [];
 
-    /// <summary>What the memory of all its reads counts in, if it only reads; null for nothing. That of the operations counts in nothing.</summary>
+    /// <summary>
+    /// What the memory of all its reads counts in, if it only reads; null for nothing. That of the operations counts in
+    /// nothing.
+    /// </summary>
     public AnswerShare? Share { get; init; }
 }
 
@@ -48,7 +59,9 @@ public sealed record TxnCompare
     /// <summary>How it must be.</summary>
     public TxnCompareResult Result { get; }
 
-    /// <summary>As in <see cref="DeleteRangeRequest"/>: with a range the comparison must hold for each of its keys.</summary>
+    /// <summary>
+    /// As in <see cref="DeleteRangeRequest"/>: with a range the comparison must hold for each of its keys.
+    /// </summary>
     public ReadOnlyMemory<byte> RangeEnd { get; init; }
 
     /// <summary>What a version, a revision or a lease is compared with.</summary>
@@ -58,7 +71,8 @@ public sealed record TxnCompare
     public ReadOnlyMemory<byte> Bytes { get; private init; }
 
     /// <summary>Compares the number of changes since the key was created; 0 for a missing key.</summary>
-    public static TxnCompare Version(ReadOnlyMemory<byte> key, TxnCompareResult result, long version) => new(key, TxnCompareTarget.Version, result) { Number = version };
+    public static TxnCompare Version(ReadOnlyMemory<byte> key, TxnCompareResult result, long version) =>
+        new(key, TxnCompareTarget.Version, result) { Number = version };
 
     /// <summary>Compares the revision at which the key was created; 0 for a missing key.</summary>
     public static TxnCompare CreateRevision(ReadOnlyMemory<byte> key, TxnCompareResult result, long revision) =>
@@ -73,7 +87,8 @@ public sealed record TxnCompare
         new(key, TxnCompareTarget.Value, result) { Bytes = value };
 
     /// <summary>Compares the lease; 0 for none.</summary>
-    public static TxnCompare Lease(ReadOnlyMemory<byte> key, TxnCompareResult result, long lease) => new(key, TxnCompareTarget.Lease, result) { Number = lease };
+    public static TxnCompare Lease(ReadOnlyMemory<byte> key, TxnCompareResult result, long lease) =>
+        new(key, TxnCompareTarget.Lease, result) { Number = lease };
 }
 
 /// <summary>What a comparison looks at.</summary>

@@ -6,7 +6,8 @@ namespace HarmonyDB.Client;
 public sealed record WatchRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> RangeEnd = default)
 {
     /// <summary>
-    /// The first revision whose changes are wanted; 0 for what comes after the watch is created. It may be still to come; it must not be compacted.
+    /// The first revision whose changes are wanted; 0 for what comes after the watch is created. It may be still to
+    /// come; it must not be compacted.
     /// </summary>
     public long StartRevision { get; init; }
 
@@ -47,7 +48,10 @@ public sealed record WatchRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
 /// <remarks>Safe for use from any thread; nothing is held for a watch that has ended.</remarks>
 public sealed class WatchProgress
 {
-    /// <summary>Raised by <see cref="Request"/>, on its caller's thread. For implementations of <see cref="IHarmonyDb"/>, which must not block there.</summary>
+    /// <summary>
+    /// Raised by <see cref="Request"/>, on its caller's thread. For implementations of <see cref="IHarmonyDb"/>, which
+    /// must not block there.
+    /// </summary>
     public event Action? Requested;
 
     /// <summary>

@@ -2,15 +2,22 @@ namespace HarmonyDB.Client;
 
 /// <summary>What a watch says: events, or how far it is.</summary>
 /// <param name="Header">
-/// Where and when. Every event of the watch up to its revision has been delivered with this response, except for what a fragment leaves to the next ones.
+/// Where and when. Every event of the watch up to its revision has been delivered with this response, except for what a
+/// fragment leaves to the next ones.
 /// </param>
 /// <param name="Events">In the order in which they happened; none when it says only how far the watch is.</param>
 public sealed record WatchResponse(ResponseHeader Header, IReadOnlyList<WatchEvent> Events)
 {
-    /// <summary>Whether the watch begins with it: events after its revision will come by themselves, those before from the history.</summary>
+    /// <summary>
+    /// Whether the watch begins with it: events after its revision will come by themselves, those before from the
+    /// history.
+    /// </summary>
     public bool IsCreated { get; init; }
 
-    /// <summary>Whether more events of its revision follow in the next response: the change was too large for one. Otherwise a revision is never divided.</summary>
+    /// <summary>
+    /// Whether more events of its revision follow in the next response: the change was too large for one. Otherwise a
+    /// revision is never divided.
+    /// </summary>
     public bool IsFragment { get; init; }
 
     /// <summary>

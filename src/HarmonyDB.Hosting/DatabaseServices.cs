@@ -75,8 +75,12 @@ internal static class DatabaseServices
 
         ActorSystem? system = HostSystem(provider);
         IReadOnlyList<string?> names = system is null ? [] : HostedDatabases.Of(system)?.Names ?? [];
-        return names.Contains(name) ? system! : throw new InvalidOperationException(
-            $"The host does not have {HostedDatabases.Describe(name)}. Add it with WithHarmonyDb"
-            + (names.Count == 0 ? "." : $", or use {string.Join(" or ", names.Select(HostedDatabases.Describe))}."));
+        return names.Contains(name)
+            ? system!
+            : throw new InvalidOperationException(
+                $"The host does not have {HostedDatabases.Describe(name)}. Add it with WithHarmonyDb"
+                + (names.Count == 0
+                    ? "."
+                    : $", or use {string.Join(" or ", names.Select(HostedDatabases.Describe))}."));
     }
 }

@@ -30,7 +30,8 @@ internal sealed class HarmonyDbHealthCheck : IHealthCheck
     private Readiness Readiness => _member?.Readiness ?? Readiness.Plain;
 
     /// <inheritdoc/>
-    public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         try
         {

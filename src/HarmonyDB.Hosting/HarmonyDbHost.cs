@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HarmonyDB.Hosting;
 
-/// <summary>The node of a host, and the ActorSystem it made for it. The first to ask for the database starts it.</summary>
+/// <summary>
+/// The node of a host, and the ActorSystem it made for it. The first to ask for the database starts it.
+/// </summary>
 /// <remarks>Safe for use from any thread.</remarks>
 internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
 {
@@ -52,7 +54,9 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     }
 
     /// <summary>Stops what was started: the database, and the ActorSystem if it is its own.</summary>
-    /// <exception cref="TimeoutException">The database, or then the ActorSystem, has not stopped in time. Both do once they can.</exception>
+    /// <exception cref="TimeoutException">
+    /// The database, or then the ActorSystem, has not stopped in time. Both do once they can.
+    /// </exception>
     public async Task StopAsync()
     {
         _isStopping = true;
@@ -76,7 +80,10 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
         }
     }
 
-    /// <summary>Stops what was started, unless it was told to stop before. A host that did not start as a whole is disposed of without that.</summary>
+    /// <summary>
+    /// Stops what was started, unless it was told to stop before. A host that did not start as a whole is disposed of
+    /// without that.
+    /// </summary>
     /// <inheritdoc cref="StopAsync" path="/exception"/>
     public ValueTask DisposeAsync() => _isStopping ? ValueTask.CompletedTask : new ValueTask(StopAsync());
 
@@ -96,12 +103,14 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
         {
             return HarmonyDb.Get(
                 _own ?? system ?? throw new ConfigurationProblemException(
-                    "There is neither HarmonyDbHostOptions.Configuration nor an ActorSystem among the host's services. Give one of them."),
+                    "There is neither HarmonyDbHostOptions.Configuration nor an ActorSystem among the host's services. "
+                    + "Give one of them."),
                 loggers);
         }
         catch
         {
-            // It holds the raft port, which the next attempt needs. What went wrong counts for more than a system that does not end in time.
+            // It holds the raft port, which the next attempt needs. What went wrong counts for more than a system that
+            // does not end in time.
             _own?.Terminate().Wait(TerminateTimeout);
             throw;
         }

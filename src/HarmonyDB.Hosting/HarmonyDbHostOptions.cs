@@ -6,8 +6,9 @@ namespace HarmonyDB.Hosting;
 public sealed class HarmonyDbHostOptions
 {
     /// <summary>
-    /// A <c>harmony</c> section, and an <c>akka</c> section if the defaults do not do, for an ActorSystem that this node alone uses. Null, the default, if the host has
-    /// registered an <c>ActorSystem</c> whose configuration has the section.
+    /// A <c>harmony</c> section, and an <c>akka</c> section if the defaults do not do, for an ActorSystem that this
+    /// node alone uses. Null, the default, if the host has registered an <c>ActorSystem</c> whose configuration has the
+    /// section.
     /// </summary>
     public Config? Configuration { get; set; }
 

@@ -32,15 +32,17 @@ internal sealed class HarmonyDbHostedService : IHostedService
     public Task StopAsync(CancellationToken cancellationToken) => _host.StopAsync().WaitAsync(cancellationToken);
 
     /// <summary>Stops the host, with an exit code, when the node fails.</summary>
-    public static void StopOnFailure(HarmonyDb node, IHostApplicationLifetime? lifetime) => node.Completion.ContinueWith(
-        completion =>
-        {
-            if (completion.Result.Failed)
+    public static void StopOnFailure(HarmonyDb node, IHostApplicationLifetime? lifetime) =>
+        node.Completion.ContinueWith(
+            completion =>
             {
-                // For supervisors that restart a process only after a failure, as systemd's Restart=on-failure does.
-                Environment.ExitCode = Environment.ExitCode == 0 ? 1 : Environment.ExitCode;
-                lifetime?.StopApplication();
-            }
-        },
-        TaskScheduler.Default);
+                if (completion.Result.Failed)
+                {
+                    // For supervisors that restart a process only after a failure, as systemd's Restart=on-failure
+                    // does.
+                    Environment.ExitCode = Environment.ExitCode == 0 ? 1 : Environment.ExitCode;
+                    lifetime?.StopApplication();
+                }
+            },
+            TaskScheduler.Default);
 }

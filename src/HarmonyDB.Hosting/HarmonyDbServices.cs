@@ -21,8 +21,11 @@ public static class HarmonyDbServices
     /// </remarks>
     /// <exception cref="InvalidOperationException">It was called before.</exception>
     /// <param name="services">The host's services.</param>
-    /// <param name="configure">Says how; without it the node lives in the <see cref="ActorSystem"/> among the services.</param>
-    public static IServiceCollection AddHarmonyDb(this IServiceCollection services, Action<HarmonyDbHostOptions>? configure = null)
+    /// <param name="configure">
+    /// Says how; without it the node lives in the <see cref="ActorSystem"/> among the services.
+    /// </param>
+    public static IServiceCollection AddHarmonyDb(
+        this IServiceCollection services, Action<HarmonyDbHostOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
         if (services.Any(service => service.ServiceType == typeof(HarmonyDbHost)))
@@ -49,7 +52,10 @@ public static class HarmonyDbServices
         return services;
     }
 
-    /// <summary>Adds a check: healthy when this node can serve a linearizable read, degraded when only local ones, unhealthy when it has stopped.</summary>
+    /// <summary>
+    /// Adds a check: healthy when this node can serve a linearizable read, degraded when only local ones, unhealthy
+    /// when it has stopped.
+    /// </summary>
     /// <param name="builder">The host's health checks.</param>
     /// <param name="name">The name of the check.</param>
     public static IHealthChecksBuilder AddHarmonyDb(this IHealthChecksBuilder builder, string name = "harmonydb")

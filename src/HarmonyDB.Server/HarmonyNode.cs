@@ -11,7 +11,9 @@ using HarmonyDB.Tls;
 
 namespace HarmonyDB.Server;
 
-/// <summary>A whole node in this process: an ActorSystem of its own, the database in it, and the etcd API in front.</summary>
+/// <summary>
+/// A whole node in this process: an ActorSystem of its own, the database in it, and the etcd API in front.
+/// </summary>
 /// <remarks>An application that already runs an ActorSystem uses <see cref="HarmonyDb.Get"/> instead.</remarks>
 public sealed class HarmonyNode : IAsyncDisposable
 {
@@ -49,13 +51,20 @@ public sealed class HarmonyNode : IAsyncDisposable
     /// <summary>
     /// Starts a node. It first waits for its own host names to resolve, for up to <c>harmony.resolve-timeout</c>.
     /// </summary>
-    /// <param name="config">A <c>harmony</c> section, and an <c>akka</c> section if its defaults do not do; where remoting listens follows from the member's <c>raft-address</c>.</param>
+    /// <param name="config">
+    /// A <c>harmony</c> section, and an <c>akka</c> section if its defaults do not do; where remoting listens follows
+    /// from the member's <c>raft-address</c>.
+    /// </param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>Once clients are served. It may have no leader yet.</returns>
-    /// <exception cref="ConfigurationProblemException">Settings are missing or wrong, or the raft address is not one of this machine.</exception>
+    /// <exception cref="ConfigurationProblemException">
+    /// Settings are missing or wrong, or the raft address is not one of this machine.
+    /// </exception>
     /// <exception cref="DataFolder.DataFolderException">The data directory is another node's, or corrupt.</exception>
     /// <exception cref="Storage.Files.FileLockedException">Another process has the data directory.</exception>
-    /// <exception cref="ListenException">Another program has the port of the raft address, or the client address cannot be listened at.</exception>
+    /// <exception cref="ListenException">
+    /// Another program has the port of the raft address, or the client address cannot be listened at.
+    /// </exception>
     public static async Task<HarmonyNode> StartAsync(Config config, CancellationToken cancellationToken = default)
     {
         HarmonySettings settings = Check(config);
@@ -72,7 +81,8 @@ public sealed class HarmonyNode : IAsyncDisposable
         try
         {
             HarmonyDb database = HarmonyDb.Get(system);
-            HarmonyServer server = await HarmonyServer.StartAsync(database, HarmonyServerOptions.From(database), cancellationToken).ConfigureAwait(false);
+            HarmonyServer server = await HarmonyServer.StartAsync(
+                database, HarmonyServerOptions.From(database), cancellationToken).ConfigureAwait(false);
             return new HarmonyNode(system, database, server);
         }
         catch
@@ -121,7 +131,9 @@ public sealed class HarmonyNode : IAsyncDisposable
     }
 
     /// <summary>Stops serving, lets running requests finish, stops the database and the ActorSystem.</summary>
-    /// <exception cref="TimeoutException">The database, or then the ActorSystem, has not stopped in time. Both do once they can.</exception>
+    /// <exception cref="TimeoutException">
+    /// The database, or then the ActorSystem, has not stopped in time. Both do once they can.
+    /// </exception>
     public async Task StopAsync()
     {
         await _server.DisposeAsync().ConfigureAwait(false);
@@ -158,7 +170,8 @@ public sealed class HarmonyNode : IAsyncDisposable
         catch (Exception e)
             when (e is not (OutOfMemoryException or ConfigurationProblemException or OperationCanceledException))
         {
-            // The innermost exception says why. An AggregateException gives the first that is none itself, and remoting has the one of the socket inside that.
+            // The innermost exception says why. An AggregateException gives the first that is none itself, and remoting
+            // has the one of the socket inside that.
             Exception cause = e.GetBaseException().GetBaseException();
             string reason = cause.Message.TrimEnd('.');
             string address = settings.Peer.Listen is { } listen
@@ -173,7 +186,9 @@ public sealed class HarmonyNode : IAsyncDisposable
                 SocketException => new ConfigurationProblemException(
                     $"Cannot listen at {address}: {reason}. The member named harmony.name must have an address of "
                     + "this machine, or harmony.peer.listen must name one."),
-                _ => new ConfigurationProblemException($"The ActorSystem cannot start: {reason}. Check the akka section."),
+                _ =>
+                    new ConfigurationProblemException(
+                        $"The ActorSystem cannot start: {reason}. Check the akka section."),
             };
         }
     }

@@ -18,11 +18,12 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HarmonyDB.Server;
 
 /// <summary>
-/// Serves a database to etcd v3 clients: gRPC over HTTP/2, its JSON form, <c>/health</c> and <c>/version</c> over HTTP/1.1 or HTTP/2, on one port, in clear text or with TLS.
+/// Serves a database to etcd v3 clients: gRPC over HTTP/2, its JSON form, <c>/health</c> and <c>/version</c> over
+/// HTTP/1.1 or HTTP/2, on one port, in clear text or with TLS.
 /// </summary>
 /// <remarks>
-/// It owns its port and nothing else: the database is the caller's, and outlives it. It reads no environment variable and handles no signal, so it can be
-/// hosted inside any process. Safe for use from any thread.
+/// It owns its port and nothing else: the database is the caller's, and outlives it. It reads no environment variable
+/// and handles no signal, so it can be hosted inside any process. Safe for use from any thread.
 /// </remarks>
 public sealed partial class HarmonyServer : IAsyncDisposable
 {
@@ -67,14 +68,22 @@ public sealed partial class HarmonyServer : IAsyncDisposable
 
 
     /// <summary>Starts listening.</summary>
-    /// <param name="database">What it serves. The session of a <see cref="HarmonyDb"/> is for locks and elections only.</param>
+    /// <param name="database">
+    /// What it serves. The session of a <see cref="HarmonyDb"/> is for locks and elections only.
+    /// </param>
     /// <param name="options">Where and how.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>Once connections are accepted.</returns>
     /// <exception cref="ArgumentException">An option is out of its range.</exception>
-    /// <exception cref="ConfigurationProblemException">A file of <see cref="HarmonyServerOptions.Tls"/> cannot be used.</exception>
-    /// <exception cref="ListenException">The address is taken, not of this machine, not allowed, or not loopback with neither TLS nor <see cref="HarmonyServerOptions.Insecure"/>.</exception>
-    public static Task<HarmonyServer> StartAsync(IHarmonyDb database, HarmonyServerOptions options, CancellationToken cancellationToken = default)
+    /// <exception cref="ConfigurationProblemException">
+    /// A file of <see cref="HarmonyServerOptions.Tls"/> cannot be used.
+    /// </exception>
+    /// <exception cref="ListenException">
+    /// The address is taken, not of this machine, not allowed, or not loopback with neither TLS nor
+    /// <see cref="HarmonyServerOptions.Insecure"/>.
+    /// </exception>
+    public static Task<HarmonyServer> StartAsync(
+        IHarmonyDb database, HarmonyServerOptions options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(database);
         ArgumentNullException.ThrowIfNull(options);
@@ -98,25 +107,31 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         {
             // S19: nothing insecure starts silently.
             throw new ListenException(
-                $"{endpoint} can be reached from other machines, and there is neither TLS nor login. Listen on 127.0.0.1, set harmony.server.tls.cert-file and key-file, "
-                + "or set harmony.server.insecure = on if everyone who can reach the port may read and write everything.");
+                $"{endpoint} can be reached from other machines, and there is neither TLS nor login. "
+                + $"Listen on 127.0.0.1, set harmony.server.tls.cert-file and key-file, "
+                + "or set harmony.server.insecure = on if everyone who can reach the port may read and "
+                + "write everything.");
         }
 
         var loggers = new QuietLoggerFactory(options.LoggerFactory ?? NullLoggerFactory.Instance);
-        var certificates = options.Tls is { } tls ? new ServerCertificates(tls, options.Time, loggers.CreateLogger<HarmonyServer>()) : null;
+        var certificates = options.Tls is { } tls
+            ? new ServerCertificates(tls, options.Time, loggers.CreateLogger<HarmonyServer>())
+            : null;
         if (options.Tls is { TrustedCaFile: null } && Array.Find(open, l => !l.IsForMetrics) is { } exposed)
         {
             LogOpen(loggers.CreateLogger<HarmonyServer>(), exposed.Endpoint);
         }
 
         options = WithinOpenFileLimit(options, listeners, loggers.CreateLogger<HarmonyServer>());
-        var pacer = new RequestPacer(options.MaxUnpacedCalls, TimeProvider.System, () => ThreadPool.PendingWorkItemCount);
+        var pacer = new RequestPacer(
+            options.MaxUnpacedCalls, TimeProvider.System, () => ThreadPool.PendingWorkItemCount);
         var services = new KestrelSetup(listeners, options, pacer, certificates, loggers).CreateServices();
         var kestrel = services.GetRequiredService<IServer>();
         var stopping = new CancellationTokenSource();
         try
         {
-            await kestrel.StartAsync(CreateApplication(database, methods, options, pacer, loggers, stopping.Token), cancellationToken);
+            await kestrel.StartAsync(
+                CreateApplication(database, methods, options, pacer, loggers, stopping.Token), cancellationToken);
             Listener[] bound = [.. listeners.Zip(BoundEndpoints(kestrel), (l, real) => l with { Endpoint = real })];
             return new HarmonyServer(services, kestrel, pacer, certificates, stopping, bound, options.StopTimeout);
         }
@@ -239,12 +254,19 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         }
         catch (SocketException exception)
         {
-            throw new ListenException($"The name {host} has no address ({exception.SocketErrorCode}). Give an IP address of this machine.", exception);
+            throw new ListenException(
+                $"The name {host} has no address ({exception.SocketErrorCode}). Give an IP address of this machine.",
+                exception);
         }
     }
 
     private static RequestApplication CreateApplication(
-        IHarmonyDb database, RpcMethodTable methods, HarmonyServerOptions options, RequestPacer pacer, ILoggerFactory loggers, CancellationToken stopping)
+        IHarmonyDb database,
+        RpcMethodTable methods,
+        HarmonyServerOptions options,
+        RequestPacer pacer,
+        ILoggerFactory loggers,
+        CancellationToken stopping)
     {
         StartupGate? startup = null;
         if (database is HarmonyDb node)
@@ -256,7 +278,9 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         var invoker = new RpcInvoker(
             methods,
             EtcdErrors.ToStatus,
-            new RpcLimits(options.MaxMessageBytes, options.MaxPendingRequests, options.MaxStreams, options.SendTimeout, options.MaxPendingBytes),
+            new RpcLimits(
+                options.MaxMessageBytes, options.MaxPendingRequests, options.MaxStreams, options.SendTimeout,
+                options.MaxPendingBytes),
             pacer,
             new LeaderRequirement(database, options.NoLeaderTimeout, TimeProvider.System),
             stopping,
@@ -278,7 +302,8 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     private static ListenException? ToListenException(IPEndPoint endpoint, Exception exception)
     {
         // Kestrel wraps only "in use"; the rest comes as the socket gave it.
-        var error = (exception as SocketException ?? exception.InnerException as SocketException ?? exception.InnerException?.InnerException as SocketException)
+        var error = (exception as SocketException ?? exception.InnerException as SocketException
+            ?? exception.InnerException?.InnerException as SocketException)
             ?.SocketErrorCode;
         if (error is null && exception.InnerException is AddressInUseException)
         {
@@ -288,10 +313,12 @@ public sealed partial class HarmonyServer : IAsyncDisposable
         var reason = error switch
         {
             SocketError.AddressAlreadyInUse =>
-                "another program has the port. Stop it (an etcd or another node, perhaps), or choose another port in harmony.server.listen.",
+                "another program has the port. Stop it (an etcd or another node, perhaps), "
+                + "or choose another port in harmony.server.listen.",
             SocketError.AccessDenied => "this user may not bind that port. Choose one from 1024 up in "
                 + "harmony.server.listen.",
-            SocketError.AddressNotAvailable => "this machine has no such address. Set harmony.server.listen to one that it has.",
+            SocketError.AddressNotAvailable =>
+                "this machine has no such address. Set harmony.server.listen to one that it has.",
             null => null,
             _ => $"the OS returned {error}. Check harmony.server.listen.",
         };

@@ -4,15 +4,18 @@ using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Server;
 
-/// <summary>Where and how a node serves its clients. The settings are those of <c>harmony.server</c> and <c>harmony.limits</c>.</summary>
+/// <summary>
+/// Where and how a node serves its clients. The settings are those of <c>harmony.server</c> and <c>harmony.limits</c>.
+/// </summary>
 public sealed record HarmonyServerOptions
 {
-    // What a message may have beside the request's own bytes. The same as etcd's, so that the same request is refused in the same way.
+    // What a message may have beside the request's own bytes. The same as etcd's, so that the same request is refused
+    // in the same way.
     private const int MessageOverheadBytes = 512 * 1024;
 
     /// <summary>
-    /// An IP address, <c>localhost</c> (127.0.0.1), <c>*</c> (every address of the machine), or a name, of which the first address is taken.
-    /// Default: 127.0.0.1.
+    /// An IP address, <c>localhost</c> (127.0.0.1), <c>*</c> (every address of the machine), or a name, of which the
+    /// first address is taken. Default: 127.0.0.1.
     /// </summary>
     public string Host { get; init; } = "127.0.0.1";
 
@@ -31,7 +34,10 @@ public sealed record HarmonyServerOptions
     /// </summary>
     public IReadOnlyList<Uri> MetricsUrls { get; init; } = [];
 
-    /// <summary>Allows an address other than loopback without TLS. Danger: anyone who reaches the port reads and writes everything.</summary>
+    /// <summary>
+    /// Allows an address other than loopback without TLS. Danger: anyone who reaches the port reads and writes
+    /// everything.
+    /// </summary>
     public bool Insecure { get; init; }
 
     /// <summary>
@@ -40,7 +46,10 @@ public sealed record HarmonyServerOptions
     /// </summary>
     public bool InsecureMetrics { get; init; }
 
-    /// <summary>TLS, with what the server shows and asks for; null for clear text. Its files are read again when they change. Default: null.</summary>
+    /// <summary>
+    /// TLS, with what the server shows and asks for; null for clear text. Its files are read again when they change.
+    /// Default: null.
+    /// </summary>
     public ServerTlsSettings? Tls { get; init; }
 
     /// <summary>
@@ -61,7 +70,9 @@ public sealed record HarmonyServerOptions
     /// <summary>Tokens and password hashes. Default: simple tokens of 5 min, bcrypt cost 10.</summary>
     public ServerAuthSettings Auth { get; init; } = new();
 
-    /// <summary>Largest request in bytes, 1 KiB to 16 MiB; the same as the database's own limit. Default: 1.5 MiB.</summary>
+    /// <summary>
+    /// Largest request in bytes, 1 KiB to 16 MiB; the same as the database's own limit. Default: 1.5 MiB.
+    /// </summary>
     public int MaxRequestBytes { get; init; } = 1536 * 1024;
 
     /// <summary>
@@ -114,7 +125,10 @@ public sealed record HarmonyServerOptions
     /// </summary>
     public int MaxUnpacedCalls { get; init; } = 2_000;
 
-    /// <summary>How long a connection may take to say what it wants: the first byte, the TLS handshake, and the headers of a request. 10 ms to 10 min. Default: 10 s.</summary>
+    /// <summary>
+    /// How long a connection may take to say what it wants: the first byte, the TLS handshake, and the headers of a
+    /// request. 10 ms to 10 min. Default: 10 s.
+    /// </summary>
     public TimeSpan RequestHeadersTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>How long <c>/health</c> waits for a linearizable read. 10 ms to 1 min. Default: 1.5 s.</summary>
@@ -126,7 +140,9 @@ public sealed record HarmonyServerOptions
     /// </summary>
     public TimeSpan NoLeaderTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long stopping lets running requests finish before it cuts them off. 0 to 1 min. Default: 5 s.</summary>
+    /// <summary>
+    /// How long stopping lets running requests finish before it cuts them off. 0 to 1 min. Default: 5 s.
+    /// </summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Where faults are logged; null for nowhere. Only warnings and errors are logged.</summary>
@@ -135,15 +151,22 @@ public sealed record HarmonyServerOptions
     /// <summary>Longest message of a caller, in bytes.</summary>
     internal int MaxMessageBytes => MaxRequestBytes + MessageOverheadBytes;
 
-    /// <summary>How long a caller may take nothing of its answer before it is cut off: it holds memory that others need (S1).</summary>
+    /// <summary>
+    /// How long a caller may take nothing of its answer before it is cut off: it holds memory that others need (S1).
+    /// </summary>
     internal TimeSpan SendTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The clock by which the files of <see cref="Tls"/> are looked at.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>Those that a node's own settings say, in <c>harmony.server</c> and <c>harmony.limits</c>; faults are logged where the node logs.</summary>
+    /// <summary>
+    /// Those that a node's own settings say, in <c>harmony.server</c> and <c>harmony.limits</c>; faults are logged
+    /// where the node logs.
+    /// </summary>
     /// <param name="database">The node.</param>
-    /// <exception cref="ConfigurationProblemException">The node has neither <c>harmony.server.listen</c> nor client URLs: nothing says where clients are served.</exception>
+    /// <exception cref="ConfigurationProblemException">
+    /// The node has neither <c>harmony.server.listen</c> nor client URLs: nothing says where clients are served.
+    /// </exception>
     public static HarmonyServerOptions From(HarmonyDb database)
     {
         ArgumentNullException.ThrowIfNull(database);
@@ -182,8 +205,10 @@ public sealed record HarmonyServerOptions
     }
 
     /// <exception cref="ConfigurationProblemException">Nothing says where clients are served.</exception>
-    internal static DnsEndPoint ListenOf(HarmonySettings settings) => settings.Server.Listen ?? throw new ConfigurationProblemException(
-        $"No client address is configured. Give {settings.Name} client-urls in harmony.cluster.members, or set "
+    internal static DnsEndPoint ListenOf(HarmonySettings settings) =>
+        settings.Server.Listen
+        ?? throw new ConfigurationProblemException(
+            $"No client address is configured. Give {settings.Name} client-urls in harmony.cluster.members, or set "
             + "harmony.server.listen.");
 
     /// <exception cref="ArgumentException">A setting is out of its range (S16).</exception>
@@ -208,9 +233,18 @@ public sealed record HarmonyServerOptions
             MaxStreamsPerConnection is >= 1 and <= 1_000_000, nameof(MaxStreamsPerConnection), "1 to 1,000,000");
         ThrowUnless(MaxWatches is >= 1 and <= 10_000_000, nameof(MaxWatches), "1 to 10,000,000");
         ThrowUnless(MaxUnpacedCalls is >= 1 and <= 1_000_000, nameof(MaxUnpacedCalls), "1 to 1,000,000");
-        ThrowUnless(IsWithin(RequestHeadersTimeout, TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(10)), nameof(RequestHeadersTimeout), "10 ms to 10 min");
-        ThrowUnless(IsWithin(HealthTimeout, TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(1)), nameof(HealthTimeout), "10 ms to 1 min");
-        ThrowUnless(IsWithin(NoLeaderTimeout, TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)), nameof(NoLeaderTimeout), "100 ms to 10 min");
+        ThrowUnless(
+            IsWithin(RequestHeadersTimeout, TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(10)),
+            nameof(RequestHeadersTimeout),
+            "10 ms to 10 min");
+        ThrowUnless(
+            IsWithin(HealthTimeout, TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(1)),
+            nameof(HealthTimeout),
+            "10 ms to 1 min");
+        ThrowUnless(
+            IsWithin(NoLeaderTimeout, TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)),
+            nameof(NoLeaderTimeout),
+            "100 ms to 10 min");
         ThrowUnless(IsWithin(StopTimeout, TimeSpan.Zero, TimeSpan.FromMinutes(1)), nameof(StopTimeout), "0 to 1 min");
     }
 

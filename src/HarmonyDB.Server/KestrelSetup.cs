@@ -21,14 +21,15 @@ internal sealed class KestrelSetup(
 {
     private const int MaxMetricsConnections = 64;
 
-    // How long a connection may be silent before its peer is asked whether it is there; then every few seconds, until so many were not answered.
+    // How long a connection may be silent before its peer is asked whether it is there; then every few seconds, until
+    // so many were not answered.
     private const int KeepAliveDelaySeconds = 30;
     private const int KeepAliveIntervalSeconds = 5;
     private const int KeepAliveProbes = 4;
 
     /// <summary>
-    /// Kestrel with the memory pools that only its own registration of services gives it. No host is built, which test tools would take for the application's own, and nothing
-    /// is read from the environment.
+    /// Kestrel with the memory pools that only its own registration of services gives it. No host is built, which test
+    /// tools would take for the application's own, and nothing is read from the environment.
     /// </summary>
     public ServiceProvider CreateServices()
     {
@@ -56,7 +57,8 @@ internal sealed class KestrelSetup(
         kestrel.Limits.RequestHeadersTimeout = options.RequestHeadersTimeout;
         kestrel.Limits.Http2.MaxStreamsPerConnection = options.MaxStreamsPerConnection;
 
-        // One stream that is not read must not end the others of its connection. Pings end the connection of a peer that is not there.
+        // One stream that is not read must not end the others of its connection. Pings end the connection of a peer
+        // that is not there.
         kestrel.Limits.MinResponseDataRate = null;
 
         // Nor one whose message comes slowly, which Kestrel counts for a connection as a whole. PartialMessageBudget
@@ -118,7 +120,8 @@ internal sealed class KestrelSetup(
         listen.Use(OrderlyClose.Wrap);
     }
 
-    // HTTP/1.1 has no pings: the system finds out whether a silent peer is still there, which a watch without events would not. Connections inherit this.
+    // HTTP/1.1 has no pings: the system finds out whether a silent peer is still there, which a watch without events
+    // would not. Connections inherit this.
     private static Socket Listen(EndPoint endpoint)
     {
         Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);

@@ -1,6 +1,8 @@
 namespace HarmonyDB.Server;
 
-/// <summary>The server could not listen at its address. The message names the address, the reason and the remedy.</summary>
+/// <summary>
+/// The server could not listen at its address. The message names the address, the reason and the remedy.
+/// </summary>
 public sealed class ListenException : Exception
 {
     /// <summary>Creates the exception.</summary>

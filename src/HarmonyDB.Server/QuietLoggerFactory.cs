@@ -2,7 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Server;
 
-/// <summary>Passes on warnings and errors only: a web server's information is several lines for each request. The factory behind it stays the caller's.</summary>
+/// <summary>
+/// Passes on warnings and errors only: a web server's information is several lines for each request. The factory behind
+/// it stays the caller's.
+/// </summary>
 internal sealed class QuietLoggerFactory : ILoggerFactory
 {
     private readonly ILoggerFactory _target;
@@ -23,7 +26,8 @@ internal sealed class QuietLoggerFactory : ILoggerFactory
 
     private sealed class QuietLogger : ILogger
     {
-        // Kestrel warns that a clear-text port with both protocols speaks HTTP/1.1 only. Here it does not: HttpVersionDetector sees to it.
+        // Kestrel warns that a clear-text port with both protocols speaks HTTP/1.1 only. Here it does not:
+        // HttpVersionDetector sees to it.
         private const string UntrueWarning = "Http2DisabledWithHttp1AndNoTls";
 
         private readonly ILogger _target;
@@ -39,7 +43,12 @@ internal sealed class QuietLoggerFactory : ILoggerFactory
 
         public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning && _target.IsEnabled(logLevel);
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter)
         {
             if (logLevel >= LogLevel.Warning && eventId.Name != UntrueWarning)
             {

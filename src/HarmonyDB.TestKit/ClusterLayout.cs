@@ -40,8 +40,10 @@ internal sealed class ClusterLayout : IDisposable
     /// <summary>Gives the next member a name and a port, and returns the name.</summary>
     public string ReserveMember() => Reserve($"n{Interlocked.Increment(ref _members)}");
 
-    public int PortOf(string name) => _ports.TryGetValue(name, out int port) ? port : throw new ArgumentException(
-        $"The cluster has no node \"{name}\". Use one of {string.Join(", ", _ports.Keys.Order())}.", nameof(name));
+    public int PortOf(string name) => _ports.TryGetValue(name, out int port)
+        ? port
+        : throw new ArgumentException(
+            $"The cluster has no node \"{name}\". Use one of {string.Join(", ", _ports.Keys.Order())}.", nameof(name));
 
     public string AddressOf(string name) => $"127.0.0.1:{PortOf(name)}";
 

@@ -19,7 +19,8 @@ public static class FreePorts
     public static IReadOnlyList<int> Take(int count)
     {
         var end = File.Exists(EphemeralRangeFile)
-            ? int.Parse(File.ReadAllText(EphemeralRangeFile).Split((char[])['\t', ' '])[0], CultureInfo.InvariantCulture)
+            ? int.Parse(
+                File.ReadAllText(EphemeralRangeFile).Split((char[])['\t', ' '])[0], CultureInfo.InvariantCulture)
             : 32768;
         var ports = new List<int>();
         var candidate = Random.Shared.Next(First, end);

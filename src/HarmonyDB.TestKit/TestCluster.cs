@@ -229,20 +229,22 @@ public sealed class TestCluster : IAsyncDisposable
     /// Waits until all running members have applied the same log, and serve serializable reads of it.
     /// </summary>
     /// <param name="database">The database's name; null for the unnamed one.</param>
-    public Task ConvergeAsync(string? database = null) => UntilAsync("all members have applied the same log", async () =>
-    {
-        (TestNode Node, NodeStatus Status)[] all = await StatusesAsync(database).ConfigureAwait(false);
-        if (!all.All(
-            m => m.Status.AppliedIndex == all[0].Status.AppliedIndex && m.Status.AppliedIndex == m.Status.RaftIndex))
+    public Task ConvergeAsync(string? database = null) =>
+        UntilAsync("all members have applied the same log", async () =>
         {
-            return false;
-        }
+            (TestNode Node, NodeStatus Status)[] all = await StatusesAsync(database).ConfigureAwait(false);
+            if (!all.All(
+                m =>
+                    m.Status.AppliedIndex == all[0].Status.AppliedIndex && m.Status.AppliedIndex == m.Status.RaftIndex))
+            {
+                return false;
+            }
 
-        // A member that has just joined rejects reads until it knows how far the others are.
-        await Task.WhenAll(all.Select(m => HarmonyDb.Connect(m.Node.System, database)
-            .GetAsync(new byte[1], ReadConsistency.Serializable))).ConfigureAwait(false);
-        return true;
-    });
+            // A member that has just joined rejects reads until it knows how far the others are.
+            await Task.WhenAll(all.Select(m => HarmonyDb.Connect(m.Node.System, database)
+                .GetAsync(new byte[1], ReadConsistency.Serializable))).ConfigureAwait(false);
+            return true;
+        });
 
     /// <summary>Ends all nodes and deletes their data.</summary>
     public async ValueTask DisposeAsync()
@@ -250,7 +252,8 @@ public sealed class TestCluster : IAsyncDisposable
         if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
         {
             // Leaving an Akka.Cluster that is partitioned, or lacks a node, would wait for several timeouts.
-            await Task.WhenAll(Nodes.Select(node => _options.UsesAkkaCluster ? CrashAsync(node.Name) : StopAsync(node.Name)))
+            await Task.WhenAll(
+                Nodes.Select(node => _options.UsesAkkaCluster ? CrashAsync(node.Name) : StopAsync(node.Name)))
                 .ConfigureAwait(false);
             Layout.Dispose();
         }
@@ -268,8 +271,9 @@ public sealed class TestCluster : IAsyncDisposable
             await LeaderAsync(database).ConfigureAwait(false);
         }
 
-        await UntilAsync("all nodes are up in Akka.Cluster", () => Task.FromResult(!_options.UsesAkkaCluster || Nodes.All(
-            node => Cluster.Get(node.System).State.Members.Count(m => m.Status == MemberStatus.Up) == _nodes.Count)))
+        await UntilAsync("all nodes are up in Akka.Cluster", () => Task.FromResult(!_options.UsesAkkaCluster
+                || Nodes.All(node =>
+                    Cluster.Get(node.System).State.Members.Count(m => m.Status == MemberStatus.Up) == _nodes.Count)))
             .ConfigureAwait(false);
     }
 

@@ -17,13 +17,16 @@ internal sealed record PemFile(string Setting, string Path)
         {
             return File.ReadAllText(Path);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException or SecurityException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or ArgumentException or SecurityException)
         {
             throw Fault($"cannot be read: {exception.Message}", exception);
         }
     }
 
-    /// <summary>The first certificate of this file's text with its key, to be shown with those that follow it.</summary>
+    /// <summary>
+    /// The first certificate of this file's text with its key, to be shown with those that follow it.
+    /// </summary>
     /// <exception cref="PemFileException">There is none, or the key is not its own.</exception>
     public SslStreamCertificateContext ParseCertificate(string text, PemFile keyFile, string key)
     {
@@ -51,7 +54,8 @@ internal sealed record PemFile(string Setting, string Path)
         }
         catch (Exception exception) when (exception is CryptographicException or ArgumentException)
         {
-            throw keyFile.Fault($"is not the private key of the first certificate in '{Path}': {exception.Message}", exception);
+            throw keyFile.Fault(
+                $"is not the private key of the first certificate in '{Path}': {exception.Message}", exception);
         }
     }
 
@@ -82,7 +86,9 @@ internal sealed record PemFile(string Setting, string Path)
             throw Fault($"has an invalid certificate: {exception.Message}", exception);
         }
 
-        return certificates.Count > 0 ? certificates : throw Fault("has no certificate in PEM, which begins with -----BEGIN CERTIFICATE-----.");
+        return certificates.Count > 0
+            ? certificates
+            : throw Fault("has no certificate in PEM, which begins with -----BEGIN CERTIFICATE-----.");
     }
 
     private PemFileException Fault(string what, Exception? cause = null) => new($"{Setting} '{Path}' {what}", cause);

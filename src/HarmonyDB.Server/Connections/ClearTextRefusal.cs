@@ -13,7 +13,8 @@ internal sealed class ClearTextRefusal
     private const int BytesBeforeRequestMax = 4096;
 
     private static readonly byte[] Http1Answer = Encoding.ASCII.GetBytes(
-        $"HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: {Reason.Length + 12}\r\nConnection: close\r\n\r\n{{\"error\":\"{Reason}\"}}");
+        $"HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: {Reason.Length + 12}\r\n"
+        + $"Connection: close\r\n\r\n{{\"error\":\"{Reason}\"}}");
 
     private static readonly byte[] Http2Answer = CreateHttp2Answer();
 
@@ -53,7 +54,10 @@ internal sealed class ClearTextRefusal
         }
     }
 
-    /// <summary>Answers, and reads on until the peer closes: a connection that is closed with something unread is reset, and the answer may be lost with it.</summary>
+    /// <summary>
+    /// Answers, and reads on until the peer closes: a connection that is closed with something unread is reset, and the
+    /// answer may be lost with it.
+    /// </summary>
     private static async Task RefuseAsync(ConnectionContext connection, byte[] answer)
     {
         await connection.Transport.Output.WriteAsync(answer);

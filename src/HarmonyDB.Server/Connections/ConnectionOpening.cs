@@ -45,7 +45,8 @@ internal static class ConnectionOpenings
         }
     }
 
-    private static async Task<ConnectionOpening?> ReadAsync(ConnectionContext connection, CancellationToken cancellationToken)
+    private static async Task<ConnectionOpening?> ReadAsync(
+        ConnectionContext connection, CancellationToken cancellationToken)
     {
         var input = connection.Transport.Input;
         while (true)

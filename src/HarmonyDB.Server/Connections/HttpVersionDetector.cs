@@ -6,8 +6,9 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// Lets HTTP/1.1 and HTTP/2 share a clear-text port. Without TLS there is no ALPN to choose by, and Kestrel takes such a connection for HTTP/1.1;
-/// so this looks at the first bytes and tells Kestrel in ALPN's place. Behind TLS it only sees to it that a connection does not stay silent.
+/// Lets HTTP/1.1 and HTTP/2 share a clear-text port. Without TLS there is no ALPN to choose by, and Kestrel takes such
+/// a connection for HTTP/1.1; so this looks at the first bytes and tells Kestrel in ALPN's place. Behind TLS it only
+/// sees to it that a connection does not stay silent.
 /// </summary>
 internal sealed class HttpVersionDetector
 {
@@ -31,7 +32,8 @@ internal sealed class HttpVersionDetector
 
         if (opening == ConnectionOpening.Http2 && connection.Features.Get<ITlsConnectionFeature>() is null)
         {
-            // Kestrel asks for the protocol only where it sees TLS, so it takes both features. Its side effect is a request scheme of https.
+            // Kestrel asks for the protocol only where it sees TLS, so it takes both features. Its side effect is a
+            // request scheme of https.
             connection.Features.Set<ITlsApplicationProtocolFeature>(Http2Protocol.Instance);
             connection.Features.Set<ITlsConnectionFeature>(Http2Protocol.Instance);
         }
@@ -39,7 +41,9 @@ internal sealed class HttpVersionDetector
         await _next(connection);
     }
 
-    /// <summary>What a TLS handshake would have left behind. There was none: no certificate, and nothing is encrypted.</summary>
+    /// <summary>
+    /// What a TLS handshake would have left behind. There was none: no certificate, and nothing is encrypted.
+    /// </summary>
     private sealed class Http2Protocol : ITlsApplicationProtocolFeature, ITlsConnectionFeature
     {
         public static readonly Http2Protocol Instance = new();

@@ -3,21 +3,28 @@ using System.Globalization;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// Keeps clients from taking the last file descriptors of the process (S4). Without one Kestrel tries to accept again and again on a thread that others need, the log cannot begin a
-/// segment, and .NET ends the process when it next needs a thread.
+/// Keeps clients from taking the last file descriptors of the process (S4). Without one Kestrel tries to accept again
+/// and again on a thread that others need, the log cannot begin a segment, and .NET ends the process when it next needs
+/// a thread.
 /// </summary>
 internal static class OpenFileLimit
 {
-    /// <summary>For .NET's assemblies, the segments of the log, the store, peers, and connections that are about to be refused.</summary>
+    /// <summary>
+    /// For .NET's assemblies, the segments of the log, the store, peers, and connections that are about to be refused.
+    /// </summary>
     private const int Reserved = 512;
 
     private const int ConnectionsMinimum = 16;
     private const string Limits = "/proc/self/limits";
 
-    /// <summary>How many files this process may have open; null where the system does not say, or has no limit.</summary>
+    /// <summary>
+    /// How many files this process may have open; null where the system does not say, or has no limit.
+    /// </summary>
     public static long? Read() =>
         File.Exists(Limits)
-        && File.ReadLines(Limits).FirstOrDefault(line => line.StartsWith("Max open files", StringComparison.Ordinal))?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var soft, ..]
+        && File.ReadLines(Limits)
+            .FirstOrDefault(line => line.StartsWith("Max open files", StringComparison.Ordinal))?.Split(
+                ' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var soft, ..]
         && long.TryParse(soft, NumberStyles.None, CultureInfo.InvariantCulture, out var limit)
             ? limit
             : null;
@@ -25,5 +32,6 @@ internal static class OpenFileLimit
     /// <summary>How many connections there is room for.</summary>
     /// <param name="limit">Of open files.</param>
     /// <param name="hasTls">Whether as many again may be at their handshake.</param>
-    public static long ConnectionsWithin(long limit, bool hasTls) => Math.Max(ConnectionsMinimum, (limit - Reserved) / (hasTls ? 2 : 1));
+    public static long ConnectionsWithin(long limit, bool hasTls) =>
+        Math.Max(ConnectionsMinimum, (limit - Reserved) / (hasTls ? 2 : 1));
 }

@@ -2,13 +2,19 @@ using System.IO.Pipelines;
 
 namespace HarmonyDB.Server.Connections;
 
-/// <summary>A connection that is read no faster than a <see cref="RequestPacer"/> allows, and written as ever.</summary>
+/// <summary>
+/// A connection that is read no faster than a <see cref="RequestPacer"/> allows, and written as ever.
+/// </summary>
 internal sealed class PacedTransport(IDuplexPipe transport, RequestPacer pacer) : PipeReader, IDuplexPipe
 {
-    /// <summary>What is less does not wait: a caller with little to say, or word from one who reads answers that there is room for more of them.</summary>
+    /// <summary>
+    /// What is less does not wait: a caller with little to say, or word from one who reads answers that there is room
+    /// for more of them.
+    /// </summary>
     internal const int PacedBytesMin = 1024;
 
-    // Kestrel takes 4 KiB at a time of an HTTP/2 connection. A turn has several, so that large requests get through beside many small ones.
+    // Kestrel takes 4 KiB at a time of an HTTP/2 connection. A turn has several, so that large requests get through
+    // beside many small ones.
     private const int ReadsPerTurn = 4;
     private const int ReadsAfterVainPause = 32;
 
@@ -32,7 +38,8 @@ internal sealed class PacedTransport(IDuplexPipe transport, RequestPacer pacer) 
     public override void AdvanceTo(SequencePosition consumed) => _input.AdvanceTo(consumed);
 
     /// <inheritdoc/>
-    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => _input.AdvanceTo(consumed, examined);
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) =>
+        _input.AdvanceTo(consumed, examined);
 
     /// <inheritdoc/>
     public override void CancelPendingRead() => _input.CancelPendingRead();

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// Keeps the last places of a clear-text port for HTTP/1.1, which probes speak and hardly a client of etcd. A node that is full would be taken for dead otherwise, and restarted; its clients would
-/// fill the next one.
+/// Keeps the last places of a clear-text port for HTTP/1.1, which probes speak and hardly a client of etcd. A node that
+/// is full would be taken for dead otherwise, and restarted; its clients would fill the next one.
 /// </summary>
 internal sealed class ProbeConnectionReserve
 {
@@ -30,7 +30,8 @@ internal sealed class ProbeConnectionReserve
     {
         try
         {
-            if (Interlocked.Increment(ref _connections) > _connectionsMax && connection.Features.Get<ITlsApplicationProtocolFeature>() is not null)
+            if (Interlocked.Increment(ref _connections) > _connectionsMax
+                && connection.Features.Get<ITlsApplicationProtocolFeature>() is not null)
             {
                 TlsConnectionLimit.LogRejected(_logger, connection.ConnectionId);
                 return;

@@ -4,15 +4,20 @@ using Microsoft.AspNetCore.Connections;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// Holds back what connections have still to say when too many calls are worked on, and lets the connections take turns. What has not been read waits in the connections' buffers and in
-/// the callers, where it costs little; read, it costs memory that the collector goes through again and again, and refused, as much as an answer, to a caller who comes back at once.
-/// As long as no more come than the limit, all are worked on together: writes then share what an entry of the log costs. At the limit only an eighth of that gets in at a time, which
-/// an overload gets through fastest, until a second later all may try again.
+/// Holds back what connections have still to say when too many calls are worked on, and lets the connections take
+/// turns. What has not been read waits in the connections' buffers and in the callers, where it costs little; read, it
+/// costs memory that the collector goes through again and again, and refused, as much as an answer, to a caller who
+/// comes back at once. As long as no more come than the limit, all are worked on together: writes then share what an
+/// entry of the log costs. At the limit only an eighth of that gets in at a time, which an overload gets through
+/// fastest, until a second later all may try again.
 /// </summary>
 /// <remarks>Safe for use from any thread.</remarks>
 internal sealed class RequestPacer : IDisposable
 {
-    /// <summary>How long a connection waits for its turn at most. Then it is read whatever is under way: what else it carries may have nothing to do with what is slow.</summary>
+    /// <summary>
+    /// How long a connection waits for its turn at most. Then it is read whatever is under way: what else it carries
+    /// may have nothing to do with what is slow.
+    /// </summary>
     public static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(250);
 
     // What else the thread pool had may be done without the end of any call.
@@ -36,7 +41,10 @@ internal sealed class RequestPacer : IDisposable
 
     /// <param name="callsMax">From how many calls on the next ones are held back.</param>
     /// <param name="time">The clock of the pauses.</param>
-    /// <param name="unbegun">How many have been read and wait for a thread. The thread pool knows only its work as a whole, and that is nearly all of it when many calls are worked on.</param>
+    /// <param name="unbegun">
+    /// How many have been read and wait for a thread. The thread pool knows only its work as a whole, and that is
+    /// nearly all of it when many calls are worked on.
+    /// </param>
     public RequestPacer(int callsMax, TimeProvider time, Func<long> unbegun)
     {
         _callsMax = callsMax;
@@ -45,7 +53,10 @@ internal sealed class RequestPacer : IDisposable
     }
 
     // Time is counted in looks, which there are while somebody waits; and while nobody does, it does not matter.
-    private int Limit => Volatile.Read(ref _looks) < Volatile.Read(ref _overloadedUntil) ? Math.Max(1, _callsMax / ShareWhenOverloaded) : _callsMax;
+    private int Limit =>
+        Volatile.Read(ref _looks) < Volatile.Read(ref _overloadedUntil)
+            ? Math.Max(1, _callsMax / ShareWhenOverloaded)
+            : _callsMax;
 
     private long Calls => Volatile.Read(ref _workedOn) + _unbegun();
 
@@ -94,14 +105,16 @@ internal sealed class RequestPacer : IDisposable
     private void Look()
     {
         var looks = Interlocked.Increment(ref _looks);
-        while (_waiting.TryPeek(out var first) && (looks - first.Since) * LookInterval > PauseMax && _waiting.TryDequeue(out var turn))
+        while (_waiting.TryPeek(out var first) && (looks - first.Since) * LookInterval > PauseMax
+            && _waiting.TryDequeue(out var turn))
         {
             turn.SetResult(false);
         }
 
         GiveTurns();
 
-        // A full fence: who begins to wait before it is seen below, who does after it sets the timer. Else both could leave that to the other, and nobody would be read any more.
+        // A full fence: who begins to wait before it is seen below, who does after it sets the timer. Else both could
+        // leave that to the other, and nobody would be read any more.
         Interlocked.Exchange(ref _isLooking, 0);
         LookAgain();
     }
@@ -155,7 +168,8 @@ internal sealed class RequestPacer : IDisposable
         public void Dispose() => _pacer?.End(_weight);
     }
 
-    private sealed class Turn(long since) : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Turn(long since)
+        : TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public long Since => since;
     }

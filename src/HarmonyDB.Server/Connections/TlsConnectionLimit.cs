@@ -5,8 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// Bounds the connections of a port with TLS. Kestrel counts them before the handshake, so strangers who only connect would keep all clients out (S4). Here they have as many places of their own,
-/// and the oldest of them makes way for the next.
+/// Bounds the connections of a port with TLS. Kestrel counts them before the handshake, so strangers who only connect
+/// would keep all clients out (S4). Here they have as many places of their own, and the oldest of them makes way for
+/// the next.
 /// </summary>
 /// <remarks>Safe for use from any thread.</remarks>
 internal sealed partial class TlsConnectionLimit

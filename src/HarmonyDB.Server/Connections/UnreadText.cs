@@ -4,7 +4,8 @@ namespace HarmonyDB.Server.Connections;
 
 /// <summary>Reads any bytes as no text.</summary>
 /// <remarks>
-/// For the <c>:authority</c> of a call, for which nobody here asks: Kestrel resets a call with one that is no host and port, and Go's etcd clients before 3.5.1 send such.
+/// For the <c>:authority</c> of a call, for which nobody here asks: Kestrel resets a call with one that is no host and
+/// port, and Go's etcd clients before 3.5.1 send such.
 /// </remarks>
 internal sealed class UnreadText : Encoding
 {

@@ -21,9 +21,11 @@ internal sealed class GrpcCall : RpcCall
         _metrics = metrics;
     }
 
-    public override string? Header(string name) => Http.Request.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
+    public override string? Header(string name) =>
+        Http.Request.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
 
-    protected override ValueTask<TMessage?> ReadNextAsync<TMessage>(MessageParser<TMessage> parser, CancellationToken cancellationToken)
+    protected override ValueTask<TMessage?> ReadNextAsync<TMessage>(
+        MessageParser<TMessage> parser, CancellationToken cancellationToken)
         where TMessage : class
         => _requests.ReadAsync(parser, cancellationToken);
 
@@ -57,7 +59,8 @@ internal sealed class GrpcCall : RpcCall
 
     public override async ValueTask WritePiecesAsync(IMessage whole, IEnumerable<Action<IBufferWriter<byte>>> pieces)
     {
-        // The headers first: Kestrel takes back the memory that was written to before them, and would do so after the first piece.
+        // The headers first: Kestrel takes back the memory that was written to before them, and would do so after the
+        // first piece.
         await FlushAsync();
 
         WritePrefix(whole.CalculateSize());

@@ -5,7 +5,9 @@ using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Grpc;
 
-/// <summary>How gRPC puts messages into a body: a compression byte, the length as a big-endian 32-bit number, the message.</summary>
+/// <summary>
+/// How gRPC puts messages into a body: a compression byte, the length as a big-endian 32-bit number, the message.
+/// </summary>
 internal static class GrpcFrame
 {
     public const int PrefixBytes = 5;
@@ -15,7 +17,9 @@ internal static class GrpcFrame
 
     /// <summary>Finds the first message in what has arrived.</summary>
     /// <returns>False when more must arrive first. Nothing is allocated for a message that may not come.</returns>
-    /// <exception cref="GrpcStatusException">The message is compressed, or announced as longer than <paramref name="messageBytesMax"/>.</exception>
+    /// <exception cref="GrpcStatusException">
+    /// The message is compressed, or announced as longer than <paramref name="messageBytesMax"/>.
+    /// </exception>
     public static bool TryRead(ReadOnlySequence<byte> arrived, long messageBytesMax, out ReadOnlySequence<byte> message)
     {
         message = default;
@@ -35,13 +39,17 @@ internal static class GrpcFrame
         if (prefix[0] != 0)
         {
             throw new GrpcStatusException(
-                GrpcStatusCode.Unimplemented, "grpc: the message is compressed, and compression is not supported; send it with the identity encoding");
+                GrpcStatusCode.Unimplemented,
+                "grpc: the message is compressed, and compression is not supported; "
+                    + "send it with the identity encoding");
         }
 
         var length = BinaryPrimitives.ReadUInt32BigEndian(prefix[1..PrefixBytes]);
         if (length > messageBytesMax)
         {
-            throw new GrpcStatusException(GrpcStatusCode.ResourceExhausted, $"grpc: received message larger than max ({length} vs. {messageBytesMax})");
+            throw new GrpcStatusException(
+                GrpcStatusCode.ResourceExhausted,
+                $"grpc: received message larger than max ({length} vs. {messageBytesMax})");
         }
 
         if (arrived.Length - PrefixBytes < length)

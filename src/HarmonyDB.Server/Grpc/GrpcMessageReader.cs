@@ -28,7 +28,8 @@ internal sealed class GrpcMessageReader
 
     /// <summary>The next message, or null at the end of the body.</summary>
     /// <exception cref="GrpcStatusException">What arrived is no message, or one that is over the limit.</exception>
-    public async ValueTask<TMessage?> ReadAsync<TMessage>(MessageParser<TMessage> parser, CancellationToken cancellationToken)
+    public async ValueTask<TMessage?> ReadAsync<TMessage>(
+        MessageParser<TMessage> parser, CancellationToken cancellationToken)
         where TMessage : class, IMessage<TMessage>
     {
         using var message = new PartialMessageBudget.Message(_arriving, cancellationToken);
@@ -55,7 +56,10 @@ internal sealed class GrpcMessageReader
         }
     }
 
-    /// <summary>The message of a body that has come in full and holds nothing else, as that of most calls has when they begin; null for any other, of which nothing is taken.</summary>
+    /// <summary>
+    /// The message of a body that has come in full and holds nothing else, as that of most calls has when they begin;
+    /// null for any other, of which nothing is taken.
+    /// </summary>
     /// <exception cref="GrpcStatusException">What arrived is no message, or one that is over the limit.</exception>
     public TMessage? TryReadOnlyMessage<TMessage>(MessageParser<TMessage> parser)
         where TMessage : class, IMessage<TMessage>
@@ -87,7 +91,8 @@ internal sealed class GrpcMessageReader
         {
             return parser.ParseFrom(bytes);
         }
-        catch (Exception exception) when (exception is InvalidProtocolBufferException or IndexOutOfRangeException or ArgumentException)
+        catch (Exception exception)
+            when (exception is InvalidProtocolBufferException or IndexOutOfRangeException or ArgumentException)
         {
             // The last two for lengths close to 2 GiB, which overflow in the decoder (protobuf issue 26856).
             var code = IsTooDeep(exception) ? GrpcStatusCode.InvalidArgument : GrpcStatusCode.Internal;
@@ -96,5 +101,6 @@ internal sealed class GrpcMessageReader
     }
 
     // The text is all that tells it from others.
-    private static bool IsTooDeep(Exception exception) => exception.Message.Contains("too many levels of nesting", StringComparison.Ordinal);
+    private static bool IsTooDeep(Exception exception) =>
+        exception.Message.Contains("too many levels of nesting", StringComparison.Ordinal);
 }

@@ -2,7 +2,9 @@ using System.Text;
 
 namespace HarmonyDB.Server.Grpc;
 
-/// <summary>The encoding of <c>grpc-message</c>: UTF-8, with <c>%XX</c> for a percent sign and all that is not printable ASCII.</summary>
+/// <summary>
+/// The encoding of <c>grpc-message</c>: UTF-8, with <c>%XX</c> for a percent sign and all that is not printable ASCII.
+/// </summary>
 internal static class PercentEncoding
 {
     public static string Encode(string text)

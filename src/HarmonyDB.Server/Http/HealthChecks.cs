@@ -5,7 +5,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Http;
 
-/// <summary>What a healthy node can do, each by etcd's name for the check, and <c>/livez</c> and <c>/readyz</c>, which make them as etcd does since 3.5.11.</summary>
+/// <summary>
+/// What a healthy node can do, each by etcd's name for the check, and <c>/livez</c> and <c>/readyz</c>, which make them
+/// as etcd does since 3.5.11.
+/// </summary>
 internal sealed class HealthChecks
 {
     private const string DataCorruption = "data_corruption";
@@ -24,7 +27,10 @@ internal sealed class HealthChecks
         _timeout = timeout;
     }
 
-    /// <summary>The checks of a path: all of <c>/livez</c> or <c>/readyz</c>, or the one named below it. None for any other path.</summary>
+    /// <summary>
+    /// The checks of a path: all of <c>/livez</c> or <c>/readyz</c>, or the one named below it. None for any other
+    /// path.
+    /// </summary>
     public static IReadOnlyList<string> Of(string path)
     {
         var (checks, name) = path.Split('/') switch
@@ -41,7 +47,10 @@ internal sealed class HealthChecks
         };
     }
 
-    /// <summary>Makes the checks that <c>?exclude=</c> does not name. A line for each tells what came of it, always if one failed, else with <c>?verbose</c>.</summary>
+    /// <summary>
+    /// Makes the checks that <c>?exclude=</c> does not name. A line for each tells what came of it, always if one
+    /// failed, else with <c>?verbose</c>.
+    /// </summary>
     public async Task HandleAsync(HttpContext http, IReadOnlyList<string> checks)
     {
         var lines = new StringBuilder();
@@ -52,7 +61,9 @@ internal sealed class HealthChecks
                 ? await CheckStatusAsync(check, http.RequestAborted)
                 : await WhyNotReadableAsync(check == SerializableRead, http.RequestAborted);
             isHealthy &= reason is null;
-            lines.Append(CultureInfo.InvariantCulture, $"{(reason is null ? $"[+]{check} ok" : $"[-]{check} failed: {reason}")}\n");
+            lines.Append(
+                CultureInfo.InvariantCulture,
+                $"{(reason is null ? $"[+]{check} ok" : $"[-]{check} failed: {reason}")}\n");
         }
 
         var text = !isHealthy ? lines.ToString() : http.Request.Query.ContainsKey("verbose") ? $"{lines}ok\n" : "ok\n";
@@ -61,14 +72,18 @@ internal sealed class HealthChecks
         await http.Response.WriteAsync(text, http.RequestAborted);
     }
 
-    /// <summary>Why the node cannot serve a read, of its own or with the leader's word; null if it can, or, for one of its own, will by itself.</summary>
+    /// <summary>
+    /// Why the node cannot serve a read, of its own or with the leader's word; null if it can, or, for one of its own,
+    /// will by itself.
+    /// </summary>
     public async Task<string?> WhyNotReadableAsync(bool isLocal, CancellationToken aborted)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         deadline.CancelAfter(_timeout);
         try
         {
-            await _database.RangeAsync(new RangeRequest(HealthKey) { Limit = 1, KeysOnly = true, Serializable = isLocal }, deadline.Token);
+            await _database.RangeAsync(
+                new RangeRequest(HealthKey) { Limit = 1, KeysOnly = true, Serializable = isLocal }, deadline.Token);
             return null;
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
@@ -114,8 +129,12 @@ internal sealed class HealthChecks
                     : null;
             }
 
-            // Unlike in etcd the others go on when one member's state is wrong. While an alarm that somebody raised has all refuse writes, they still read.
-            return status.Alarms.Any(alarm => alarm.Kind == AlarmKind.Corrupt && alarm.MemberId == status.Header.MemberId) ? "alarm activated: CORRUPT" : null;
+            // Unlike in etcd the others go on when one member's state is wrong. While an alarm that somebody raised has
+            // all refuse writes, they still read.
+            return status.Alarms.Any(
+                    alarm => alarm.Kind == AlarmKind.Corrupt && alarm.MemberId == status.Header.MemberId)
+                ? "alarm activated: CORRUPT"
+                : null;
         }
         catch (HarmonyException exception)
         {

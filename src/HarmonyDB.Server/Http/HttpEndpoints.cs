@@ -7,7 +7,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Http;
 
-/// <summary>What a browser, a probe or a load balancer may ask with a plain GET: <c>/health</c>, <c>/livez</c>, <c>/readyz</c> and <c>/version</c>, as etcd answers them.</summary>
+/// <summary>
+/// What a browser, a probe or a load balancer may ask with a plain GET: <c>/health</c>, <c>/livez</c>, <c>/readyz</c>
+/// and <c>/version</c>, as etcd answers them.
+/// </summary>
 internal sealed class HttpEndpoints
 {
     private readonly HealthChecks _checks;
@@ -27,7 +30,8 @@ internal sealed class HttpEndpoints
             "/health" => HealthAsync,
             "/version" => VersionAsync,
             "/metrics" => _metrics.HandleAsync,
-            _ => HealthChecks.Of(path) is { Count: > 0 } checks ? context => _checks.HandleAsync(context, checks) : null,
+            _ =>
+                HealthChecks.Of(path) is { Count: > 0 } checks ? context => _checks.HandleAsync(context, checks) : null,
         };
         if (endpoint is null)
         {

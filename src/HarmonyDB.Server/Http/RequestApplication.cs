@@ -10,7 +10,10 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace HarmonyDB.Server.Http;
 
-/// <summary>Where Kestrel hands over each request: to gRPC by its content type, to the JSON gateway by its path, else to the plain HTTP endpoints.</summary>
+/// <summary>
+/// Where Kestrel hands over each request: to gRPC by its content type, to the JSON gateway by its path, else to the
+/// plain HTTP endpoints.
+/// </summary>
 internal sealed class RequestApplication : IHttpApplication<HttpContext>
 {
     private readonly RpcMethodTable _methods;
@@ -69,7 +72,9 @@ internal sealed class RequestApplication : IHttpApplication<HttpContext>
         if (!isGrpc)
         {
             return HttpEndpoints.RefuseGrpcAsync(
-                context, StatusCodes.Status415UnsupportedMediaType, $"this path takes the content type {GrpcDispatcher.ContentType}");
+                context,
+                StatusCodes.Status415UnsupportedMediaType,
+                $"this path takes the content type {GrpcDispatcher.ContentType}");
         }
 
         if (!HttpProtocol.IsHttp2(context.Request.Protocol))
@@ -80,7 +85,8 @@ internal sealed class RequestApplication : IHttpApplication<HttpContext>
         if (!HttpMethods.IsPost(context.Request.Method))
         {
             context.Response.Headers.Allow = HttpMethods.Post;
-            return HttpEndpoints.RefuseGrpcAsync(context, StatusCodes.Status405MethodNotAllowed, "gRPC calls are POST requests");
+            return HttpEndpoints.RefuseGrpcAsync(
+                context, StatusCodes.Status405MethodNotAllowed, "gRPC calls are POST requests");
         }
 
         return _grpc.HandleAsync(context);
@@ -88,7 +94,8 @@ internal sealed class RequestApplication : IHttpApplication<HttpContext>
 
     public void DisposeContext(HttpContext context, Exception? exception)
     {
-        // Lets go of what was the request's. The next one of the stream initializes it again, so nobody may hold it beyond its own.
+        // Lets go of what was the request's. The next one of the stream initializes it again, so nobody may hold it
+        // beyond its own.
         ((DefaultHttpContext)context).Uninitialize();
     }
 }

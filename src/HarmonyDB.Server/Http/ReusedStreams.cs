@@ -7,10 +7,13 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace HarmonyDB.Server.Http;
 
 /// <summary>
-/// Makes up for a fault of Kestrel's (dotnet/aspnetcore issue 53736, seen in 10.0.12): when the caller makes room for the rest of a large answer just as that is being sent, the stream
-/// can be left marked as one that waits for its turn to send. A later request that uses it again never gets one: nothing of its answer leaves.
+/// Makes up for a fault of Kestrel's (dotnet/aspnetcore issue 53736, seen in 10.0.12): when the caller makes room for
+/// the rest of a large answer just as that is being sent, the stream can be left marked as one that waits for its turn
+/// to send. A later request that uses it again never gets one: nothing of its answer leaves.
 /// </summary>
-/// <remarks>The mark is a private field. Where there is none of its name any more, nothing is done; a test notices.</remarks>
+/// <remarks>
+/// The mark is a private field. Where there is none of its name any more, nothing is done; a test notices.
+/// </remarks>
 internal static class ReusedStreams
 {
     private const string Namespace = "Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http2.";
@@ -36,7 +39,8 @@ internal static class ReusedStreams
         }
 
         // if (it is Http2Stream stream) stream._http2Output._isScheduled = false;
-        var method = new DynamicMethod(nameof(Unmark), null, [typeof(object)], kestrel.ManifestModule, skipVisibility: true);
+        var method = new DynamicMethod(
+            nameof(Unmark), null, [typeof(object)], kestrel.ManifestModule, skipVisibility: true);
         ILGenerator code = method.GetILGenerator();
         Label isOther = code.DefineLabel();
         code.Emit(OpCodes.Ldarg_0);

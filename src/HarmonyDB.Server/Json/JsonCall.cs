@@ -8,7 +8,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Json;
 
-/// <summary>A call whose messages are JSON values, one after the other, in the body of a POST; the answer is one value, or for a method that streams a line for each.</summary>
+/// <summary>
+/// A call whose messages are JSON values, one after the other, in the body of a POST; the answer is one value, or for a
+/// method that streams a line for each.
+/// </summary>
 internal class JsonCall : RpcCall
 {
     private readonly bool _isStreaming;
@@ -36,7 +39,8 @@ internal class JsonCall : RpcCall
 
     public override ValueTask EndAsync(GrpcStatus status) => JsonGateway.EndAsync(Http, status);
 
-    protected override async ValueTask<TMessage?> ReadNextAsync<TMessage>(MessageParser<TMessage> parser, CancellationToken cancellationToken)
+    protected override async ValueTask<TMessage?> ReadNextAsync<TMessage>(
+        MessageParser<TMessage> parser, CancellationToken cancellationToken)
         where TMessage : class
     {
         var body = Body;
@@ -55,7 +59,9 @@ internal class JsonCall : RpcCall
                 var bytes = value.Length;
                 if (bytes > _bodyBytesMax)
                 {
-                    throw new GrpcStatusException(GrpcStatusCode.ResourceExhausted, $"grpc: received message larger than max ({bytes} vs. {_bodyBytesMax})");
+                    throw new GrpcStatusException(
+                        GrpcStatusCode.ResourceExhausted,
+                        $"grpc: received message larger than max ({bytes} vs. {_bodyBytesMax})");
                 }
 
                 if (isRead)
@@ -80,7 +86,10 @@ internal class JsonCall : RpcCall
         }
     }
 
-    /// <summary>Sends nothing yet, as etcd's gateway: a call that fails before its first message has the HTTP status of its failure.</summary>
+    /// <summary>
+    /// Sends nothing yet, as etcd's gateway: a call that fails before its first message has the HTTP status of its
+    /// failure.
+    /// </summary>
     public override ValueTask StartAsync()
     {
         Http.Response.ContentType = JsonGateway.ContentType;

@@ -12,7 +12,9 @@ using Microsoft.Extensions.Options;
 
 namespace HarmonyDB.Server.Json;
 
-/// <summary>Etcd's API for those without gRPC: each method is a POST of JSON to a path of its own, over HTTP/1.1 or HTTP/2.</summary>
+/// <summary>
+/// Etcd's API for those without gRPC: each method is a POST of JSON to a path of its own, over HTTP/1.1 or HTTP/2.
+/// </summary>
 internal sealed class JsonGateway
 {
     public const string ContentType = "application/json";
@@ -38,7 +40,9 @@ internal sealed class JsonGateway
     /// <summary>Whether a path belongs to the gateway.</summary>
     public static bool IsUnderPrefix(string path) => JsonRoute.IsUnderPrefix(path);
 
-    /// <summary>Answers a request to such a path. The content type does not matter, as in etcd: tools send JSON under any.</summary>
+    /// <summary>
+    /// Answers a request to such a path. The content type does not matter, as in etcd: tools send JSON under any.
+    /// </summary>
     public Task HandleAsync(HttpContext http) =>
         HttpMethods.IsPost(http.Request.Method) ? RouteAsync(http) : _webSockets.Invoke(http);
 
@@ -72,7 +76,10 @@ internal sealed class JsonGateway
 
     /// <summary>What the caller said beside its messages, under the name that etcd's gateway has for it, too.</summary>
     public static string? Header(HttpContext http, string name) =>
-        http.Request.Headers.TryGetValue(name, out var values) || http.Request.Headers.TryGetValue(MetadataPrefix + name, out values) ? values.ToString() : null;
+        http.Request.Headers.TryGetValue(name, out var values)
+        || http.Request.Headers.TryGetValue(MetadataPrefix + name, out values)
+            ? values.ToString()
+            : null;
 
     /// <summary>Tells the caller how a call ended, if that is not what it expects.</summary>
     public static async ValueTask EndAsync(HttpContext http, GrpcStatus status)
@@ -137,7 +144,8 @@ internal sealed class JsonGateway
     {
         GrpcStatusCode.Ok => StatusCodes.Status200OK,
         GrpcStatusCode.Cancelled => StatusCodes.Status408RequestTimeout,
-        GrpcStatusCode.InvalidArgument or GrpcStatusCode.FailedPrecondition or GrpcStatusCode.OutOfRange => StatusCodes.Status400BadRequest,
+        GrpcStatusCode.InvalidArgument or GrpcStatusCode.FailedPrecondition or GrpcStatusCode.OutOfRange =>
+            StatusCodes.Status400BadRequest,
         GrpcStatusCode.DeadlineExceeded => StatusCodes.Status504GatewayTimeout,
         GrpcStatusCode.NotFound => StatusCodes.Status404NotFound,
         GrpcStatusCode.AlreadyExists or GrpcStatusCode.Aborted => StatusCodes.Status409Conflict,

@@ -2,7 +2,10 @@ using System.Buffers;
 
 namespace HarmonyDB.Server.Json;
 
-/// <summary>Finds where an object ends whose text comes piece by piece. It looks at each byte once, so that a long one costs no more for coming in many pieces.</summary>
+/// <summary>
+/// Finds where an object ends whose text comes piece by piece. It looks at each byte once, so that a long one costs no
+/// more for coming in many pieces.
+/// </summary>
 internal struct JsonObjectEnd
 {
     private long _lookedAt;

@@ -85,7 +85,8 @@ internal static class JsonRoute
     {
         foreach (var prefix in Prefixes)
         {
-            if (path.StartsWith(prefix, StringComparison.Ordinal) && path.Length > prefix.Length && path[prefix.Length] == '/')
+            if (path.StartsWith(prefix, StringComparison.Ordinal) && path.Length > prefix.Length
+                && path[prefix.Length] == '/')
             {
                 return path[prefix.Length..];
             }

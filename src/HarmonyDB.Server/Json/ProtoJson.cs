@@ -14,8 +14,11 @@ namespace HarmonyDB.Server.Json;
 /// </summary>
 internal static class ProtoJson
 {
-    /// <summary>Texts stand for themselves as far as JSON allows: what is written here is no part of a web page.</summary>
-    public static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    /// <summary>
+    /// Texts stand for themselves as far as JSON allows: what is written here is no part of a web page.
+    /// </summary>
+    public static readonly JsonWriterOptions WriterOptions =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Writes a message as one value.</summary>
     public static void Write(Utf8JsonWriter json, IMessage message)

@@ -112,22 +112,23 @@ internal static partial class ProtoJsonReader
         }
     }
 
-    private static object ReadValue(ref Utf8JsonReader json, FieldDescriptor field) => (field.FieldType, json.TokenType) switch
-    {
-        (FieldType.Message, JsonTokenType.StartObject) => ReadMessage(ref json, field.MessageType.Parser),
-        (FieldType.Message, _) => throw Invalid(field, "must be an object"),
-        (FieldType.Bool, JsonTokenType.True or JsonTokenType.False) => json.GetBoolean(),
-        (FieldType.Bool, _) => throw Invalid(field, "must be true or false"),
-        (FieldType.String, JsonTokenType.String) => Text(ref json),
-        (FieldType.String, _) => throw Invalid(field, "must be a string"),
-        (FieldType.Bytes, _) => ReadBytes(ref json, field),
-        (FieldType.Enum, _) => ReadEnum(ref json, field),
-        (FieldType.Int64, _) => ReadInteger<long>(ref json, field),
-        (FieldType.UInt64, _) => ReadInteger<ulong>(ref json, field),
-        (FieldType.Int32, _) => ReadInteger<int>(ref json, field),
-        (FieldType.UInt32, _) => ReadInteger<uint>(ref json, field),
-        _ => throw new NotSupportedException($"{field.FullName} has the type {field.FieldType}."),
-    };
+    private static object ReadValue(ref Utf8JsonReader json, FieldDescriptor field) =>
+        (field.FieldType, json.TokenType) switch
+        {
+            (FieldType.Message, JsonTokenType.StartObject) => ReadMessage(ref json, field.MessageType.Parser),
+            (FieldType.Message, _) => throw Invalid(field, "must be an object"),
+            (FieldType.Bool, JsonTokenType.True or JsonTokenType.False) => json.GetBoolean(),
+            (FieldType.Bool, _) => throw Invalid(field, "must be true or false"),
+            (FieldType.String, JsonTokenType.String) => Text(ref json),
+            (FieldType.String, _) => throw Invalid(field, "must be a string"),
+            (FieldType.Bytes, _) => ReadBytes(ref json, field),
+            (FieldType.Enum, _) => ReadEnum(ref json, field),
+            (FieldType.Int64, _) => ReadInteger<long>(ref json, field),
+            (FieldType.UInt64, _) => ReadInteger<ulong>(ref json, field),
+            (FieldType.Int32, _) => ReadInteger<int>(ref json, field),
+            (FieldType.UInt32, _) => ReadInteger<uint>(ref json, field),
+            _ => throw new NotSupportedException($"{field.FullName} has the type {field.FieldType}."),
+        };
 
     private static ByteString ReadBytes(ref Utf8JsonReader json, FieldDescriptor field)
     {

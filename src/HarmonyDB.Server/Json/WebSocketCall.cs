@@ -55,7 +55,8 @@ internal sealed class WebSocketCall : JsonCall
 
     public override void Write(IMessage message)
     {
-        ReadOnlyMemory<byte> text = JsonGateway.ToObject("result", json => ProtoJson.Write(json, message)).WrittenMemory;
+        ReadOnlyMemory<byte> text = JsonGateway.ToObject("result", json => ProtoJson.Write(json, message))
+            .WrittenMemory;
         _unsent.Enqueue(text);
         UnsentBytes += text.Length;
     }
@@ -66,7 +67,8 @@ internal sealed class WebSocketCall : JsonCall
     {
         if (status.Code is not (GrpcStatusCode.Ok or GrpcStatusCode.Cancelled))
         {
-            _unsent.Enqueue(JsonGateway.ToObject("error", json => JsonGateway.WriteFailure(json, status)).WrittenMemory);
+            _unsent.Enqueue(
+                JsonGateway.ToObject("error", json => JsonGateway.WriteFailure(json, status)).WrittenMemory);
         }
 
         using var timeout = new CancellationTokenSource(CloseTimeout);
@@ -107,7 +109,8 @@ internal sealed class WebSocketCall : JsonCall
         }
     }
 
-    // Apart from the method's reads: cancelling one would abort the socket, and pings and the close frame need a reader.
+    // Apart from the method's reads: cancelling one would abort the socket, and pings and the close frame need a
+    // reader.
     private async Task ReceiveAsync(CancellationTokenSource gone)
     {
         PipeWriter body = _received.Writer;

@@ -2,7 +2,9 @@ using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Rpc;
 
-/// <summary>What a caller may ask of the server for the length of a call, by a header. The call is refused, or ends, without it.</summary>
+/// <summary>
+/// What a caller may ask of the server for the length of a call, by a header. The call is refused, or ends, without it.
+/// </summary>
 internal abstract class CallRequirement
 {
     /// <summary>Whether the caller asks for it.</summary>
@@ -15,7 +17,9 @@ internal abstract class CallRequirement
     public abstract Task ThrowIfUnmetAsync(bool isLasting, CancellationToken cancellationToken);
 
     /// <summary>Keeps an eye on it while a call lasts.</summary>
-    /// <param name="onUnmet">Is told once, on any thread, when it is no longer met, with what the call is to end with.</param>
+    /// <param name="onUnmet">
+    /// Is told once, on any thread, when it is no longer met, with what the call is to end with.
+    /// </param>
     /// <returns>Ends it. What is under way then may still be told.</returns>
     public abstract IDisposable Watch(Action<GrpcStatus> onUnmet);
 }

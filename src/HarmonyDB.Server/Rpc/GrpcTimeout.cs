@@ -18,7 +18,8 @@ internal static class GrpcTimeout
     {
         timeout = default;
         if (text is null || text.Length is < 2 or > DigitsMax + 1
-            || !long.TryParse(text.AsSpan(0, text.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+            || !long.TryParse(
+                text.AsSpan(0, text.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
         {
             return false;
         }

@@ -3,7 +3,10 @@ using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Rpc;
 
-/// <summary>What is kept of messages that have come in part, on all connections together, and how long one may take. A caller that does not go on holds memory that others need.</summary>
+/// <summary>
+/// What is kept of messages that have come in part, on all connections together, and how long one may take. A caller
+/// that does not go on holds memory that others need.
+/// </summary>
 /// <remarks>Safe for use from any thread.</remarks>
 internal sealed class PartialMessageBudget
 {
@@ -11,7 +14,9 @@ internal sealed class PartialMessageBudget
     private long _bytes;
 
     /// <param name="bytesMax">Most bytes together; one message may have more while there is no other.</param>
-    /// <param name="timeout">How long a message may take once it has begun, and that of a call that has only one in any case.</param>
+    /// <param name="timeout">
+    /// How long a message may take once it has begun, and that of a call that has only one in any case.
+    /// </param>
     public PartialMessageBudget(long bytesMax, TimeSpan timeout)
     {
         _bytesMax = bytesMax;
@@ -52,7 +57,8 @@ internal sealed class PartialMessageBudget
             {
                 return await body.ReadAsync(_late?.Token ?? cancellationToken);
             }
-            catch (OperationCanceledException) when (_late is { IsCancellationRequested: true } && !cancellationToken.IsCancellationRequested)
+            catch (OperationCanceledException)
+                when (_late is { IsCancellationRequested: true } && !cancellationToken.IsCancellationRequested)
             {
                 throw all!.Late();
             }

@@ -4,8 +4,8 @@ using HarmonyDB.Server.Grpc;
 namespace HarmonyDB.Server.Rpc;
 
 /// <summary>
-/// Calls to the server as activities of the source <c>HarmonyDB</c>, with OpenTelemetry's attributes for RPCs; each continues the trace of its caller (W3C Trace Context). While
-/// nobody listens nothing is allocated for them.
+/// Calls to the server as activities of the source <c>HarmonyDB</c>, with OpenTelemetry's attributes for RPCs; each
+/// continues the trace of its caller (W3C Trace Context). While nobody listens nothing is allocated for them.
 /// </summary>
 internal static class RpcActivities
 {
@@ -16,8 +16,10 @@ internal static class RpcActivities
     // What gRPC calls its status codes, by number.
     private static readonly string[] CodeNames =
     [
-        "OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS", "PERMISSION_DENIED", "RESOURCE_EXHAUSTED",
-        "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED",
+        "OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS",
+        "PERMISSION_DENIED", "RESOURCE_EXHAUSTED",
+        "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED", "INTERNAL", "UNAVAILABLE", "DATA_LOSS",
+        "UNAUTHENTICATED",
     ];
 
     /// <summary>Whether somebody listens.</summary>
@@ -31,16 +33,19 @@ internal static class RpcActivities
         // What cannot be read is no parent, and no reason to refuse the call.
         ActivityContext.TryParse(call.Header("traceparent"), call.Header("tracestate"), isRemote: true, out var parent);
         var method = path?.TrimStart('/') ?? OtherMethod;
-        return Source.StartActivity(method, ActivityKind.Server, parent, [new("rpc.system.name", "grpc"), new("rpc.method", method)]);
+        return Source.StartActivity(
+            method, ActivityKind.Server, parent, [new("rpc.system.name", "grpc"), new("rpc.method", method)]);
     }
 
-    /// <summary>Notes how the call ended. An error is what the server is to blame for; what its caller did wrong is none.</summary>
+    /// <summary>
+    /// Notes how the call ended. An error is what the server is to blame for; what its caller did wrong is none.
+    /// </summary>
     public static void Ended(Activity activity, GrpcStatus status)
     {
         var name = (int)status.Code < CodeNames.Length ? CodeNames[(int)status.Code] : $"{(int)status.Code}";
         activity.SetTag("rpc.response.status_code", name);
-        if (status.Code is GrpcStatusCode.Unknown or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Unimplemented or GrpcStatusCode.Internal
-            or GrpcStatusCode.Unavailable or GrpcStatusCode.DataLoss)
+        if (status.Code is GrpcStatusCode.Unknown or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Unimplemented
+            or GrpcStatusCode.Internal or GrpcStatusCode.Unavailable or GrpcStatusCode.DataLoss)
         {
             activity.SetTag("error.type", name);
             activity.SetStatus(ActivityStatusCode.Error, status.Message);

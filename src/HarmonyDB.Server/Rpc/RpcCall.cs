@@ -6,7 +6,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Rpc;
 
-/// <summary>One call, as a method sees it, however its messages are written: those that come, those that go, and when to give up.</summary>
+/// <summary>
+/// One call, as a method sees it, however its messages are written: those that come, those that go, and when to give
+/// up.
+/// </summary>
 internal abstract class RpcCall
 {
     private const int PieceBytes = 64 * 1024;
@@ -22,13 +25,20 @@ internal abstract class RpcCall
     /// <summary>The request that it came with.</summary>
     public HttpContext Http { get; }
 
-    /// <summary>Cancelled at the caller's deadline, or when the caller is gone. Set by <see cref="RpcInvoker"/> before a method gets the call.</summary>
+    /// <summary>
+    /// Cancelled at the caller's deadline, or when the caller is gone. Set by <see cref="RpcInvoker"/> before a method
+    /// gets the call.
+    /// </summary>
     public CancellationToken Cancellation { get; set; }
 
-    /// <summary>Counts the calls that are worked on; null for nobody. Set by <see cref="RpcInvoker"/> as well.</summary>
+    /// <summary>
+    /// Counts the calls that are worked on; null for nobody. Set by <see cref="RpcInvoker"/> as well.
+    /// </summary>
     public RequestPacer? Pacer { private get; set; }
 
-    /// <summary>The call is worked on until this is disposed: its message is here, and its answer not yet on its way.</summary>
+    /// <summary>
+    /// The call is worked on until this is disposed: its message is here, and its answer not yet on its way.
+    /// </summary>
     /// <param name="request">The message.</param>
     public RequestPacer.WorkedOn Work(IMessage request) => new(Pacer, request.CalculateSize());
 
@@ -36,8 +46,11 @@ internal abstract class RpcCall
     public abstract string? Header(string name);
 
     /// <summary>The next message, or null when the caller has said its last.</summary>
-    /// <exception cref="GrpcStatusException">What arrived is no message, or one that is over the limit; or the caller is gone.</exception>
-    public async ValueTask<TMessage?> ReadAsync<TMessage>(MessageParser<TMessage> parser, CancellationToken cancellationToken)
+    /// <exception cref="GrpcStatusException">
+    /// What arrived is no message, or one that is over the limit; or the caller is gone.
+    /// </exception>
+    public async ValueTask<TMessage?> ReadAsync<TMessage>(
+        MessageParser<TMessage> parser, CancellationToken cancellationToken)
         where TMessage : class, IMessage<TMessage>
     {
         try
@@ -51,7 +64,10 @@ internal abstract class RpcCall
         }
     }
 
-    /// <summary>Begins an answer of any number of messages. In gRPC its headers leave now, for a caller that waits for them before it says more.</summary>
+    /// <summary>
+    /// Begins an answer of any number of messages. In gRPC its headers leave now, for a caller that waits for them
+    /// before it says more.
+    /// </summary>
     public abstract ValueTask StartAsync();
 
     /// <summary>
@@ -68,7 +84,9 @@ internal abstract class RpcCall
 
     /// <summary>Sends a large message now.</summary>
     /// <param name="whole">The message.</param>
-    /// <param name="pieces">Write the same, piece by piece: what protobuf reads as the whole. They may be left out.</param>
+    /// <param name="pieces">
+    /// Write the same, piece by piece: what protobuf reads as the whole. They may be left out.
+    /// </param>
     /// <returns>Once the connection has taken nearly all of it.</returns>
     public virtual async ValueTask WritePiecesAsync(IMessage whole, IEnumerable<Action<IBufferWriter<byte>>> pieces)
     {
@@ -106,7 +124,10 @@ internal abstract class RpcCall
     /// <returns>Once the connection has taken it.</returns>
     public abstract ValueTask FlushAsync();
 
-    /// <summary>Cuts the call off, with what it has not sent yet; <see cref="Cancellation"/> follows. Safe from any thread until the call is over.</summary>
+    /// <summary>
+    /// Cuts the call off, with what it has not sent yet; <see cref="Cancellation"/> follows. Safe from any thread until
+    /// the call is over.
+    /// </summary>
     public abstract void Abort();
 
     /// <summary>Tells the caller how the call ended, after all that was written.</summary>
@@ -127,10 +148,12 @@ internal abstract class RpcCall
         try
         {
             var request = await ReadAsync(parser, late.Token)
-                ?? throw new GrpcStatusException(GrpcStatusCode.Internal, "grpc: the call has no message, and this method takes one");
+                ?? throw new GrpcStatusException(
+                    GrpcStatusCode.Internal, "grpc: the call has no message, and this method takes one");
             return await ReadAsync(parser, late.Token) is null
                 ? request
-                : throw new GrpcStatusException(GrpcStatusCode.Internal, "grpc: the call has more than one message, and this method takes one");
+                : throw new GrpcStatusException(
+                    GrpcStatusCode.Internal, "grpc: the call has more than one message, and this method takes one");
         }
         catch (OperationCanceledException) when (late.IsCancellationRequested && !Cancellation.IsCancellationRequested)
         {
@@ -146,6 +169,7 @@ internal abstract class RpcCall
 
     /// <summary>The next message, or null when the caller has said its last.</summary>
     /// <exception cref="IOException">The caller is gone.</exception>
-    protected abstract ValueTask<TMessage?> ReadNextAsync<TMessage>(MessageParser<TMessage> parser, CancellationToken cancellationToken)
+    protected abstract ValueTask<TMessage?> ReadNextAsync<TMessage>(
+        MessageParser<TMessage> parser, CancellationToken cancellationToken)
         where TMessage : class, IMessage<TMessage>;
 }

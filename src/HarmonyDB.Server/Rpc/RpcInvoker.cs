@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB.Server.Rpc;
 
-/// <summary>Carries a call to its method, whatever form it came in: deadline, limits, and what became of it as a status.</summary>
+/// <summary>
+/// Carries a call to its method, whatever form it came in: deadline, limits, and what became of it as a status.
+/// </summary>
 internal sealed partial class RpcInvoker
 {
     private static readonly GrpcStatus Stopped = new(GrpcStatusCode.Unavailable, "etcdserver: server stopped");
@@ -28,10 +30,18 @@ internal sealed partial class RpcInvoker
     /// <param name="limits">What it takes at most.</param>
     /// <param name="pacer">Counts the calls that are worked on.</param>
     /// <param name="requirement">What callers may ask of the server for the length of a call.</param>
-    /// <param name="stopping">Cancelled when the server stops: calls that would last end, and new ones are refused.</param>
+    /// <param name="stopping">
+    /// Cancelled when the server stops: calls that would last end, and new ones are refused.
+    /// </param>
     /// <param name="logger">Told of faults only.</param>
     public RpcInvoker(
-        RpcMethodTable methods, Func<Exception, GrpcStatus?> toStatus, RpcLimits limits, RequestPacer pacer, CallRequirement requirement, CancellationToken stopping, ILogger logger)
+        RpcMethodTable methods,
+        Func<Exception, GrpcStatus?> toStatus,
+        RpcLimits limits,
+        RequestPacer pacer,
+        CallRequirement requirement,
+        CancellationToken stopping,
+        ILogger logger)
     {
         Methods = methods;
         Metrics = new RpcMetrics(methods.Declared);
@@ -204,26 +214,34 @@ internal sealed partial class RpcInvoker
         }
     }
 
-    private GrpcStatus StatusOf(Exception exception, RpcCall call, CancellationTokenSource? deadline, string path) => exception switch
-    {
-        GrpcStatusException known => known.Status,
-        OperationCanceledException or IOException when call.Http.RequestAborted.IsCancellationRequested => GrpcStatus.CallerGone,
+    private GrpcStatus StatusOf(Exception exception, RpcCall call, CancellationTokenSource? deadline, string path) =>
+        exception switch
+        {
+            GrpcStatusException known => known.Status,
+            OperationCanceledException or IOException when call.Http.RequestAborted.IsCancellationRequested =>
+                GrpcStatus.CallerGone,
 
-        // Before the next one, which says that nothing was written: what the deadline cut off may have been.
-        OperationCanceledException when deadline is { IsCancellationRequested: true } => new GrpcStatus(GrpcStatusCode.DeadlineExceeded, "context deadline exceeded"),
-        OperationCanceledException when _stopping.IsCancellationRequested => Stopped,
+            // Before the next one, which says that nothing was written: what the deadline cut off may have been.
+            OperationCanceledException when deadline is { IsCancellationRequested: true } =>
+                new GrpcStatus(GrpcStatusCode.DeadlineExceeded, "context deadline exceeded"),
+            OperationCanceledException when _stopping.IsCancellationRequested => Stopped,
 
-        // The body did not come as HTTP has it.
-        BadHttpRequestException bad => new GrpcStatus(GrpcStatusCode.Internal, $"grpc: the request could not be read: {bad.Message}"),
-        _ => _toStatus(exception) ?? Fault(path, exception),
-    };
+            // The body did not come as HTTP has it.
+            BadHttpRequestException bad =>
+                new GrpcStatus(GrpcStatusCode.Internal, $"grpc: the request could not be read: {bad.Message}"),
+            _ => _toStatus(exception) ?? Fault(path, exception),
+        };
 
     private GrpcStatus Fault(string path, Exception exception)
     {
         LogFault(_logger, path, exception);
-        return new GrpcStatus(GrpcStatusCode.Internal, $"internal error ({exception.GetType().Name}); the node's log has the details");
+        return new GrpcStatus(
+            GrpcStatusCode.Internal, $"internal error ({exception.GetType().Name}); the node's log has the details");
     }
 
-    [LoggerMessage(EventId = 1, Level = LogLevel.Error, Message = "{Path} failed with an exception that is not part of the contract")]
+    [LoggerMessage(
+        EventId = 1,
+        Level = LogLevel.Error,
+        Message = "{Path} failed with an exception that is not part of the contract")]
     private static partial void LogFault(ILogger logger, string path, Exception exception);
 }

@@ -16,13 +16,18 @@ internal abstract class RpcMethod
     /// <summary>Whether it answers with any number of messages.</summary>
     public virtual bool IsStreaming => false;
 
-    /// <summary>Whether calls of it last for as long as the caller likes, so that they count apart and end when the server stops.</summary>
+    /// <summary>
+    /// Whether calls of it last for as long as the caller likes, so that they count apart and end when the server
+    /// stops.
+    /// </summary>
     public virtual bool IsLongLived => IsStreaming;
 
     public abstract Task InvokeAsync(RpcCall call);
 }
 
-/// <summary>One message in, one message out, which is made of the handler's result here: a task less for each call.</summary>
+/// <summary>
+/// One message in, one message out, which is made of the handler's result here: a task less for each call.
+/// </summary>
 internal sealed class UnaryMethod<TRequest, TResult, TResponse> : RpcMethod
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>
@@ -32,7 +37,10 @@ internal sealed class UnaryMethod<TRequest, TResult, TResponse> : RpcMethod
     private readonly Func<TResult, TResponse> _toResponse;
 
     public UnaryMethod(
-        string path, MessageParser<TRequest> parser, Func<TRequest, CancellationToken, Task<TResult>> handler, Func<TResult, TResponse> toResponse)
+        string path,
+        MessageParser<TRequest> parser,
+        Func<TRequest, CancellationToken, Task<TResult>> handler,
+        Func<TResult, TResponse> toResponse)
         : base(path)
     {
         _parser = parser;
@@ -61,7 +69,8 @@ internal sealed class UnaryMethod<TRequest, TResponse> : RpcMethod
     private readonly MessageParser<TRequest> _parser;
     private readonly Func<TRequest, CancellationToken, Task<TResponse>> _handler;
 
-    public UnaryMethod(string path, MessageParser<TRequest> parser, Func<TRequest, CancellationToken, Task<TResponse>> handler)
+    public UnaryMethod(
+        string path, MessageParser<TRequest> parser, Func<TRequest, CancellationToken, Task<TResponse>> handler)
         : base(path)
     {
         _parser = parser;
@@ -89,7 +98,8 @@ internal sealed class WaitingMethod<TRequest, TResponse> : RpcMethod
     private readonly MessageParser<TRequest> _parser;
     private readonly Func<TRequest, CancellationToken, Task<TResponse>> _handler;
 
-    public WaitingMethod(string path, MessageParser<TRequest> parser, Func<TRequest, CancellationToken, Task<TResponse>> handler)
+    public WaitingMethod(
+        string path, MessageParser<TRequest> parser, Func<TRequest, CancellationToken, Task<TResponse>> handler)
         : base(path)
     {
         _parser = parser;

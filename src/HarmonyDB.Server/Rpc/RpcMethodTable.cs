@@ -28,7 +28,8 @@ internal sealed class RpcMethodTable
         _served = served.ToDictionary(method => method.Path, StringComparer.Ordinal);
         if (_served.Keys.FirstOrDefault(path => !_declared.Contains(path)) is { } undeclared)
         {
-            throw new ArgumentException($"{undeclared} is served, but the API declares no such method.", nameof(served));
+            throw new ArgumentException(
+                $"{undeclared} is served, but the API declares no such method.", nameof(served));
         }
     }
 
@@ -47,7 +48,9 @@ internal sealed class RpcMethodTable
     /// <summary>Whether a path is that of a method that is served and answers with any number of messages.</summary>
     public bool IsStreaming(string path) => _served.TryGetValue(path, out var method) && method.IsStreaming;
 
-    /// <exception cref="GrpcStatusException">UNIMPLEMENTED, with a message that tells an unknown service from an unknown or not yet supported method.</exception>
+    /// <exception cref="GrpcStatusException">
+    /// UNIMPLEMENTED, with a message that tells an unknown service from an unknown or not yet supported method.
+    /// </exception>
     public RpcMethod Find(string path)
     {
         if (_served.TryGetValue(path, out var method))
@@ -57,13 +60,14 @@ internal sealed class RpcMethodTable
 
         if (_declared.Contains(path))
         {
-            throw new GrpcStatusException(GrpcStatusCode.Unimplemented, $"{path[1..]} is not supported by this version of HarmonyDB");
+            throw new GrpcStatusException(
+                GrpcStatusCode.Unimplemented, $"{path[1..]} is not supported by this version of HarmonyDB");
         }
 
         var slash = path.LastIndexOf('/');
         var service = slash > 0 ? path[1..slash] : path.TrimStart('/');
-        throw new GrpcStatusException(
-            GrpcStatusCode.Unimplemented,
-            _services.Contains(service) ? $"unknown method {path[(slash + 1)..]} for service {service}" : $"unknown service {service}");
+        throw new GrpcStatusException(GrpcStatusCode.Unimplemented, _services.Contains(service)
+            ? $"unknown method {path[(slash + 1)..]} for service {service}"
+            : $"unknown service {service}");
     }
 }

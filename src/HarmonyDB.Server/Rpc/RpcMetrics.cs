@@ -110,12 +110,13 @@ internal sealed class RpcMetrics(IEnumerable<MethodDescriptor> methods)
 
         public void Start() => Interlocked.Increment(ref _starts);
 
-        private static string TypeOf(MethodDescriptor method) => (method.IsClientStreaming, method.IsServerStreaming) switch
-        {
-            (false, false) => "unary",
-            (false, true) => "server_stream",
-            (true, false) => "client_stream",
-            (true, true) => "bidi_stream",
-        };
+        private static string TypeOf(MethodDescriptor method) =>
+            (method.IsClientStreaming, method.IsServerStreaming) switch
+            {
+                (false, false) => "unary",
+                (false, true) => "server_stream",
+                (true, false) => "client_stream",
+                (true, true) => "bidi_stream",
+            };
     }
 }

@@ -4,7 +4,10 @@ using Google.Protobuf;
 namespace HarmonyDB.Server.Rpc;
 
 /// <summary>A call whose messages come and go at their own pace, as its method sees it.</summary>
-/// <remarks>Reads are for one task at a time. Writes may come from several; each message goes out whole, in the order in which they asked.</remarks>
+/// <remarks>
+/// Reads are for one task at a time. Writes may come from several; each message goes out whole, in the order in which
+/// they asked.
+/// </remarks>
 internal sealed class RpcStream<TRequest, TResponse> : IDisposable
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>
@@ -22,9 +25,14 @@ internal sealed class RpcStream<TRequest, TResponse> : IDisposable
     /// <summary>Cancelled at the caller's deadline, when the caller is gone, and when the server stops.</summary>
     public CancellationToken Cancellation => _call.Cancellation;
 
-    /// <summary>The next message, or null when the caller has said its last. What is not read stays with the caller: flow control holds it back.</summary>
+    /// <summary>
+    /// The next message, or null when the caller has said its last. What is not read stays with the caller: flow
+    /// control holds it back.
+    /// </summary>
     /// <exception cref="GrpcStatusException">What arrived is no message, or one that is over the limit.</exception>
-    /// <exception cref="OperationCanceledException">The call is over, by <see cref="Cancellation"/> or by the token.</exception>
+    /// <exception cref="OperationCanceledException">
+    /// The call is over, by <see cref="Cancellation"/> or by the token.
+    /// </exception>
     public async ValueTask<TRequest?> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (!cancellationToken.CanBeCanceled)
@@ -39,7 +47,9 @@ internal sealed class RpcStream<TRequest, TResponse> : IDisposable
     /// <summary>Sends a message now.</summary>
     /// <param name="message">The message.</param>
     /// <param name="pieces">Of a large one the pieces that <see cref="RpcCall.WritePiecesAsync"/> takes.</param>
-    /// <returns>Once the connection has taken it. A caller that does not read makes this wait: it is the stream's backpressure.</returns>
+    /// <returns>
+    /// Once the connection has taken it. A caller that does not read makes this wait: it is the stream's backpressure.
+    /// </returns>
     /// <exception cref="OperationCanceledException">The call is over.</exception>
     public async ValueTask WriteAsync(TResponse message, IEnumerable<Action<IBufferWriter<byte>>>? pieces = null)
     {

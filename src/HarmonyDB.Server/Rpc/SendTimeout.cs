@@ -1,6 +1,9 @@
 namespace HarmonyDB.Server.Rpc;
 
-/// <summary>Cuts a call off whose caller does not take its answer: the memory of the answer would be taken for as long as the caller likes (S1).</summary>
+/// <summary>
+/// Cuts a call off whose caller does not take its answer: the memory of the answer would be taken for as long as the
+/// caller likes (S1).
+/// </summary>
 internal sealed class SendTimeout : IAsyncDisposable
 {
     // Of what is sent at once nothing shows that its caller reads, only slowly. So it has time for its size, too.
@@ -15,7 +18,8 @@ internal sealed class SendTimeout : IAsyncDisposable
     public SendTimeout(TimeSpan timeout, Action abort, long bytes = 0)
     {
         _timeout = timeout;
-        _timer = TimeProvider.System.CreateTimer(_ => abort(), null, timeout + TimeFor(bytes), Timeout.InfiniteTimeSpan);
+        _timer = TimeProvider.System.CreateTimer(
+            _ => abort(), null, timeout + TimeFor(bytes), Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>The caller has taken something.</summary>

@@ -10,7 +10,8 @@ internal sealed class StreamingMethod<TRequest, TResponse> : RpcMethod
     private readonly MessageParser<TRequest> _parser;
     private readonly Func<RpcStream<TRequest, TResponse>, Task> _handler;
 
-    public StreamingMethod(string path, MessageParser<TRequest> parser, Func<RpcStream<TRequest, TResponse>, Task> handler)
+    public StreamingMethod(
+        string path, MessageParser<TRequest> parser, Func<RpcStream<TRequest, TResponse>, Task> handler)
         : base(path)
     {
         _parser = parser;
@@ -35,7 +36,8 @@ internal sealed class ServerStreamingMethod<TRequest, TResponse> : RpcMethod
     private readonly MessageParser<TRequest> _parser;
     private readonly Func<TRequest, RpcStream<TRequest, TResponse>, Task> _handler;
 
-    public ServerStreamingMethod(string path, MessageParser<TRequest> parser, Func<TRequest, RpcStream<TRequest, TResponse>, Task> handler)
+    public ServerStreamingMethod(
+        string path, MessageParser<TRequest> parser, Func<TRequest, RpcStream<TRequest, TResponse>, Task> handler)
         : base(path)
     {
         _parser = parser;

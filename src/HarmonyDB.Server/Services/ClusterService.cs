@@ -22,12 +22,14 @@ internal sealed class ClusterService
         _peerScheme = peerScheme;
     }
 
-    public async Task<MemberListResponse> MemberListAsync(MemberListRequest request, CancellationToken cancellationToken)
+    public async Task<MemberListResponse> MemberListAsync(
+        MemberListRequest request, CancellationToken cancellationToken)
     {
         // A member that has a leader is about to have its data, and can then name the others.
         if (request.Linearizable || (!_confirmLogin() && (await _database.StatusAsync(cancellationToken)).Leader != 0))
         {
-            // After a linearizable read this node has applied every configuration that was committed when the request came.
+            // After a linearizable read this node has applied every configuration that was committed when the request
+            // came.
             await _trusted.RangeAsync(new Db.RangeRequest(BarrierKey) { CountOnly = true }, cancellationToken);
         }
 
@@ -55,7 +57,8 @@ internal sealed class ClusterService
         return response;
     }
 
-    public async Task<MemberRemoveResponse> MemberRemoveAsync(MemberRemoveRequest request, CancellationToken cancellationToken)
+    public async Task<MemberRemoveResponse> MemberRemoveAsync(
+        MemberRemoveRequest request, CancellationToken cancellationToken)
     {
         var result = await _database.RemoveMemberAsync(request.ID, cancellationToken);
         var response = new MemberRemoveResponse { Header = WithoutRevision(result.Header) };
@@ -63,7 +66,8 @@ internal sealed class ClusterService
         return response;
     }
 
-    public async Task<MemberUpdateResponse> MemberUpdateAsync(MemberUpdateRequest request, CancellationToken cancellationToken)
+    public async Task<MemberUpdateResponse> MemberUpdateAsync(
+        MemberUpdateRequest request, CancellationToken cancellationToken)
     {
         var address = await RaftAddressAsync(request.PeerURLs, cancellationToken);
         var result = await _database.UpdateMemberAsync(request.ID, address, cancellationToken);
@@ -72,7 +76,8 @@ internal sealed class ClusterService
         return response;
     }
 
-    public async Task<MemberPromoteResponse> MemberPromoteAsync(MemberPromoteRequest request, CancellationToken cancellationToken)
+    public async Task<MemberPromoteResponse> MemberPromoteAsync(
+        MemberPromoteRequest request, CancellationToken cancellationToken)
     {
         var result = request.Replaces == 0
             ? await _database.PromoteMemberAsync(request.ID, cancellationToken)

@@ -15,7 +15,9 @@ internal static class EtcdApi
 {
     /// <param name="database">What is served.</param>
     /// <param name="answers">What the memory of answers to reads counts in.</param>
-    /// <param name="sendTimeout">How long a caller may take nothing of such an answer, of a snapshot or of a large revision before it is cut off.</param>
+    /// <param name="sendTimeout">
+    /// How long a caller may take nothing of such an answer, of a snapshot or of a large revision before it is cut off.
+    /// </param>
     /// <param name="maxWatches">The most watches of all streams together.</param>
     /// <param name="auth">Tokens and password hashes; null for the defaults.</param>
     /// <param name="tls">The port's TLS; null for clear text.</param>
@@ -33,7 +35,8 @@ internal static class EtcdApi
         IHarmonyDb trusted = database;
         database = access.Database;
 
-        // The node repeats what is written to the queue when a leader falls. All else is its caller's to repeat: an unlock that comes late would take the lock from whoever has it by then.
+        // The node repeats what is written to the queue when a leader falls. All else is its caller's to repeat: an
+        // unlock that comes late would take the lock from whoever has it by then.
         var turns = new WaiterQueue(database);
         var journal = new JournalService(database, sendTimeout);
         var peerScheme = (database as HarmonyDb)?.Settings.Peer.UrlScheme ?? "tcp";
@@ -58,38 +61,59 @@ internal static class EtcdApi
                 .. new HealthService(trusted).Methods,
                 new ReadMethod<Etcd.RangeRequest, RangeResponse>(
                     EtcdMethods.Range, Etcd.RangeRequest.Parser, answers, sendTimeout, kv.RangeAsync, KvPieces.Of),
-                new ServerStreamingMethod<Etcd.RangeRequest, RangeStreamResponse>(RangeStream, Etcd.RangeRequest.Parser, kv.RangeStreamAsync),
-                new UnaryMethod<Etcd.PutRequest, PutResult, PutResponse>(Put, Etcd.PutRequest.Parser, kv.PutAsync, KvConversions.ToWire),
-                new UnaryMethod<Etcd.DeleteRangeRequest, DeleteRangeResponse>(DeleteRange, Etcd.DeleteRangeRequest.Parser, kv.DeleteRangeAsync),
+                new ServerStreamingMethod<Etcd.RangeRequest, RangeStreamResponse>(
+                    RangeStream, Etcd.RangeRequest.Parser, kv.RangeStreamAsync),
+                new UnaryMethod<Etcd.PutRequest, PutResult, PutResponse>(
+                    Put, Etcd.PutRequest.Parser, kv.PutAsync, KvConversions.ToWire),
+                new UnaryMethod<Etcd.DeleteRangeRequest, DeleteRangeResponse>(
+                    DeleteRange, Etcd.DeleteRangeRequest.Parser, kv.DeleteRangeAsync),
                 new ReadMethod<Etcd.TxnRequest, TxnResponse>(
                     Txn, Etcd.TxnRequest.Parser, answers, sendTimeout, kv.TxnAsync, KvPieces.Of),
-                new UnaryMethod<CompactionRequest, CompactionResponse>(Compact, CompactionRequest.Parser, kv.CompactAsync),
-                new UnaryMethod<LeaseGrantRequest, LeaseGrantResponse>(LeaseGrant, LeaseGrantRequest.Parser, lease.GrantAsync),
-                new UnaryMethod<LeaseRevokeRequest, LeaseRevokeResponse>(LeaseRevoke, LeaseRevokeRequest.Parser, lease.RevokeAsync),
-                new StreamingMethod<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(LeaseKeepAlive, LeaseKeepAliveRequest.Parser, lease.KeepAliveAsync),
-                new ReadMethod<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>(LeaseTimeToLive, LeaseTimeToLiveRequest.Parser, answers, sendTimeout, lease.TimeToLiveAsync),
-                new ReadMethod<LeaseLeasesRequest, LeaseLeasesResponse>(LeaseLeases, LeaseLeasesRequest.Parser, answers, sendTimeout, lease.LeasesAsync),
-                new StreamingMethod<Etcd.WatchRequest, Etcd.WatchResponse>(Watch, Etcd.WatchRequest.Parser, watch.WatchAsync),
-                new UnaryMethod<MemberListRequest, MemberListResponse>(MemberList, MemberListRequest.Parser, cluster.MemberListAsync),
-                new UnaryMethod<MemberAddRequest, MemberAddResponse>(MemberAdd, MemberAddRequest.Parser, cluster.MemberAddAsync),
-                new UnaryMethod<MemberRemoveRequest, MemberRemoveResponse>(MemberRemove, MemberRemoveRequest.Parser, cluster.MemberRemoveAsync),
-                new UnaryMethod<MemberUpdateRequest, MemberUpdateResponse>(MemberUpdate, MemberUpdateRequest.Parser, cluster.MemberUpdateAsync),
-                new UnaryMethod<MemberPromoteRequest, MemberPromoteResponse>(MemberPromote, MemberPromoteRequest.Parser, cluster.MemberPromoteAsync),
-                new UnaryMethod<MoveLeaderRequest, MoveLeaderResponse>(MoveLeader, MoveLeaderRequest.Parser, maintenance.MoveLeaderAsync),
+                new UnaryMethod<CompactionRequest, CompactionResponse>(
+                    Compact, CompactionRequest.Parser, kv.CompactAsync),
+                new UnaryMethod<LeaseGrantRequest, LeaseGrantResponse>(
+                    LeaseGrant, LeaseGrantRequest.Parser, lease.GrantAsync),
+                new UnaryMethod<LeaseRevokeRequest, LeaseRevokeResponse>(
+                    LeaseRevoke, LeaseRevokeRequest.Parser, lease.RevokeAsync),
+                new StreamingMethod<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
+                    LeaseKeepAlive, LeaseKeepAliveRequest.Parser, lease.KeepAliveAsync),
+                new ReadMethod<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>(
+                    LeaseTimeToLive, LeaseTimeToLiveRequest.Parser, answers, sendTimeout, lease.TimeToLiveAsync),
+                new ReadMethod<LeaseLeasesRequest, LeaseLeasesResponse>(
+                    LeaseLeases, LeaseLeasesRequest.Parser, answers, sendTimeout, lease.LeasesAsync),
+                new StreamingMethod<Etcd.WatchRequest, Etcd.WatchResponse>(
+                    Watch, Etcd.WatchRequest.Parser, watch.WatchAsync),
+                new UnaryMethod<MemberListRequest, MemberListResponse>(
+                    MemberList, MemberListRequest.Parser, cluster.MemberListAsync),
+                new UnaryMethod<MemberAddRequest, MemberAddResponse>(
+                    MemberAdd, MemberAddRequest.Parser, cluster.MemberAddAsync),
+                new UnaryMethod<MemberRemoveRequest, MemberRemoveResponse>(
+                    MemberRemove, MemberRemoveRequest.Parser, cluster.MemberRemoveAsync),
+                new UnaryMethod<MemberUpdateRequest, MemberUpdateResponse>(
+                    MemberUpdate, MemberUpdateRequest.Parser, cluster.MemberUpdateAsync),
+                new UnaryMethod<MemberPromoteRequest, MemberPromoteResponse>(
+                    MemberPromote, MemberPromoteRequest.Parser, cluster.MemberPromoteAsync),
+                new UnaryMethod<MoveLeaderRequest, MoveLeaderResponse>(
+                    MoveLeader, MoveLeaderRequest.Parser, maintenance.MoveLeaderAsync),
                 new UnaryMethod<AlarmRequest, AlarmResponse>(
                     EtcdMethods.Alarm, AlarmRequest.Parser, maintenance.AlarmAsync),
                 new UnaryMethod<StatusRequest, StatusResponse>(Status, StatusRequest.Parser, maintenance.StatusAsync),
-                new UnaryMethod<DefragmentRequest, DefragmentResponse>(Defragment, DefragmentRequest.Parser, maintenance.DefragmentAsync),
+                new UnaryMethod<DefragmentRequest, DefragmentResponse>(
+                    Defragment, DefragmentRequest.Parser, maintenance.DefragmentAsync),
                 new UnaryMethod<HashRequest, HashResponse>(Hash, HashRequest.Parser, maintenance.HashAsync),
                 new UnaryMethod<HashKVRequest, HashKVResponse>(HashKV, HashKVRequest.Parser, maintenance.HashKVAsync),
-                new ServerStreamingMethod<SnapshotRequest, SnapshotResponse>(Snapshot, SnapshotRequest.Parser, maintenance.SnapshotAsync),
+                new ServerStreamingMethod<SnapshotRequest, SnapshotResponse>(
+                    Snapshot, SnapshotRequest.Parser, maintenance.SnapshotAsync),
                 .. access.Methods,
                 new WaitingMethod<LockRequest, LockResponse>(EtcdMethods.Lock, LockRequest.Parser, locks.LockAsync),
                 new UnaryMethod<UnlockRequest, UnlockResponse>(Unlock, UnlockRequest.Parser, locks.UnlockAsync),
-                new WaitingMethod<CampaignRequest, CampaignResponse>(Campaign, CampaignRequest.Parser, elections.CampaignAsync),
-                new UnaryMethod<ProclaimRequest, ProclaimResponse>(Proclaim, ProclaimRequest.Parser, elections.ProclaimAsync),
+                new WaitingMethod<CampaignRequest, CampaignResponse>(
+                    Campaign, CampaignRequest.Parser, elections.CampaignAsync),
+                new UnaryMethod<ProclaimRequest, ProclaimResponse>(
+                    Proclaim, ProclaimRequest.Parser, elections.ProclaimAsync),
                 new UnaryMethod<LeaderRequest, LeaderResponse>(Leader, LeaderRequest.Parser, elections.LeaderAsync),
-                new ServerStreamingMethod<LeaderRequest, LeaderResponse>(Observe, LeaderRequest.Parser, elections.ObserveAsync),
+                new ServerStreamingMethod<LeaderRequest, LeaderResponse>(
+                    Observe, LeaderRequest.Parser, elections.ObserveAsync),
                 new UnaryMethod<ResignRequest, ResignResponse>(Resign, ResignRequest.Parser, elections.ResignAsync),
                 new UnaryMethod<FinalizeUpgradeRequest, FinalizeUpgradeResponse>(
                     FinalizeUpgrade, FinalizeUpgradeRequest.Parser, maintenance.FinalizeUpgradeAsync),

@@ -5,7 +5,10 @@ using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Services;
 
-/// <summary>From the database's results to etcd's messages. Keys and values are handed over without a copy; neither side changes them.</summary>
+/// <summary>
+/// From the database's results to etcd's messages. Keys and values are handed over without a copy; neither side changes
+/// them.
+/// </summary>
 internal static class EtcdConversions
 {
     public static ResponseHeader ToWire(this Db.ResponseHeader header) => new()

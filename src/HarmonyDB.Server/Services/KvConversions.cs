@@ -5,38 +5,43 @@ using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Services;
 
-/// <summary>Between the messages of etcd's KV service and the database's requests and results. Keys and values are handed over without a copy.</summary>
+/// <summary>
+/// Between the messages of etcd's KV service and the database's requests and results. Keys and values are handed over
+/// without a copy.
+/// </summary>
 internal static class KvConversions
 {
-    public static Db.RangeRequest ToRequest(this RangeRequest request, Db.AnswerShare? share = null) => Enum.IsDefined(request.SortOrder) && Enum.IsDefined(request.SortTarget)
-        ? new Db.RangeRequest(request.Key.Memory, request.RangeEnd.Memory)
-        {
-            // In etcd a limit or a revision below zero is as none.
-            Limit = Math.Max(0, request.Limit),
-            Revision = Math.Max(0, request.Revision),
-            Serializable = request.Serializable,
-            KeysOnly = request.KeysOnly,
-            CountOnly = request.CountOnly,
-            MinModRevision = request.MinModRevision,
-            MaxModRevision = request.MaxModRevision,
-            MinCreateRevision = request.MinCreateRevision,
-            MaxCreateRevision = request.MaxCreateRevision,
-            SortOrder = (Db.RangeSortOrder)request.SortOrder,
-            SortTarget = (Db.RangeSortTarget)request.SortTarget,
-            WithoutCount = request.WithoutCount,
-            Share = share,
-        }
-        : throw new GrpcStatusException(GrpcStatusCode.InvalidArgument, "etcdserver: invalid sort option");
+    public static Db.RangeRequest ToRequest(this RangeRequest request, Db.AnswerShare? share = null) =>
+        Enum.IsDefined(request.SortOrder) && Enum.IsDefined(request.SortTarget)
+            ? new Db.RangeRequest(request.Key.Memory, request.RangeEnd.Memory)
+            {
+                // In etcd a limit or a revision below zero is as none.
+                Limit = Math.Max(0, request.Limit),
+                Revision = Math.Max(0, request.Revision),
+                Serializable = request.Serializable,
+                KeysOnly = request.KeysOnly,
+                CountOnly = request.CountOnly,
+                MinModRevision = request.MinModRevision,
+                MaxModRevision = request.MaxModRevision,
+                MinCreateRevision = request.MinCreateRevision,
+                MaxCreateRevision = request.MaxCreateRevision,
+                SortOrder = (Db.RangeSortOrder)request.SortOrder,
+                SortTarget = (Db.RangeSortTarget)request.SortTarget,
+                WithoutCount = request.WithoutCount,
+                Share = share,
+            }
+            : throw new GrpcStatusException(GrpcStatusCode.InvalidArgument, "etcdserver: invalid sort option");
 
     /// <summary>The same keys page by page, whatever the limit.</summary>
-    public static Db.ScanRequest ToScan(this Db.RangeRequest request, int pageKeysMax, int pageBytesMax) => new(request.Key, request.RangeEnd)
-    {
-        Revision = request.Revision,
-        Consistency = request.Consistency,
-        KeysOnly = request.KeysOnly,
-        PageKeysMaximum = pageKeysMax,
-        PageBytesMaximum = pageBytesMax,
-    };
+    public static Db.ScanRequest ToScan(this Db.RangeRequest request, int pageKeysMax, int pageBytesMax) =>
+        new(request.Key, request.RangeEnd)
+        {
+            Revision = request.Revision,
+            Consistency = request.Consistency,
+            KeysOnly = request.KeysOnly,
+            PageKeysMaximum = pageKeysMax,
+            PageBytesMaximum = pageBytesMax,
+        };
 
     public static Db.PutRequest ToRequest(this PutRequest request) => new(request.Key.Memory, request.Value.Memory)
     {
@@ -65,7 +70,8 @@ internal static class KvConversions
         return response;
     }
 
-    public static PutResponse ToWire(this Db.PutResult result) => new() { Header = result.Header.ToWire(), PrevKv = result.Previous?.ToWire() };
+    public static PutResponse ToWire(this Db.PutResult result) =>
+        new() { Header = result.Header.ToWire(), PrevKv = result.Previous?.ToWire() };
 
     public static DeleteRangeResponse ToWire(this Db.DeleteRangeResult result)
     {
@@ -81,7 +87,8 @@ internal static class KvConversions
         return response;
     }
 
-    // As in etcd the answers inside a transaction have only the revision in their headers, and those of transactions not even that.
+    // As in etcd the answers inside a transaction have only the revision in their headers, and those of transactions
+    // not even that.
     private static ResponseOp ToOperation(Db.TxnOperationResult result)
     {
         var response = result switch
@@ -91,7 +98,8 @@ internal static class KvConversions
             Db.RangeResult range => new ResponseOp { ResponseRange = range.ToWire() },
             _ => new ResponseOp { ResponseTxn = ((Db.TxnResult)result).ToWire() },
         };
-        var header = response.ResponsePut?.Header ?? response.ResponseDeleteRange?.Header ?? response.ResponseRange?.Header ?? response.ResponseTxn.Header;
+        var header = response.ResponsePut?.Header ?? response.ResponseDeleteRange?.Header
+            ?? response.ResponseRange?.Header ?? response.ResponseTxn.Header;
         (header.ClusterId, header.MemberId, header.RaftTerm) = (0, 0, 0);
         header.Revision = result is Db.TxnResult ? 0 : header.Revision;
         return response;

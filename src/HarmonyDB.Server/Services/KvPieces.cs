@@ -24,11 +24,12 @@ internal static class KvPieces
         TxnResponse.ResponsesFieldNumber,
         [.. response.Responses.Select(operation => Of(operation, deferred))]);
 
-    private static PiecewiseMessage Of(ResponseOp operation, Queue<IEnumerable<Db.KeyValue>> deferred) => operation switch
-    {
-        { ResponseRange: { } range } =>
-            new(new ResponseOp(), ResponseOp.ResponseRangeFieldNumber, [Of(range, deferred)]),
-        { ResponseTxn: { } txn } => new(new ResponseOp(), ResponseOp.ResponseTxnFieldNumber, [Of(txn, deferred)]),
-        _ => new(operation),
-    };
+    private static PiecewiseMessage Of(ResponseOp operation, Queue<IEnumerable<Db.KeyValue>> deferred) =>
+        operation switch
+        {
+            { ResponseRange: { } range } =>
+                new(new ResponseOp(), ResponseOp.ResponseRangeFieldNumber, [Of(range, deferred)]),
+            { ResponseTxn: { } txn } => new(new ResponseOp(), ResponseOp.ResponseTxnFieldNumber, [Of(txn, deferred)]),
+            _ => new(operation),
+        };
 }

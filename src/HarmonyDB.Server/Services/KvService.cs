@@ -25,12 +25,14 @@ internal sealed class KvService
         _sendTimeout = sendTimeout;
     }
 
-    public async Task<RangeResponse> RangeAsync(RangeRequest request, Db.AnswerShare share, CancellationToken cancellationToken) =>
+    public async Task<RangeResponse> RangeAsync(
+        RangeRequest request, Db.AnswerShare share, CancellationToken cancellationToken) =>
         (await _database.RangeAsync(request.ToRequest(share), cancellationToken)).ToWire();
 
     /// <summary>
-    /// The answer to a read in pieces, all of one revision, with one of them in memory at a time. As in etcd only the last has header, count and <c>more</c>, so that
-    /// the pieces merged are the answer of <see cref="RangeAsync"/>; and what cannot be read in key order is refused.
+    /// The answer to a read in pieces, all of one revision, with one of them in memory at a time. As in etcd only the
+    /// last has header, count and <c>more</c>, so that the pieces merged are the answer of <see cref="RangeAsync"/>;
+    /// and what cannot be read in key order is refused.
     /// </summary>
     public async Task RangeStreamAsync(RangeRequest request, RpcStream<RangeRequest, RangeStreamResponse> stream)
     {
@@ -55,12 +57,14 @@ internal sealed class KvService
 
         await share.ReserveAsync(2 * PageBytesMax, stream.Cancellation);
         var sent = 0L;
-        await foreach (var page in _database.ScanPagesAsync(read.ToScan(PageKeysMax, PageBytesMax), stream.Cancellation))
+        await foreach (var page in _database.ScanPagesAsync(
+            read.ToScan(PageKeysMax, PageBytesMax), stream.Cancellation))
         {
             var left = read.Limit > 0 ? read.Limit - sent : long.MaxValue;
             var isCut = page.KeyValues.Count > left || (page.More && page.KeyValues.Count == left);
             var piece = new RangeResponse();
-            piece.Kvs.AddRange(page.KeyValues.Take((int)Math.Min(left, page.KeyValues.Count)).Select(EtcdConversions.ToWire));
+            piece.Kvs.AddRange(
+                page.KeyValues.Take((int)Math.Min(left, page.KeyValues.Count)).Select(EtcdConversions.ToWire));
             sent += piece.Kvs.Count;
             if (isCut || !page.More)
             {
@@ -73,17 +77,21 @@ internal sealed class KvService
         }
     }
 
-    public Task<Db.PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken) => _database.PutAsync(request.ToRequest(), cancellationToken);
+    public Task<Db.PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken) =>
+        _database.PutAsync(request.ToRequest(), cancellationToken);
 
-    public async Task<DeleteRangeResponse> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken) =>
+    public async Task<DeleteRangeResponse> DeleteRangeAsync(
+        DeleteRangeRequest request, CancellationToken cancellationToken) =>
         (await _database.DeleteRangeAsync(request.ToRequest(), cancellationToken)).ToWire();
 
-    public async Task<TxnResponse> TxnAsync(TxnRequest request, Db.AnswerShare share, CancellationToken cancellationToken) =>
+    public async Task<TxnResponse> TxnAsync(
+        TxnRequest request, Db.AnswerShare share, CancellationToken cancellationToken) =>
         (await _database.TxnAsync(request.ToRequest(share), cancellationToken)).ToWire();
 
     public async Task<CompactionResponse> CompactAsync(CompactionRequest request, CancellationToken cancellationToken)
     {
-        var result = await _database.CompactAsync(new Db.CompactRequest(request.Revision) { Physical = request.Physical }, cancellationToken);
+        var result = await _database.CompactAsync(
+            new Db.CompactRequest(request.Revision) { Physical = request.Physical }, cancellationToken);
         return new CompactionResponse { Header = result.Header.ToWire() };
     }
 
@@ -93,13 +101,21 @@ internal sealed class KvService
         await stream.WriteAsync(new RangeStreamResponse { RangeResponse = piece });
     }
 
-    private async Task EndAsync(RangeResponse last, Db.RangeRequest read, Db.ResponseHeader scanned, bool isCut, long sent, CancellationToken cancellationToken)
+    private async Task EndAsync(
+        RangeResponse last,
+        Db.RangeRequest read,
+        Db.ResponseHeader scanned,
+        bool isCut,
+        long sent,
+        CancellationToken cancellationToken)
     {
         (last.Header, last.More, last.Count) = (scanned.ToWire(), isCut, sent);
         if (isCut || read.Revision > 0)
         {
-            // The pages do not say how many keys they leave out, nor what the newest revision is when another was asked for. This node has applied theirs.
-            var all = await _database.RangeAsync(read with { CountOnly = true, Serializable = true, Revision = scanned.Revision }, cancellationToken);
+            // The pages do not say how many keys they leave out, nor what the newest revision is when another was asked
+            // for. This node has applied theirs.
+            var all = await _database.RangeAsync(
+                read with { CountOnly = true, Serializable = true, Revision = scanned.Revision }, cancellationToken);
             last.Count = all.Count;
             last.Header = read.Revision > 0 ? all.Header.ToWire() : last.Header;
         }

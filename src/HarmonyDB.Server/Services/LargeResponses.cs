@@ -5,8 +5,9 @@ using HarmonyDB.Server.Mvcc;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// The large responses that wait for callers of a node's watches (S2). A value counts once, however many are sent it. When there is too much, whoever has taken nothing for longest is cut off
-/// and has to resume: so nobody waits for one who does not read.
+/// The large responses that wait for callers of a node's watches (S2). A value counts once, however many are sent it.
+/// When there is too much, whoever has taken nothing for longest is cut off and has to resume: so nobody waits for one
+/// who does not read.
 /// </summary>
 internal sealed class LargeResponses
 {
@@ -109,7 +110,8 @@ internal sealed class LargeResponses
 
     // Without the others there would be no more room.
     private bool HasLargeOfItsOwn(StreamCaller caller) =>
-        _responses[caller].Any(parts => parts.Any(part => part.Bytes > WatchPieces.PieceBytes && _sharers[part.Part] == 1));
+        _responses[caller].Any(
+            parts => parts.Any(part => part.Bytes > WatchPieces.PieceBytes && _sharers[part.Part] == 1));
 
     private void CutOff(StreamCaller caller, TimeSpan patience)
     {
@@ -153,7 +155,8 @@ internal sealed class LargeResponses
 
         void Count(KeyValue? keyValue)
         {
-            if (keyValue?.Value.Length > WatchPieces.PieceBytes && MemoryMarshal.TryGetArray(keyValue.Value.Memory, out var array))
+            if (keyValue?.Value.Length > WatchPieces.PieceBytes
+                && MemoryMarshal.TryGetArray(keyValue.Value.Memory, out var array))
             {
                 parts.Add((array.Array!, array.Array!.Length));
                 rest -= keyValue.Value.Length;

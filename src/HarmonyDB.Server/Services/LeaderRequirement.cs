@@ -6,10 +6,14 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// Etcd's <c>hasleader</c>: a caller that sends it wants no answer from a node that is cut off. A call is refused while this node knows no leader, and one that lasts, a watch, ends once
-/// it has known none for a while, so that the caller goes on elsewhere. A call that lasts is told if that is because the node makes its store anew.
+/// Etcd's <c>hasleader</c>: a caller that sends it wants no answer from a node that is cut off. A call is refused while
+/// this node knows no leader, and one that lasts, a watch, ends once it has known none for a while, so that the caller
+/// goes on elsewhere. A call that lasts is told if that is because the node makes its store anew.
 /// </summary>
-/// <remarks>While a call lasts that asks for it the node's status is looked at ten times a second, once for all. Safe for use from any thread.</remarks>
+/// <remarks>
+/// While a call lasts that asks for it the node's status is looked at ten times a second, once for all. Safe for use
+/// from any thread.
+/// </remarks>
 internal sealed class LeaderRequirement : CallRequirement
 {
     public const string Header = EtcdMethods.RequireLeaderHeader;
@@ -17,7 +21,8 @@ internal sealed class LeaderRequirement : CallRequirement
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
-    // For as long a leader that was there is taken to be there still: callers who ask for one with each call would each have the whole status made.
+    // For as long a leader that was there is taken to be there still: callers who ask for one with each call would each
+    // have the whole status made.
     private static readonly TimeSpan Trust = TimeSpan.FromMilliseconds(10);
 
     private readonly Db.IHarmonyDb _database;
@@ -41,7 +46,9 @@ internal sealed class LeaderRequirement : CallRequirement
     public override bool IsAskedFor(RpcCall call) => call.Header(Header) == IsWanted;
 
     public override Task ThrowIfUnmetAsync(bool isLasting, CancellationToken cancellationToken) =>
-        _time.GetTimestamp() < Volatile.Read(ref _trustedUntil) ? Task.CompletedTask : LookOnceAsync(isLasting, cancellationToken);
+        _time.GetTimestamp() < Volatile.Read(ref _trustedUntil)
+            ? Task.CompletedTask
+            : LookOnceAsync(isLasting, cancellationToken);
 
     public override IDisposable Watch(Action<GrpcStatus> onUnmet)
     {

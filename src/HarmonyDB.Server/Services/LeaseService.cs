@@ -14,7 +14,8 @@ internal sealed class LeaseService
 
     private const int RenewalsMax = 64;
 
-    // Half of what a lease takes in the list of all, which is there twice until it is sent: its id, its message, and its place in the lists.
+    // Half of what a lease takes in the list of all, which is there twice until it is sent: its id, its message, and
+    // its place in the lists.
     private const int ListedBytes = 40;
 
     private readonly Db.IHarmonyDb _database;
@@ -28,8 +29,14 @@ internal sealed class LeaseService
     {
         // As in etcd, a time below the shortest one, zero and less too, is the shortest one.
         var timeToLive = TimeSpan.FromSeconds(Math.Clamp(request.TTL, 0, TimeToLiveBound));
-        var granted = await _database.GrantLeaseAsync(new Db.GrantLeaseRequest(timeToLive) { Id = request.ID }, cancellationToken);
-        return new LeaseGrantResponse { Header = granted.Header.ToWire(), ID = granted.Id, TTL = (long)granted.TimeToLive.TotalSeconds };
+        var granted = await _database.GrantLeaseAsync(
+            new Db.GrantLeaseRequest(timeToLive) { Id = request.ID }, cancellationToken);
+        return new LeaseGrantResponse
+        {
+            Header = granted.Header.ToWire(),
+            ID = granted.Id,
+            TTL = (long)granted.TimeToLive.TotalSeconds,
+        };
     }
 
     public async Task<LeaseRevokeResponse> RevokeAsync(LeaseRevokeRequest request, CancellationToken cancellationToken)
@@ -38,11 +45,13 @@ internal sealed class LeaseService
         return new LeaseRevokeResponse { Header = revoked.Header.ToWire() };
     }
 
-    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, Db.AnswerShare share, CancellationToken cancellationToken)
+    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(
+        LeaseTimeToLiveRequest request, Db.AnswerShare share, CancellationToken cancellationToken)
     {
         try
         {
-            var found = await _database.TimeToLiveAsync(new Db.TimeToLiveRequest(request.ID) { Keys = request.Keys, Share = share }, cancellationToken);
+            var found = await _database.TimeToLiveAsync(
+                new Db.TimeToLiveRequest(request.ID) { Keys = request.Keys, Share = share }, cancellationToken);
             return new LeaseTimeToLiveResponse
             {
                 Header = found.Header.ToWire(),
@@ -55,11 +64,17 @@ internal sealed class LeaseService
         catch (Db.LeaseException refused) when (refused.Reason == Db.LeaseRefusal.NotFound)
         {
             // Etcd's way to say that it is not there.
-            return new LeaseTimeToLiveResponse { Header = await HeaderAsync(cancellationToken), ID = request.ID, TTL = -1 };
+            return new LeaseTimeToLiveResponse
+            {
+                Header = await HeaderAsync(cancellationToken),
+                ID = request.ID,
+                TTL = -1,
+            };
         }
     }
 
-    public async Task<LeaseLeasesResponse> LeasesAsync(LeaseLeasesRequest request, Db.AnswerShare share, CancellationToken cancellationToken)
+    public async Task<LeaseLeasesResponse> LeasesAsync(
+        LeaseLeasesRequest request, Db.AnswerShare share, CancellationToken cancellationToken)
     {
         var all = await _database.LeasesAsync(cancellationToken);
         share.Take(0, (long)ListedBytes * all.Ids.Count);
@@ -68,7 +83,10 @@ internal sealed class LeaseService
         return response;
     }
 
-    /// <summary>Renews what the caller names, for as long as it does. Several renewals are under way at a time; the answers come in the order of the requests.</summary>
+    /// <summary>
+    /// Renews what the caller names, for as long as it does. Several renewals are under way at a time; the answers come
+    /// in the order of the requests.
+    /// </summary>
     public async Task KeepAliveAsync(RpcStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> stream)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(stream.Cancellation);
@@ -98,7 +116,9 @@ internal sealed class LeaseService
     }
 
     private static async Task AnswerAsync(
-        ChannelReader<Task<LeaseKeepAliveResponse>> renewals, RpcStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> stream, CancellationTokenSource stop)
+        ChannelReader<Task<LeaseKeepAliveResponse>> renewals,
+        RpcStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> stream,
+        CancellationTokenSource stop)
     {
         try
         {
@@ -114,16 +134,27 @@ internal sealed class LeaseService
         }
     }
 
-    private async Task<LeaseKeepAliveResponse> RenewAsync(LeaseKeepAliveRequest request, CancellationToken cancellationToken)
+    private async Task<LeaseKeepAliveResponse> RenewAsync(
+        LeaseKeepAliveRequest request, CancellationToken cancellationToken)
     {
         try
         {
             var renewed = await _database.KeepAliveAsync(request.ID, cancellationToken);
-            return new LeaseKeepAliveResponse { Header = renewed.Header.ToWire(), ID = renewed.Id, TTL = (long)renewed.TimeToLive.TotalSeconds };
+            return new LeaseKeepAliveResponse
+            {
+                Header = renewed.Header.ToWire(),
+                ID = renewed.Id,
+                TTL = (long)renewed.TimeToLive.TotalSeconds,
+            };
         }
         catch (Db.LeaseException refused) when (refused.Reason == Db.LeaseRefusal.NotFound)
         {
-            return new LeaseKeepAliveResponse { Header = await HeaderAsync(cancellationToken), ID = request.ID, TTL = 0 };
+            return new LeaseKeepAliveResponse
+            {
+                Header = await HeaderAsync(cancellationToken),
+                ID = request.ID,
+                TTL = 0,
+            };
         }
     }
 

@@ -12,7 +12,9 @@ internal sealed class StreamCaller : IAsyncDisposable
         _end = TimeProvider.System.CreateTimer(_ => abort(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>When it took something last, or was to begin with it: a <see cref="TimeProvider.GetTimestamp"/>.</summary>
+    /// <summary>
+    /// When it took something last, or was to begin with it: a <see cref="TimeProvider.GetTimestamp"/>.
+    /// </summary>
     public long LastTaken => Volatile.Read(ref _lastTaken);
 
     /// <summary>It has taken all that was sent.</summary>

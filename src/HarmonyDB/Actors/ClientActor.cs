@@ -9,15 +9,16 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// The front door: orders requests, batches what gathers in its mailbox, hands batches to the leader (here, or the ClientActor of the node
-/// that leads), waits out an election up to each request's deadline, and answers. A batch is forwarded once; of what became unknown, the requests of this node's session go
-/// into a new one.
+/// The request router. It orders requests, batches those in its mailbox, sends the batches to the leader (local, or the
+/// leading node's ClientActor), waits out elections up to each request's deadline, and responds. A batch is forwarded
+/// once. If its outcome is unknown, its session requests go into a new batch.
 /// </summary>
 internal sealed class ClientActor : ReceiveActor, IWithTimers
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(20);
 
-    // RaftActor answers every proposal of this node's own, whatever becomes of it. To give one up before would make an unknown outcome of what it may still refuse.
+    // RaftActor responds to every local proposal, whatever the outcome. Timing one out earlier would report an unknown
+    // outcome for a batch that may still be cleanly rejected.
     private static readonly TimeSpan UntilAnswered = TimeSpan.FromDays(3650);
 
     private readonly LimitSettings _limits;
@@ -40,12 +41,14 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
 
     /// <summary>Creates the actor.</summary>
     /// <param name="settings">Limits and raft settings.</param>
-    /// <param name="clusterId">The cluster this node belongs to, 0 before birth.</param>
+    /// <param name="clusterId">The cluster this node belongs to, 0 before the bootstrap.</param>
     /// <param name="clock">The monotonic clock.</param>
     /// <param name="peerLocator">Finds the ClientActor at a peer's remoting address.</param>
-    /// <param name="wasFoundCorrupt">Whether this node's state was found wrong: then other nodes get no answers that come of it.</param>
+    /// <param name="wasFoundCorrupt">
+    /// Whether this node's state was found corrupt. Other nodes then get no results from it.
+    /// </param>
     /// <param name="clusterVersion">The cluster version at the end of this node's log.</param>
-    /// <param name="fits">Whether this node, as the leader, has room for the deletes of a batch.</param>
+    /// <param name="fits">Whether this node, as the leader, has space for the deletes of a batch.</param>
     public ClientActor(
         HarmonySettings settings,
         Func<ulong> clusterId,
@@ -64,7 +67,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         _wasFoundCorrupt = wasFoundCorrupt;
         _slow = new SlowOperations(_log, settings.SlowOperationThreshold);
 
-        // A batch is one log entry: no larger than the log takes, which the limit on requests decides.
+        // A batch is one log entry, so it must fit the log's entry limit, which follows from the request limit.
         int batchBytesMaximum = Math.Min(
             settings.Raft.AppendBytesMaximum, _limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes);
         _writes = new PendingWrites(new PendingWriteLimits(
@@ -133,7 +136,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         _reads.Stop();
     }
 
-    // Deadlines are looked at only while there are any: an idle node has no need of a clock.
+    // The timer runs only while there are deadlines, so an idle node does not wake up.
     private void KeepTime()
     {
         if (!_ticking)
@@ -148,7 +151,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         KeepTime();
         if (!_gathering)
         {
-            // Comes back after all requests that are waiting in the mailbox already: they share a batch.
+            // The marker returns after all requests already in the mailbox, so they share a batch.
             _gathering = true;
             Self.Tell(Gathered.Instance);
         }
@@ -160,7 +163,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         NoteCluster();
         if (_leader is { } leader)
         {
-            // Another node's answers can get lost: nothing waits for company until they are there.
+            // Followers forward at once. Waiting for batches in flight could stall, because the leader's response may
+            // be lost.
             while (_writes.AnyWaiting && _clock() >= _handOverFrom && (leader.IsSelf ? _writes.IsWorthBatch : leader.Address is not null)
                 && _writes.TryTakeBatch(leader, _clock(), out ulong batchId, out ulong after, out byte[] payload))
             {
@@ -208,7 +212,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         HandOver();
     }
 
-    // Only the node that leads knows when a batch came how far.
+    // Only the leader knows the times of a batch's stages.
     private void Complete(ulong batchId, BatchOutcome outcome, IReadOnlyList<CommandResult> results, BatchTimes? times)
     {
         if (outcome == BatchOutcome.Applied && _writes.Find(batchId) is { } batch)
@@ -222,7 +226,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         _writes.Complete(batchId, outcome, results);
         if (outcome == BatchOutcome.NotTaken)
         {
-            // Whoever does not lead will not lead at once: without a pause each new request would send all that waits back and forth again.
+            // A node that does not lead will not lead at once. Without a pause, each new request would resend all
+            // waiting ones.
             _handOverFrom = _clock() + TickInterval;
         }
 
@@ -271,7 +276,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         Propose(new ProposeBatch(batchId, forwarded.Payload) { Place = place });
     }
 
-    // What a leader decided counts in its own term only (R39): never forwarded, and RaftActor looks at the term again.
+    // A leader's decision is valid only in its own term (R39). It is never forwarded, and RaftActor checks the term
+    // again.
     private void TakeOwn(ProposeInTerm own)
     {
         if (_leader is { IsSelf: true } leader && leader.Term == own.Term
@@ -299,7 +305,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
     }
 
-    // What a peer sends goes into the log of every member, so it is read here as strictly as what a client sends.
+    // What a peer sends goes into the log of every member, so it is validated here as strictly as what a client sends.
     private bool IsSound(ReadOnlyMemory<byte> payload)
     {
         string? problem = CommandLimits.BatchProblem(payload.Span, _limits, _clusterVersion());

@@ -7,23 +7,26 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Says when a leader's notices of what is committed wait for its next entries (<see cref="PeerRoutes.HoldsNotices"/>), and ends the wait. They do so only once all is committed
-/// that is no write of its own clients: who wrote through another member may look for the result there at once, and members that come or go must not wait either.
+/// Decides when a leader's commit notices wait for its next entries (<see cref="PeerRoutes.HoldsNotices"/>), and ends
+/// the wait. They wait only if everything but its own clients' writes is committed: a client that wrote through another
+/// member may read there at once, and membership changes must not wait either.
 /// </summary>
 /// <remarks>For RaftActor's thread.</remarks>
 /// <param name="peers">Holds the notices.</param>
-/// <param name="raft">Is told this object when the time is over, and then calls <see cref="PeerRoutes.SendHeld"/>.</param>
-/// <param name="delay">How long a notice waits at most; null for not at all.</param>
+/// <param name="raft">
+/// Receives this object when the delay is over, and then calls <see cref="PeerRoutes.SendHeld"/>.
+/// </param>
+/// <param name="delay">The longest that a notice waits; null for no delay.</param>
 internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSpan? delay) : IRunnable, INoSerializationVerificationNeeded
 {
     private LogIndex _lastIndex;
     private LogIndex _commit;
     private LogIndex _urgentThrough;
 
-    /// <summary>The log ends with a batch of this node's own clients now, if it has grown.</summary>
+    /// <summary>Records that the log, if it has grown, now ends with a batch of this node's own clients.</summary>
     public void ProposedOwn(LogIndex lastIndex) => _lastIndex = lastIndex;
 
-    /// <summary>The messages of an event are about to be sent.</summary>
+    /// <summary>Call it before an event's messages are sent.</summary>
     public void Before(ReplicaView view)
     {
         _urgentThrough = view.LastIndex == _lastIndex ? _urgentThrough : view.LastIndex;
@@ -31,7 +34,7 @@ internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSp
         (_lastIndex, _commit) = (view.LastIndex, view.Commit);
     }
 
-    /// <summary>They are sent, or held.</summary>
+    /// <summary>Call it after they were sent or held.</summary>
     public void After()
     {
         if (peers.IsAnyHeld)
@@ -44,7 +47,7 @@ internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSp
         }
     }
 
-    /// <summary>The leadership is over: sends what is held, and holds nothing more.</summary>
+    /// <summary>Sends the held notices and stops holding, when leadership ends.</summary>
     public void Stop()
     {
         peers.HoldsNotices = false;

@@ -56,7 +56,7 @@ internal sealed class HousekeepingActor : ReceiveActor, IWithTimers
             }
             catch (TooManyReadersException)
             {
-                // Clients have all the readers of the store; the next tick is soon.
+                // Clients hold all of the store's readers. Retry at the next tick.
             }
         });
         Receive<ForwardedBatchAnswer>(_upkeep.Settled);

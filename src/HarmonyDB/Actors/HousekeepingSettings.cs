@@ -6,8 +6,8 @@ namespace HarmonyDB.Actors;
 
 /// <summary>What a <see cref="HousekeepingActor"/> needs.</summary>
 /// <param name="Compaction">Which history is compacted.</param>
-/// <param name="SessionsExpireAfter">How long a session lives that is not used.</param>
-/// <param name="HashCheck">How often states are compared and read through.</param>
+/// <param name="SessionsExpireAfter">How long an unused session lives.</param>
+/// <param name="HashCheck">How often states are compared and scanned.</param>
 /// <param name="Clock">The monotonic clock.</param>
 /// <param name="BeginRead">Opens a snapshot of the store.</param>
 /// <param name="Members">This node's member id, 0 before it has one, and those of all that vote.</param>
@@ -28,10 +28,10 @@ internal sealed record HousekeepingSettings(
     /// <summary>The quota of the store's file in bytes; 0 for none.</summary>
     public long QuotaBytes { get; init; }
 
-    /// <summary>Keeps callers from reading a state that was found wrong.</summary>
+    /// <summary>Keeps callers from reading a state that was found corrupt.</summary>
     public Action StopServing { get; init; } = () => { };
 
-    /// <summary>Cancelled when the node is to stop: ends the reading of the whole store.</summary>
+    /// <summary>Cancelled when the node is to stop: ends the scan of the store.</summary>
     public CancellationToken Stopping { get; init; }
 
     /// <summary>How long an upload to a stream may be without a new chunk.</summary>

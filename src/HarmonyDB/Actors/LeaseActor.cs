@@ -14,14 +14,15 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Brings what holders of leases ask to the leader, and, on the leader, counts the time of all leases. Nothing is renewed, told or proposed to end before a
-/// read index has shown that this node leads in the term it counts for; what it proposes is for that term alone (R39).
+/// Forwards lease requests to the leader and, on the leader, times all leases. No lease is renewed, reported or revoked
+/// until a read index has shown that this node leads in the term that its timers belong to. Its proposals are for that
+/// term only (R39).
 /// </summary>
 internal sealed class LeaseActor : ReceiveActor, IWithTimers
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(20);
 
-    // No timer of a scheduler runs for 285 years; a tick too early does nothing.
+    // A scheduler cannot set a timer for 285 years. An early tick does nothing.
     private static readonly TimeSpan DelayMaximum = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan ForbiddenRetryInterval = TimeSpan.FromSeconds(5);
@@ -33,7 +34,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     private readonly PendingLeaseRequests _pending;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    // They wait for what is left of leases to be replicated; MembershipActor has few at a time.
+    // Transfers that wait for the leases' remaining times to be replicated. MembershipActor has few at a time.
     private readonly List<(IActorRef Raft, ProposeTransfer Transfer, TimeSpan Deadline)> _transfers = [];
     private LeaderKnown? _leader;
     private Term _proving;
@@ -102,7 +103,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     {
         if (!_isGathering)
         {
-            // Comes back after all questions that are waiting in the mailbox already: they share a message.
+            // The marker returns after all requests already in the mailbox, so they share a message.
             _isGathering = true;
             Self.Tell(Gathered.Instance);
         }
@@ -187,7 +188,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         }
     }
 
-    // One proof at a time; it is begun when a question waits, when something is due, and once after each election.
+    // One proof runs at a time. It starts when a request waits, when a lease is due, and once after each election.
     private void Prove()
     {
         if (Leads && _proving == default && Now >= _proveFrom && (!_lessor.IsPromoted || _questions.NeedsProof || _lessor.IsDue(Now)))
@@ -198,8 +199,8 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         }
     }
 
-    // A leader stays leader of its term until it loses it, and is told so before it can learn what another leader confirmed: if it is the same term as when it
-    // asked, it was this leadership that a quorum confirmed.
+    // A leader learns that it lost its term before it can learn of another leader's confirmation. So if the term is
+    // unchanged since the request, the quorum confirmed this leadership.
     private void Proved(ReadAnswer answer)
     {
         Term proved = _proving;
@@ -236,17 +237,17 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         }
         catch (TooManyReadersException)
         {
-            // Clients have all the readers of the store for a moment.
+            // Clients hold all of the store's readers for the moment.
             return false;
         }
     }
 
-    // What is not known to be refused is in this leader's log: it is applied, or the leadership ends.
+    // A proposal that was not rejected is in this leader's log: it will be applied, or the leadership ends.
     private void Settled(ForwardedBatchAnswer answer)
     {
         if (_lessor.IsPromoted && answer.BatchId == _lastProposal)
         {
-            // While an alarm or a full disk forbids it no lease ends; it is asked for again now and then.
+            // No lease is revoked while an alarm or a full disk forbids it. The proposal is retried periodically.
             bool isUnknown = answer.Outcome == BatchOutcome.Unknown;
             if (isUnknown || answer.Outcome == BatchOutcome.DiskFull
                 || answer.Results.Any(r => r.Refusal == CommandRefusal.Corrupt))
@@ -280,7 +281,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         }
     }
 
-    // Leadership is not kept for leases that cannot be replicated in time: they live longer.
+    // A transfer does not wait for checkpoints that cannot be replicated in time. Those leases just live longer.
     private void LetTransfersGo()
     {
         if (_transfers.Count > 0 && (!_lessor.IsPromoted || _lessor.IsSettled(Now) || _transfers[0].Deadline <= Now))
@@ -290,14 +291,14 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         }
     }
 
-    // One timer, for the next deadline: leases that are due, users that wait, or a proof that has to be tried again.
+    // One timer, for the next deadline: a lease that is due, a waiting request, or the retry of a proof.
     private void KeepTime()
     {
         TimeSpan now = Now;
         TimeSpan next = _pending.IsEmpty && _transfers.Count == 0 ? TimeSpan.MaxValue : now + TickInterval;
         if (Leads && _proving == default)
         {
-            // What is due waits, too, until a proof that failed may be tried again.
+            // Due leases also wait until a failed proof may be retried.
             TimeSpan due = _lessor.IsPromoted && !_questions.NeedsProof && _lessor.NextDeadline > _proveFrom ? _lessor.NextDeadline : _proveFrom;
             next = due < next ? due : next;
         }
@@ -312,9 +313,9 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
 }
 
 /// <summary>What a <see cref="LeaseActor"/> needs.</summary>
-/// <param name="Lessor">How time is counted.</param>
+/// <param name="Lessor">The lessor's settings.</param>
 /// <param name="Limits">How much may wait, and how long.</param>
-/// <param name="ClusterId">The cluster this node belongs to, 0 before birth.</param>
+/// <param name="ClusterId">The cluster this node belongs to, 0 before the bootstrap.</param>
 /// <param name="Clock">The monotonic clock.</param>
 /// <param name="PeerLocator">Finds the LeaseActor at a peer's remoting address.</param>
 /// <param name="ReadLeases">Reads all leases of the replicated state, and the index of the last entry applied to it.</param>
@@ -326,6 +327,8 @@ internal sealed record LeaseActorSettings(
     Func<string, ICanTell> PeerLocator,
     Func<(LogIndex Applied, IReadOnlyList<(long Id, LeaseRecord Record)> Leases)> ReadLeases)
 {
-    /// <summary>Whether this node's state was found wrong: from then on nothing is told of its leases, and none ends by it.</summary>
+    /// <summary>
+    /// Whether this node's state was found corrupt. From then on it neither reports nor revokes leases.
+    /// </summary>
     public Func<bool> WasFoundCorrupt { get; init; } = () => false;
 }

@@ -8,8 +8,8 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Brings changes of the members to the leader, here or on the node that leads, asks again while another change is under way, and answers by the deadline.
-/// A change is forwarded once and never resent. Never decides quorum.
+/// Sends membership changes to the leader, local or remote, retries while another change is in progress, and responds
+/// by the deadline. A change that was forwarded is never resent. It makes no quorum decisions.
 /// </summary>
 internal sealed class MembershipActor : ReceiveActor, IWithTimers
 {
@@ -17,7 +17,8 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(50);
 
-    // A leader that removes itself hands over at once: word of the next one can be here before its answer.
+    // A leader that removes itself transfers leadership at once, so the new leader may be known before the response
+    // arrives.
     private static readonly TimeSpan LateAnswerPatience = TimeSpan.FromMilliseconds(500);
 
     private readonly Func<ulong> _clusterId;
@@ -30,7 +31,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
     private ulong _lastId;
 
     /// <summary>Creates the actor.</summary>
-    /// <param name="clusterId">The cluster this node belongs to, 0 before birth.</param>
+    /// <param name="clusterId">The cluster this node belongs to, 0 before the bootstrap.</param>
     /// <param name="clock">The monotonic clock.</param>
     /// <param name="peerLocator">Finds the MembershipActor at a peer's remoting address.</param>
     public MembershipActor(Func<ulong> clusterId, Func<TimeSpan> clock, Func<string, ICanTell> peerLocator)
@@ -98,7 +99,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         {
             if (pending.HandedTo is not null && !pending.HandedTo.IsSelf && pending.HandedTo != _leader && _leader is not { IsSelf: false, Address: null })
             {
-                // Another leads now; what the one before it did with the change is not known unless it still says so.
+                // The leader has changed. The outcome is unknown unless the previous leader still responds.
                 _pending[id] = pending with { Deadline = Earlier(pending.Deadline, _clock() + LateAnswerPatience) };
             }
             else
@@ -149,7 +150,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
             && !(pending.Request is SubmitTransfer && answer.Outcome == ChangeOutcome.NotTaken);
         if (again)
         {
-            // Nothing happened: the next tick hands it over again.
+            // Nothing happened, so the next tick sends it again.
             _pending[id] = pending with { HandedTo = null, LastOutcome = answer.Outcome };
         }
         else
@@ -197,10 +198,10 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private sealed record Pending(object Request, IActorRef Requester, IActorRef? Origin, ulong OriginId, TimeSpan Deadline)
     {
-        /// <summary>The leadership that has it; null while nobody has.</summary>
+        /// <summary>The leader that it was sent to; null while it is unsent.</summary>
         public LeaderKnown? HandedTo { get; init; }
 
-        /// <summary>What came of handing it over before, if nothing came of it.</summary>
+        /// <summary>The outcome of the previous attempt, if that was rejected.</summary>
         public ChangeOutcome LastOutcome { get; init; } = ChangeOutcome.NotTaken;
     }
 }

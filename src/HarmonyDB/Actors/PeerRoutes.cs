@@ -4,16 +4,19 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Actors;
 
-/// <summary>The ways to the RaftActors of the peers, by remoting address.</summary>
-/// <param name="locate">Finds the actor at an address by its name, whoever has that when a message arrives.</param>
+/// <summary>The routes to the RaftActors of the peers, by remoting address.</summary>
+/// <param name="locate">
+/// Selects the actor at an address by name, so a message reaches whichever actor has that name on arrival.
+/// </param>
 internal sealed class PeerRoutes(Func<string, ICanTell> locate)
 {
     private readonly Dictionary<string, Route> _routes = new(StringComparer.Ordinal);
     private readonly Dictionary<Route, object> _held = [];
 
     /// <summary>
-    /// Whether a notice of what is committed waits for <see cref="SendHeld"/>. The next AppendEntries says the same, so if that comes first the notice is not sent: a third of the messages
-    /// of a client that writes one key after the other. To Raft it is a message that was late or lost.
+    /// Whether commit notices wait for <see cref="SendHeld"/>. The next AppendEntries carries the same commit index, so
+    /// if it comes first the notice is dropped. That saves a third of the messages for a sequential client. To Raft it
+    /// looks like a late or lost message.
     /// </summary>
     public bool HoldsNotices { get; set; }
 
@@ -29,7 +32,7 @@ internal sealed class PeerRoutes(Func<string, ICanTell> locate)
         }
     }
 
-    /// <summary>Sends a message, after a notice that is held for the same peer, or in its place.</summary>
+    /// <summary>Sends a message, after a notice that is held for the same peer, or instead of it.</summary>
     public void Send(string address, object message, IActorRef sender)
     {
         if (!_routes.TryGetValue(address, out Route? route))

@@ -5,8 +5,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// What this node's users ask about leases, until the leader answers. To ask twice does no harm, so a question that is lost, or whose leader fell, is asked
-/// again, up to its deadline. No clock of its own.
+/// This node's lease requests that wait for the leader's response. They are idempotent, so a request is resent until
+/// its deadline if it is lost or its leader fails. It has no clock of its own.
 /// </summary>
 internal sealed class PendingLeaseRequests
 {
@@ -17,8 +17,8 @@ internal sealed class PendingLeaseRequests
     private ulong _lastId;
 
     /// <summary>Creates an empty set.</summary>
-    /// <param name="questionsMaximum">Most questions.</param>
-    /// <param name="retryAfter">How long to wait for an answer before asking again.</param>
+    /// <param name="questionsMaximum">The maximum number of requests.</param>
+    /// <param name="retryAfter">How long to wait for a response before a retry.</param>
     public PendingLeaseRequests(int questionsMaximum, TimeSpan retryAfter)
     {
         _questionsMaximum = questionsMaximum;
@@ -31,7 +31,7 @@ internal sealed class PendingLeaseRequests
     /// <summary>How many are kept for the next leader.</summary>
     public int UnsentCount => _unsent.Count;
 
-    /// <summary>Takes a question in, or answers that there are too many.</summary>
+    /// <summary>Queues a request, or rejects it if there are too many.</summary>
     public void Add(IActorRef requester, long lease, bool renews, TimeSpan deadline)
     {
         if (_pending.Count >= _questionsMaximum)
@@ -44,7 +44,7 @@ internal sealed class PendingLeaseRequests
         _unsent.Enqueue(_lastId);
     }
 
-    /// <summary>The next questions for the leader; none when all are on their way.</summary>
+    /// <summary>The next requests for the leader; none if all are in flight.</summary>
     public List<LeaseQuestion> Take(TimeSpan now)
     {
         var questions = new List<LeaseQuestion>();
@@ -60,7 +60,7 @@ internal sealed class PendingLeaseRequests
         return questions;
     }
 
-    /// <summary>Another leader is known: it has to be asked all there is.</summary>
+    /// <summary>The leader has changed, so all requests must be resent.</summary>
     public void LeaderChanged()
     {
         foreach ((ulong id, Pending pending) in _pending)
@@ -69,10 +69,10 @@ internal sealed class PendingLeaseRequests
         }
     }
 
-    /// <summary>The leader, or who was taken for it, answered. An answer to what waits no more is ignored.</summary>
+    /// <summary>Processes a response from the presumed leader. A response to a completed request is ignored.</summary>
     public void Complete(LeaseAnswer answer)
     {
-        // One that does not lead is asked again after the usual time, if nobody else makes himself known before.
+        // If the node does not lead, retry after the usual delay, unless another leader becomes known first.
         if (answer.Outcome == LeaseOutcome.NotLeader || !_pending.Remove(answer.Id, out Pending? pending))
         {
             return;
@@ -89,7 +89,7 @@ internal sealed class PendingLeaseRequests
         }
     }
 
-    /// <summary>Gives up what is past its deadline, and asks again what waits for an answer for too long.</summary>
+    /// <summary>Fails the requests that are past their deadline, and resends those that have waited too long.</summary>
     public void Expire(TimeSpan now)
     {
         foreach ((ulong id, Pending pending) in _pending.ToArray())
@@ -106,7 +106,7 @@ internal sealed class PendingLeaseRequests
             }
         }
 
-        // Without a leader nobody takes them.
+        // Without a leader they are never sent, and would pile up.
         for (int i = _unsent.Count; i > 0; i--)
         {
             ulong id = _unsent.Dequeue();
@@ -117,7 +117,7 @@ internal sealed class PendingLeaseRequests
         }
     }
 
-    /// <summary>Answers all that waits: the node is stopping.</summary>
+    /// <summary>Fails all waiting requests when the node stops.</summary>
     public void Stop()
     {
         foreach (Pending pending in _pending.Values)
@@ -149,7 +149,7 @@ internal sealed class PendingLeaseRequests
 
         public TimeSpan Deadline { get; } = deadline;
 
-        /// <summary>When it was last sent; null while it waits for a leader to be sent to.</summary>
+        /// <summary>When it was last sent; null while it waits for a leader.</summary>
         public TimeSpan? SentAt { get; set; }
     }
 }

@@ -14,9 +14,9 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Owns the store's writer. Applies committed entries, all that have gathered in one write transaction with deferred durability, and makes
-/// the store durable from time to time, off its own thread. Any exception stops the node: half an apply must not be served. While the disk is full nothing is
-/// applied, and what there is is read on.
+/// Owns the store's writer. It applies all pending committed entries in one write transaction with deferred durability,
+/// and checkpoints the store periodically on another thread. Any exception stops the node, since a partial apply must
+/// not be served. While the disk is full nothing is applied, and reads continue.
 /// </summary>
 internal sealed class StorageActor : ReceiveActor, IWithTimers
 {
@@ -40,11 +40,11 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     private long _bytesSinceCheckpoint;
     private RecoveryProgress? _progress;
 
-    /// <summary>Creates the actor for an open data folder.</summary>
-    /// <param name="files">The folder.</param>
+    /// <summary>Creates the actor for an open data directory.</summary>
+    /// <param name="files">The directory.</param>
     /// <param name="settings">When to make the store durable.</param>
-    /// <param name="stallThreshold">How long that may take before it is told.</param>
-    /// <param name="time">Source of timestamps, for what it tells.</param>
+    /// <param name="stallThreshold">How long that may take before it is logged.</param>
+    /// <param name="time">The source of timestamps for its log messages.</param>
     public StorageActor(NodeFiles files, StoreSettings settings, TimeSpan stallThreshold, TimeProvider time)
     {
         _files = files;
@@ -84,7 +84,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         });
         Receive<LookForSpace>(_ =>
         {
-            // Applying is what needs space first; what waits is in the mailbox no more.
+            // Applying has first claim on space. The waiting entries are no longer in the mailbox.
             Swap();
             ApplyGathered();
             Checkpoint();
@@ -113,7 +113,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     /// <summary>Props with the dispatcher this actor needs.</summary>
     public static Props Props(NodeFiles files, StoreSettings settings, TimeSpan stallThreshold) => Props(files, settings, stallThreshold, TimeProvider.System);
 
-    /// <summary>The same with a clock for what it tells.</summary>
+    /// <summary>The same, with a clock for its log messages.</summary>
     internal static Props Props(NodeFiles files, StoreSettings settings, TimeSpan stallThreshold, TimeProvider time) =>
         Akka.Actor.Props.Create(() => new StorageActor(files, settings, stallThreshold, time)).WithDispatcher(NodeDispatchers.Storage);
 
@@ -160,7 +160,8 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
             _isApplyStalled = true;
             ReportFull();
 
-            // Looking for room has made all that is applied durable, so no checkpoint will say that the log can be shortened.
+            // The search for space has made all applied entries durable, so no later checkpoint will allow the log's
+            // truncation.
             _raft.Tell(new StoreCheckpointed(new LogIndex(_files.Store.OlderDurableMark)));
             return;
         }
@@ -180,7 +181,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         _raft.Tell(new EntriesApplied(applied));
         _observer.Tell(RevisionApplied.Instance);
         TellProgress(applied[^1].Index.Value);
-        // Once the new format is durable, an older release refuses the data directory.
+        // Once the new format is durable, an older release rejects the data directory.
         bool hasMigrated = _files.Keyspace.ClusterVersion > versionBefore && applied[0].Index.Value > 1;
         _bytesSinceCheckpoint += hasMigrated ? _settings.CheckpointBytes : bytes;
         if (_bytesSinceCheckpoint >= _settings.CheckpointBytes)
@@ -189,7 +190,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         }
     }
 
-    // Of what was in the log at the start; what comes after that is no recovery.
+    // Covers only the entries that were in the log at the start. Later ones are not part of the recovery.
     private void TellProgress(ulong applied)
     {
         _progress?.ReportApplied(applied, _replaysFrom, _replaysTo);
@@ -199,7 +200,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         }
     }
 
-    // What the log kept back may be just what a checkpoint needs, after which the log can be shortened.
+    // The log's reserve may be just what a checkpoint needs, after which the log can be truncated.
     private void ReportFull()
     {
         if (_files.Reserve.GiveUp())
@@ -228,10 +229,11 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         }
     }
 
-    // From the last checkpoint on, whatever was the reason for it: one soon after another would write most of the same pages again.
+    // The interval starts at the last checkpoint, whatever caused it. Two in quick succession would write mostly the
+    // same pages.
     private void StartTimer() => Timers.StartSingleTimer("checkpoint", ClockTick.Instance, _settings.CheckpointInterval);
 
-    // The flush runs on a pool thread while applying goes on; the store keeps what the new durable state needs.
+    // The flush runs on a pool thread while applying continues; the store keeps what the new durable state needs.
     private void Checkpoint()
     {
         Store store = _files.Store;
@@ -247,7 +249,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         Task.Run(() => _meter.Time("checkpoint of the store", () => store.CheckpointSteadily(_meter.Rest, _settings.CheckpointInterval))).PipeTo(Self, Self, () => CheckpointDone.Instance);
     }
 
-    // Here, where no other write transaction is open. What is applied meanwhile waits for one step, which is a flush.
+    // Runs here, where no other write transaction is open. Applying waits for one step, which costs a flush.
     private CompactionProgress? Defragment(DefragmentStore step)
     {
         try
@@ -260,7 +262,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         }
     }
 
-    // What waits to be applied is in the snapshot. A checkpoint under way still uses the store that it takes the place of.
+    // The snapshot includes the entries that wait to be applied. A checkpoint in progress still uses the old store.
     private void Swap()
     {
         if (_swap is { } swap && !_checkpointing)
@@ -272,7 +274,8 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
             }
             catch (DiskFullException)
             {
-                // Some file systems need space even to rename. The log begins after the snapshot already: it is tried again, here or at the next start.
+                // Some file systems need space even to rename. The log already starts after the snapshot, so the swap
+                // is retried, here or at the next start.
                 ReportFull();
                 return;
             }

@@ -7,7 +7,8 @@ using HarmonyDB.Watches;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Owns the <see cref="WatchHub"/>: looks into the store when StorageActor has applied something, and lets watchers in and out. It never waits for a watcher.
+/// Owns the <see cref="WatchHub"/>: reads the store when StorageActor has applied entries, and adds and removes
+/// watchers. It never waits for a watcher.
 /// </summary>
 internal sealed class WatchActor : ReceiveActor, IWithTimers
 {
@@ -20,7 +21,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
     private readonly Queue<object> _waiting = new();
     private bool _goesOn;
 
-    /// <summary>Creates the actor for an open data folder.</summary>
+    /// <summary>Creates the actor for an open data directory.</summary>
     public WatchActor(NodeFiles files, IActorRef storage, TimeSpan progressInterval, WatchLimits limits)
     {
         _files = files;
@@ -65,7 +66,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
             HandleWaiting();
             if (_hub.IsEmpty)
             {
-                // Nobody has missed anything.
+                // No watcher has missed an event.
                 _files.UnreadHistory.Dispose();
                 return;
             }
@@ -82,7 +83,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
 
         if (_goesOn)
         {
-            // Those who come and go meanwhile have their turn in between.
+            // Watchers that join or leave meanwhile are handled between rounds.
             Self.Tell(Gathered.Instance);
         }
     }
@@ -100,7 +101,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
         }
     }
 
-    // In the order in which they came: who leaves must not come back.
+    // In arrival order, so that a watcher that has left does not rejoin.
     private void HandleWaiting()
     {
         while (_waiting.TryPeek(out object? message))
@@ -108,7 +109,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
             switch (message)
             {
                 case JoinWatch join:
-                    // A watch from now on begins after all that can be read by now.
+                    // A watch without a start revision begins after everything that is readable now.
                     CatchUp();
                     _hub.Join(join.Watcher);
                     break;
@@ -134,7 +135,8 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
         }
     }
 
-    // Clients have all the readers of the store. They are short, so there will be one. What compactions left to be read has some, too.
+    // Clients hold all of the store's readers, and unread history holds some too. Reads are short, so one will be free
+    // soon.
     private void TryAgain()
     {
         _files.UnreadHistory.PublishTo(_hub);

@@ -4,7 +4,10 @@ using HarmonyDB.Dispatch;
 
 namespace HarmonyDB.Actors;
 
-/// <summary>A watch for an actor: tells it one response, and one more for each <see cref="WatchNext"/>. What it does not ask for stays in the watch, whose buffer is bounded.</summary>
+/// <summary>
+/// A watch for an actor. It sends one response, and one more for each <see cref="WatchNext"/>. Unrequested events stay
+/// in the watch, whose buffer is bounded.
+/// </summary>
 internal sealed class WatchSubscriptionActor : ReceiveActor
 {
     private readonly Func<CancellationToken, IAsyncEnumerable<WatchResponse>> _watch;
@@ -14,7 +17,7 @@ internal sealed class WatchSubscriptionActor : ReceiveActor
 
     /// <summary>Creates the actor.</summary>
     /// <param name="watch">Begins the watch.</param>
-    /// <param name="subscriber">Whom it tells. It ends with it.</param>
+    /// <param name="subscriber">The receiver. This actor stops when the receiver does.</param>
     public WatchSubscriptionActor(Func<CancellationToken, IAsyncEnumerable<WatchResponse>> watch, IActorRef subscriber)
     {
         _watch = watch;
@@ -28,7 +31,7 @@ internal sealed class WatchSubscriptionActor : ReceiveActor
         });
     }
 
-    /// <summary>How to create it.</summary>
+    /// <summary>Props of the actor.</summary>
     public static Props Props(Func<CancellationToken, IAsyncEnumerable<WatchResponse>> watch, IActorRef subscriber) =>
         Akka.Actor.Props.Create(() => new WatchSubscriptionActor(watch, subscriber)).WithMailbox(NodeDispatchers.Mailbox);
 
@@ -51,7 +54,7 @@ internal sealed class WatchSubscriptionActor : ReceiveActor
                 _subscriber.Tell(response, self);
                 if (_subscriber.Path.Elements is ["temp", ..])
                 {
-                    // A question takes one answer, and Akka.NET does not tell of its end.
+                    // An Ask takes one response, and Akka.NET does not report its termination.
                     self.Tell(PoisonPill.Instance);
                     return;
                 }
@@ -61,7 +64,7 @@ internal sealed class WatchSubscriptionActor : ReceiveActor
         }
         catch (OperationCanceledException) when (stopped.IsCancellationRequested)
         {
-            // Nobody is there any more to be told.
+            // The subscriber is gone.
         }
     }
 }

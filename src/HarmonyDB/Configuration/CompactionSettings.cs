@@ -11,10 +11,14 @@ public sealed record CompactionSettings
     /// <summary>Whether history is retained by time or by revisions.</summary>
     public required CompactionMode Mode { get; init; }
 
-    /// <summary>With <see cref="CompactionMode.Periodic"/>: how long history is kept at the least. Zero otherwise.</summary>
+    /// <summary>
+    /// With <see cref="CompactionMode.Periodic"/>: how long history is kept at the least. Zero otherwise.
+    /// </summary>
     public required TimeSpan Retention { get; init; }
 
-    /// <summary>With <see cref="CompactionMode.Revision"/>: how many revisions are kept at the least. 0 otherwise.</summary>
+    /// <summary>
+    /// With <see cref="CompactionMode.Revision"/>: how many revisions are kept at the least. 0 otherwise.
+    /// </summary>
     public required long RetentionRevisions { get; init; }
 
     internal static CompactionSettings From(SettingsReader reader)
@@ -34,10 +38,14 @@ public sealed record CompactionSettings
         }
 
         // Looked at also while it is off: whoever turns it on must not find out then.
-        bool isNumber = long.TryParse(reader.Text(RetentionPath), NumberStyles.None, CultureInfo.InvariantCulture, out long revisions) && revisions >= 1;
+        bool isNumber = long.TryParse(
+                reader.Text(RetentionPath), NumberStyles.None, CultureInfo.InvariantCulture, out long revisions)
+            && revisions >= 1;
         if (mode == CompactionMode.Revision && !isNumber)
         {
-            reader.Problems.Add($"{RetentionPath} is \"{reader.Text(RetentionPath)}\"; with {ModePath} = revision it must be a number of revisions, 1 or more.");
+            reader.Problems.Add(
+                $"{RetentionPath} is \"{reader.Text(RetentionPath)}\"; with {ModePath} = revision it must be a number "
+                + $"of revisions, 1 or more.");
         }
 
         // A number meant as minutes, hours or revisions would be read as milliseconds and discard all history.

@@ -3,7 +3,10 @@ using System.Text;
 
 namespace HarmonyDB.Configuration;
 
-/// <summary>Whether and how the members follow Akka.Cluster: <c>harmony.cluster.members-from-akka-cluster</c> and what belongs to it.</summary>
+/// <summary>
+/// Whether and how the members follow Akka.Cluster: <c>harmony.cluster.members-from-akka-cluster</c> and what belongs
+/// to it.
+/// </summary>
 public sealed record DiscoverySettings
 {
     private DiscoverySettings()
@@ -29,11 +32,14 @@ public sealed record DiscoverySettings
             IsOn = reader.Switch("harmony.cluster.members-from-akka-cluster"),
             Role = reader.Text("harmony.cluster.role"),
             ExpectedMembers = reader.Number("harmony.cluster.expected-members", 1, 7),
-            ReplaceAfter = reader.Duration("harmony.cluster.replace-after", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30)),
+            ReplaceAfter = reader.Duration(
+                "harmony.cluster.replace-after", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30)),
         };
         if (settings.Role.Length == 0 || !settings.Role.All(c => char.IsLetterOrDigit(c) || c is '-' or '_' or '.'))
         {
-            reader.Problems.Add($"harmony.cluster.role is \"{settings.Role}\"; it must be letters, digits, '-', '_' and '.', as in akka.cluster.roles.");
+            reader.Problems.Add(
+                $"harmony.cluster.role is \"{settings.Role}\"; it must be letters, digits, '-', '_' and '.', "
+                + $"as in akka.cluster.roles.");
         }
 
         if (settings.ExpectedMembers % 2 == 0)
@@ -45,12 +51,16 @@ public sealed record DiscoverySettings
         return settings;
     }
 
-    // Akka.Cluster tells addresses and not names; the name must be what others can make of an address, as Akka.NET writes it.
-    internal (string Name, IReadOnlyList<MemberSettings> Members) NameByAddress(List<string> problems, string name, IReadOnlyList<MemberSettings> members)
+    // Akka.Cluster tells addresses and not names; the name must be what others can make of an address, as Akka.NET
+    // writes it.
+    internal (string Name, IReadOnlyList<MemberSettings> Members) NameByAddress(
+        List<string> problems, string name, IReadOnlyList<MemberSettings> members)
     {
         if (members.Count != 1)
         {
-            problems.Add($"harmony.cluster.members lists {members.Count} members; with members-from-akka-cluster it lists this node alone.");
+            problems.Add(
+                $"harmony.cluster.members lists {members.Count} members; with members-from-akka-cluster it lists "
+                + $"this node alone.");
             return (name, members);
         }
 

@@ -19,8 +19,9 @@ public static class HarmonyConfig
     public static Config Reference { get; } = Parse(ReferenceText);
 
     /// <summary>
-    /// What an ActorSystem with a HarmonyDB node wants in its <c>akka</c> section: the serializer of what travels between nodes. A node registers it
-    /// itself when it starts; a system created with this as a fallback understands peers from the first moment.
+    /// What an ActorSystem with a HarmonyDB node wants in its <c>akka</c> section: the serializer of what travels
+    /// between nodes. A node registers it itself when it starts; a system created with this as a fallback understands
+    /// peers from the first moment.
     /// </summary>
     public static Config Akka { get; } = Parse("""
         akka.actor {

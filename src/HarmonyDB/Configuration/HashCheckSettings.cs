@@ -16,6 +16,7 @@ public sealed record HashCheckSettings
     {
         Enabled = reader.Switch("harmony.hash-check.enabled"),
         Interval = reader.Duration("harmony.hash-check.interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
-        ScanInterval = reader.Duration("harmony.hash-check.scan-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
+        ScanInterval = reader.Duration(
+            "harmony.hash-check.scan-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
     };
 }

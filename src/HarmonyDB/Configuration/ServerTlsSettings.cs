@@ -28,7 +28,8 @@ public sealed record ServerTlsSettings
         if (identifies && authorities.Length == 0)
         {
             reader.Problems.Add(
-                $"{Section}.client-cert-auth is on, but {Section}.trusted-ca-file is not set. Name the file with the CA that clients' certificates come from.");
+                $"{Section}.client-cert-auth is on, but {Section}.trusted-ca-file is not set. "
+                + $"Name the file with the CA that clients' certificates come from.");
         }
 
         if (certificate.Length == 0 && key.Length == 0 && authorities.Length == 0)
@@ -39,7 +40,9 @@ public sealed record ServerTlsSettings
         if (certificate.Length == 0 || key.Length == 0)
         {
             string given = certificate.Length > 0 ? "cert-file" : key.Length > 0 ? "key-file" : "trusted-ca-file";
-            reader.Problems.Add($"{Section}.{given} is set, and TLS needs both cert-file and key-file. Name the node's certificate and its private key, or leave the section out.");
+            reader.Problems.Add(
+                $"{Section}.{given} is set, and TLS needs both cert-file and key-file. "
+                + $"Name the node's certificate and its private key, or leave the section out.");
             return null;
         }
 

@@ -131,10 +131,12 @@ internal static class SettingNames
         string nearest = names.MinBy(name => (!IsPart(key, name), Distance(name, key), name))!;
         return IsPart(key, nearest) || Distance(nearest, key) <= key.Length / 2
             ? $"The nearest one is {path}.{nearest}; hocon/reference.conf lists all."
-            : $"{path} has {string.Join(", ", names.Order(StringComparer.Ordinal))}; hocon/reference.conf explains them.";
+            : $"{path} has {string.Join(", ", names.Order(StringComparer.Ordinal))}; "
+                + $"hocon/reference.conf explains them.";
     }
 
-    private static bool IsPart(string a, string b) => a.Contains(b, StringComparison.Ordinal) || b.Contains(a, StringComparison.Ordinal);
+    private static bool IsPart(string a, string b) =>
+        a.Contains(b, StringComparison.Ordinal) || b.Contains(a, StringComparison.Ordinal);
 
     // Levenshtein distance with one row; setting names are short.
     private static int Distance(string a, string b)

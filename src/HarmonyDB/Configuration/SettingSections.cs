@@ -63,10 +63,14 @@ public sealed record RaftSettings
         TimeSpan minute = TimeSpan.FromMinutes(1);
         return new RaftSettings
         {
-            HeartbeatInterval = reader.Duration("harmony.raft.heartbeat-interval", TimeSpan.FromMilliseconds(5), TimeSpan.FromSeconds(10)),
-            CommitNoticeDelay = reader.DurationOrOff("harmony.raft.commit-notice-delay", TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(100)),
-            ElectionTimeoutMinimum = reader.Duration("harmony.raft.election-timeout-min", TimeSpan.FromMilliseconds(15), minute),
-            ElectionTimeoutMaximum = reader.Duration("harmony.raft.election-timeout-max", TimeSpan.FromMilliseconds(15), minute),
+            HeartbeatInterval = reader.Duration(
+                "harmony.raft.heartbeat-interval", TimeSpan.FromMilliseconds(5), TimeSpan.FromSeconds(10)),
+            CommitNoticeDelay = reader.DurationOrOff(
+                "harmony.raft.commit-notice-delay", TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(100)),
+            ElectionTimeoutMinimum = reader.Duration(
+                "harmony.raft.election-timeout-min", TimeSpan.FromMilliseconds(15), minute),
+            ElectionTimeoutMaximum = reader.Duration(
+                "harmony.raft.election-timeout-max", TimeSpan.FromMilliseconds(15), minute),
             AppendBytesMaximum = (int)reader.Bytes("harmony.raft.max-append-bytes", 4 << 10, 1 << 20),
             InflightAppendsMaximum = reader.Number("harmony.raft.max-inflight-appends", 1, 1024),
             InflightBytesMaximum = reader.Bytes("harmony.raft.max-inflight-bytes", 64 << 10, 1 << 30),
@@ -125,7 +129,9 @@ public sealed record StoreSettings
     /// <summary>Most bytes applied between checkpoints.</summary>
     public required long CheckpointBytes { get; init; }
 
-    /// <summary>Most bytes of pages that wait in memory to be written; up to a quarter more is kept of those that were.</summary>
+    /// <summary>
+    /// Most bytes of pages that wait in memory to be written; up to a quarter more is kept of those that were.
+    /// </summary>
     public required long UnwrittenBytesMaximum { get; init; }
 
     /// <summary>Most concurrent read transactions.</summary>
@@ -141,7 +147,8 @@ public sealed record StoreSettings
         var settings = new StoreSettings
         {
             PageSizeBytes = (int)reader.Bytes("harmony.store.page-size", 4 << 10, 64 << 10),
-            CheckpointInterval = reader.Duration("harmony.store.checkpoint-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
+            CheckpointInterval = reader.Duration(
+                "harmony.store.checkpoint-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             CheckpointBytes = reader.Bytes("harmony.store.checkpoint-bytes", 1 << 20, 16L << 30),
             UnwrittenBytesMaximum = reader.Bytes("harmony.store.max-unwritten-bytes", 1 << 20, 16L << 30),
             ReadersMaximum = reader.Number("harmony.store.max-readers", 16, 65536),
@@ -149,7 +156,8 @@ public sealed record StoreSettings
         };
         if (!int.IsPow2(settings.PageSizeBytes))
         {
-            reader.Problems.Add($"harmony.store.page-size is {settings.PageSizeBytes} bytes; it must be a power of two.");
+            reader.Problems.Add(
+                $"harmony.store.page-size is {settings.PageSizeBytes} bytes; it must be a power of two.");
         }
 
         return settings;
@@ -159,7 +167,10 @@ public sealed record StoreSettings
 /// <summary><c>harmony.limits</c>.</summary>
 public sealed record LimitSettings
 {
-    /// <summary>The largest that <see cref="RequestBytesMaximum"/> can be, in bytes. Other members may allow more than this one, or have: their entries are taken up to this size.</summary>
+    /// <summary>
+    /// The largest that <see cref="RequestBytesMaximum"/> can be, in bytes. Other members may allow more than this one,
+    /// or have: their entries are taken up to this size.
+    /// </summary>
     internal const int RequestBytesLargest = 16 << 20;
 
     /// <summary>Bytes reserved for the framing around the largest request, in the log and on the wire.</summary>
@@ -190,7 +201,8 @@ public sealed record LimitSettings
     {
         KeyBytesMaximum = (int)reader.Bytes("harmony.limits.max-key-bytes", 1, 32 << 10),
         RequestBytesMaximum = (int)reader.Bytes("harmony.limits.max-request-bytes", 1 << 10, RequestBytesLargest),
-        RequestTimeout = reader.Duration("harmony.limits.request-timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)),
+        RequestTimeout = reader.Duration(
+            "harmony.limits.request-timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10)),
         PendingRequestsMaximum = reader.Number("harmony.limits.max-pending-requests", 1, 1_000_000),
         PendingBytesMaximum = reader.Bytes("harmony.limits.max-pending-bytes", 1 << 20, 16L << 30),
         BatchCommandsMaximum = reader.Number("harmony.limits.max-batch-commands", 1, 65536),
@@ -212,12 +224,14 @@ public sealed record WatchSettings
 
     internal static WatchSettings From(SettingsReader reader) => new()
     {
-        ProgressInterval = reader.Duration("harmony.watch.progress-interval", TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1)),
+        ProgressInterval = reader.Duration(
+            "harmony.watch.progress-interval", TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1)),
         BufferBytesMaximum = reader.Bytes("harmony.watch.max-buffer-bytes", 1 << 10, 1 << 30),
         TotalBytesMaximum = reader.Bytes("harmony.watch.max-total-bytes", 1 << 10, 64L << 30),
     };
 
-    internal WatchLimits ToLimits() => new() { BufferBytesMaximum = BufferBytesMaximum, TotalBytesMaximum = TotalBytesMaximum };
+    internal WatchLimits ToLimits() =>
+        new() { BufferBytesMaximum = BufferBytesMaximum, TotalBytesMaximum = TotalBytesMaximum };
 }
 
 /// <summary><c>harmony.server</c>.</summary>
@@ -335,11 +349,14 @@ public sealed record ServerSettings
             return settings;
         }
 
-        if (endpoint is not null && settings.Tls is null && !settings.Insecure && !HarmonySettings.IsLoopback(endpoint.Host))
+        if (endpoint is not null && settings.Tls is null && !settings.Insecure
+            && !HarmonySettings.IsLoopback(endpoint.Host))
         {
             reader.Problems.Add(
-                $"harmony.server.listen is {endpoint.Host}:{endpoint.Port}, which is not loopback, and without TLS. Anyone who reaches it can read and write everything: "
-                + "set harmony.server.tls.cert-file and key-file, or harmony.server.insecure = on if the network is private.");
+                $"harmony.server.listen is {endpoint.Host}:{endpoint.Port}, which is not loopback, and without TLS. "
+                + $"Anyone who reaches it can read and write everything: "
+                + "set harmony.server.tls.cert-file and key-file, or harmony.server.insecure = on if the "
+                + "network is private.");
         }
 
         CheckClientUrls(reader, self, settings.Tls is not null, listen.Length > 0);
@@ -349,16 +366,20 @@ public sealed record ServerSettings
     // Clients are told these URLs.
     private static void CheckClientUrls(SettingsReader reader, MemberSettings self, bool hasTls, bool hasListen)
     {
-        string? UrlWith(string scheme) => self.ClientUrls.FirstOrDefault(u => Uri.TryCreate(u, UriKind.Absolute, out Uri? url) && url.Scheme == scheme);
+        string? UrlWith(string scheme) =>
+            self.ClientUrls.FirstOrDefault(
+                u => Uri.TryCreate(u, UriKind.Absolute, out Uri? url) && url.Scheme == scheme);
         if (hasTls && UrlWith(Uri.UriSchemeHttp) is { } clear)
         {
-            reader.Problems.Add($"This member's client-urls have {clear}, but harmony.server.tls is set. Begin them with https://.");
+            reader.Problems.Add(
+                $"This member's client-urls have {clear}, but harmony.server.tls is set. Begin them with https://.");
         }
 
         if (!hasTls && !hasListen && UrlWith(Uri.UriSchemeHttps) is { } secured)
         {
             reader.Problems.Add(
-                $"This member's client-urls have {secured}, but harmony.server.tls.cert-file and key-file are not set. Set them, "
+                $"This member's client-urls have {secured}, but harmony.server.tls.cert-file and key-file are "
+                + $"not set. Set them, "
                 + "or harmony.server.listen if something in front of the node has TLS for it.");
         }
     }

@@ -157,7 +157,9 @@ internal sealed class SettingsReader
         foreach (HoconValue item in value.GetArray())
         {
             string place = $"{path}[{members.Count}]";
-            Dictionary<string, HoconValue> fields = item.IsObject() ? item.GetObject().Items : throw new FormatException("A member must have name, raft-address and client-urls.");
+            Dictionary<string, HoconValue> fields = item.IsObject()
+                ? item.GetObject().Items
+                : throw new FormatException("A member must have name, raft-address and client-urls.");
             foreach (string key in fields.Keys.Except(["name", "raft-address", "client-urls"]))
             {
                 Problems.Add($"{place}.{key} is not a setting; a member has name, raft-address and client-urls.");
@@ -168,12 +170,16 @@ internal sealed class SettingsReader
             string[] urls = ClientUrls($"{place}.client-urls", fields.GetValueOrDefault("client-urls"));
             if (Encoding.UTF8.GetByteCount(name) is 0 or > NameBytesMaximum || name.Any(char.IsControl))
             {
-                Problems.Add($"{place}.name is \"{name}\"; it must have 1 to {NameBytesMaximum} bytes of UTF-8 and no control characters.");
+                Problems.Add(
+                    $"{place}.name is \"{name}\"; it must have 1 to {NameBytesMaximum} bytes of UTF-8 and no "
+                    + $"control characters.");
             }
 
             if (Endpoint($"{place}.raft-address", address) is not null && !PeerAddress.IsReachable(address))
             {
-                Problems.Add($"{place}.raft-address is \"{address}\"; it must be an address that peers can reach this member at.");
+                Problems.Add(
+                    $"{place}.raft-address is \"{address}\"; it must be an address that peers can "
+                    + $"reach this member at.");
             }
 
             members.Add(new MemberSettings(name, PeerAddress.Normalize(address), urls));
@@ -186,7 +192,8 @@ internal sealed class SettingsReader
     internal static bool IsPeerAddress(string text) => PeerAddress.IsReachable(text);
 
     /// <summary>Whether clients could be told this URL.</summary>
-    internal static bool IsClientUrl(string text) => Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https";
+    internal static bool IsClientUrl(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https";
 
     private static bool IsList(HoconValue value) => value.Values.Exists(element => element.IsArray());
 

@@ -47,9 +47,10 @@ internal sealed class SessionSource(
         }
     }
 
-    private FencingToken? TokenOf(string leaseName) => Volatile.Read(ref _session) is { IsCompletedSuccessfully: true } session
-        ? session.Result.TokenOf(settings.KeyPrefix + leaseName)
-        : null;
+    private FencingToken? TokenOf(string leaseName) =>
+        Volatile.Read(ref _session) is { IsCompletedSuccessfully: true } session
+            ? session.Result.TokenOf(settings.KeyPrefix + leaseName)
+            : null;
 
     private sealed class Sources : IExtension
     {

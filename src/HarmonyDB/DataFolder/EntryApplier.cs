@@ -7,25 +7,27 @@ using HarmonyDB.Watches;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// Carries out what a <see cref="Replica"/> wants applied: gathers committed entries and applies them in few transactions.
-/// StorageActor and the simulator run this same class; when to apply and when to make the store durable is theirs.
+/// Executes a <see cref="Replica"/>'s apply effects: batches committed entries and applies them in few transactions.
+/// StorageActor and the simulator both run this class, and decide when to apply and when to checkpoint.
 /// </summary>
 /// <remarks>
-/// For the store writer's one thread. After an exception the node stops: half an apply must not be served. A full disk is the exception to that: nothing
-/// was applied then, all of it still waits.
+/// Use it only on the store writer's thread. After an exception the node stops, since a partial apply must not be
+/// served. A full disk is different: nothing was applied, and all entries still wait.
 /// </remarks>
 internal sealed class EntryApplier
 {
-    // Of entries and of answers, which are held until all of the transaction is applied.
+    // Counts entries and results, which are held until the whole transaction is applied.
     private const long TransactionBytesMaximum = 8 << 20;
 
     private readonly KeyspaceStateMachine _keyspace;
     private readonly Action? _beforeCompaction;
     private readonly Queue<(Entry Entry, bool IsAnswerAwaited)> _waiting = new();
 
-    /// <summary>Creates it over a keyspace, which stays its owner's.</summary>
+    /// <summary>Creates an applier over a keyspace, which the caller still owns.</summary>
     /// <param name="keyspace">The keyspace.</param>
-    /// <param name="beforeCompaction">Called while readers of the store can still see all that a compaction is about to take away. Null for nobody.</param>
+    /// <param name="beforeCompaction">
+    /// Called before a compaction, while readers can still see everything that it will remove. May be null.
+    /// </param>
     public EntryApplier(KeyspaceStateMachine keyspace, Action? beforeCompaction = null)
     {
         _keyspace = keyspace;
@@ -35,7 +37,7 @@ internal sealed class EntryApplier
     /// <summary>Whether entries wait to be applied.</summary>
     public bool AnyWaiting => _waiting.Count > 0;
 
-    /// <summary>Is told what is new in the event streams, after each commit.</summary>
+    /// <summary>Notified of changes in the event streams after each commit.</summary>
     public StreamSignals? Signals { get; init; }
 
     /// <summary>Learns of logins, and of changes of users and roles.</summary>
@@ -52,7 +54,7 @@ internal sealed class EntryApplier
 
     /// <summary>Applies what waits, up to the bound on one transaction, with deferred durability.</summary>
     /// <param name="bytes">Size of what was applied.</param>
-    /// <returns>What <see cref="Replica.Applied"/> is to be told.</returns>
+    /// <returns>The argument for <see cref="Replica.Applied"/>.</returns>
     /// <exception cref="HarmonyDB.Storage.Files.DiskFullException">The store cannot grow. Try again when there is space.</exception>
     public List<AppliedEntry> ApplyWaiting(out long bytes)
     {

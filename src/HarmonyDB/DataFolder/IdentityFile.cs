@@ -6,8 +6,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The file <c>identity</c>: whose folder this is. Little-endian: magic (8), format version (4), name length (4), birth id (16),
-/// cluster id (8), member id (8), name in UTF-8 (64, zero-padded), state (4), zeros (8), CRC-32C of all before (4). Replaced whole, by rename.
+/// The file <c>identity</c>, which records the directory's owner. Little-endian: magic (8), format version (4), name
+/// length (4), birth id (16), cluster id (8), member id (8), name in UTF-8 (64, zero-padded), state (4), zeros (8),
+/// CRC-32C of all preceding bytes (4). Replaced atomically, by rename.
 /// </summary>
 internal static class IdentityFile
 {
@@ -24,7 +25,7 @@ internal static class IdentityFile
     private static ReadOnlySpan<byte> Magic => "HDBIDENT"u8;
 
     /// <summary>Reads it; null when there is none.</summary>
-    /// <exception cref="DataFolderException">It is damaged, or of another format.</exception>
+    /// <exception cref="DataFolderException">It is corrupt, or of another format.</exception>
     public static FolderIdentity? Read(Disk disk, string directory)
     {
         string path = Path.Combine(directory, FileName);
@@ -39,7 +40,8 @@ internal static class IdentityFile
         int count = Read(file, bytes);
         uint format = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
 
-        // A later format may be of another length, with its checksum elsewhere; one of this length has to match it.
+        // A later format may have another length, with its checksum elsewhere. A file of this length must match the
+        // checksum.
         bool isOther = bytes.StartsWith(Magic) && format != FormatVersion && file.LengthBytes is >= VersionEnd and not LengthBytes;
         if (!isOther && (file.LengthBytes != LengthBytes || count != LengthBytes || !bytes.StartsWith(Magic)
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChecksumOffset..]) != Checksum(bytes[..ChecksumOffset])))
@@ -56,7 +58,7 @@ internal static class IdentityFile
                     : "An older version wrote it: use that version, and move the data with harmony store dump and load."));
         }
 
-        // A folder that asks for the place of a damaged one is blank, and the ids in it are that one's.
+        // A directory that replaces a corrupt member is uninitialized, and the ids in the file are that member's.
         uint state = BinaryPrimitives.ReadUInt32LittleEndian(bytes[StateOffset..]);
         bool isReplacing = state == StateReplacing;
         var ids = (ClusterId: BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]), MemberId: BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]));
@@ -128,17 +130,22 @@ internal static class IdentityFile
     }
 }
 
-/// <summary>What the identity file says.</summary>
-/// <param name="Name">Name of the node that made the folder.</param>
-/// <param name="BirthId">Random id of the folder.</param>
-/// <param name="ClusterId">Its cluster, 0 while blank.</param>
-/// <param name="MemberId">Its member id, 0 while blank.</param>
-/// <param name="IsRemoved">Whether that member learned that it was removed from the cluster: the folder is no member's any more.</param>
+/// <summary>The content of the identity file.</summary>
+/// <param name="Name">The name of the node that created the directory.</param>
+/// <param name="BirthId">The directory's random id.</param>
+/// <param name="ClusterId">Its cluster; 0 while uninitialized.</param>
+/// <param name="MemberId">Its member id; 0 while uninitialized.</param>
+/// <param name="IsRemoved">
+/// Whether the member has learned of its removal. The directory then belongs to no member.
+/// </param>
 internal sealed record FolderIdentity(string Name, Guid BirthId, ulong ClusterId, ulong MemberId, bool IsRemoved = false)
 {
-    /// <summary>The member whose files were damaged and set aside, and whose place this blank folder asks for; zeros if it is none's.</summary>
+    /// <summary>
+    /// The member whose corrupt files were quarantined, and that this uninitialized directory asks to replace; zeros if
+    /// there is none.
+    /// </summary>
     public (ulong ClusterId, ulong MemberId) Replaces { get; init; }
 
-    /// <summary>Whose log it is that a folder with this birth id has, as the log itself says it.</summary>
+    /// <summary>The owner id that the log of a directory with this birth id carries.</summary>
     public static UInt128 LogOwnerOf(Guid birthId) => BinaryPrimitives.ReadUInt128BigEndian(birthId.ToByteArray(bigEndian: true));
 }

@@ -6,12 +6,13 @@ using HarmonyDB.Storage.Log;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// Carries out what a <see cref="Replica"/> wants of the log: appends, one flush for all that were gathered (group commit), and reads.
-/// LogActor and the simulator run this same class; when to flush is theirs.
+/// Executes a <see cref="Replica"/>'s log effects: appends, one flush for all pending appends (group commit), and
+/// reads. LogActor and the simulator both run this class, and decide when to flush.
 /// </summary>
 /// <remarks>
-/// For the log's one thread. After an exception nothing more may be reported: the node stops. A full disk is none: what does not fit even into the
-/// <see cref="SpaceReserve"/> waits, and all that comes after it, in order; nothing of it is reported, so nothing of it is acknowledged (W5).
+/// Use it only on the log's thread. After an exception nothing more may be reported, and the node stops. A full disk is
+/// different: a write that does not fit even into the <see cref="SpaceReserve"/> waits, and so do all later ones, in
+/// order. They are not reported, so they are not acknowledged (W5).
 /// </remarks>
 internal sealed class LogWriter
 {
@@ -21,22 +22,22 @@ internal sealed class LogWriter
     private ulong _lastAppend;
     private ulong _installedIndex;
 
-    /// <summary>Creates it over an open log, which stays its owner's.</summary>
+    /// <summary>Creates a writer over an open log, which the caller still owns.</summary>
     /// <param name="log">The log.</param>
-    /// <param name="reserve">Space to give up when the disk is full; stays its owner's.</param>
+    /// <param name="reserve">Space to release when the disk is full. The caller still owns it.</param>
     public LogWriter(SegmentedLog log, SpaceReserve? reserve = null)
     {
         _log = log;
         _reserve = reserve;
     }
 
-    /// <summary>Whether something waits for space. <see cref="Retry"/> from time to time.</summary>
+    /// <summary>Whether a write waits for space. If so, call <see cref="Retry"/> periodically.</summary>
     public bool IsStalled => _stalled.Count > 0;
 
     /// <summary>Number of appends that are written and not reported.</summary>
     public int GatheredAppends { get; private set; }
 
-    /// <summary>Whether what is gathered has to be durable before it is reported.</summary>
+    /// <summary>Whether the pending appends must be durable before they are reported.</summary>
     public bool MustFlush { get; private set; }
 
     /// <summary>Writes an append, or keeps it while the disk is full. It counts once <see cref="Flush"/> has reported it.</summary>
@@ -44,13 +45,13 @@ internal sealed class LogWriter
     public void Append(AppendEffect append) => WriteOrWait(append);
 
     /// <summary>
-    /// Begins the log anew after a snapshot that lies aside, durably: from now on the node starts from that (R45, R46). Counts as an append, which the next
-    /// <see cref="Flush"/> reports. Waits while the disk is full.
+    /// Durably resets the log to start after a staged snapshot. From then on the node starts from that snapshot (R45,
+    /// R46). Counts as an append, which the next <see cref="Flush"/> reports. Waits while the disk is full.
     /// </summary>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Install(InstallSnapshotEffect install) => WriteOrWait(install);
 
-    /// <summary>Writes what waits for space, as far as there is some now.</summary>
+    /// <summary>Writes the waiting appends, as far as space now allows.</summary>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Retry()
     {
@@ -60,8 +61,8 @@ internal sealed class LogWriter
         }
     }
 
-    /// <summary>Makes the gathered appends durable, if one of them asks for it.</summary>
-    /// <returns>What <see cref="Replica.Appended"/> is to be told: the number of the last of them.</returns>
+    /// <summary>Flushes the pending appends, if any of them requires it.</summary>
+    /// <returns>The number of the last append, for <see cref="Replica.Appended"/>.</returns>
     /// <exception cref="DeviceFailedException">The flush failed; none of them may be reported (N1, W8).</exception>
     public ulong Flush()
     {
@@ -75,7 +76,10 @@ internal sealed class LogWriter
         return _lastAppend;
     }
 
-    /// <summary>For when no append comes for a while: records that the last one is durable, so that damage to it is found (W4). While the disk is full that can wait.</summary>
+    /// <summary>
+    /// Records that the last append is durable, so that its corruption can be detected (W4). Call it when the log is
+    /// idle. On a full disk it is skipped.
+    /// </summary>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Vouch()
     {
@@ -94,7 +98,7 @@ internal sealed class LogWriter
         }
     }
 
-    /// <summary>Reads a range, as <see cref="Replica.LogRangeRead"/> wants it.</summary>
+    /// <summary>Reads a range for <see cref="Replica.LogRangeRead"/>.</summary>
     /// <exception cref="LogDamagedException">An entry does not match its checksum any more.</exception>
     public List<Entry> Read(LogRead request)
     {
@@ -104,10 +108,14 @@ internal sealed class LogWriter
     }
 
     /// <summary>
-    /// Deletes the oldest segment if nothing needs it any more. Only one: appends wait meanwhile, and many at once would stop a leader for seconds. Where even that needs
-    /// space and there is none, the reserve is given up for it; what stays all the same goes after a later checkpoint.
+    /// Deletes the oldest segment if it is no longer needed. Deletes only one, since appends wait meanwhile and many
+    /// deletions would stall a leader for seconds. If the deletion needs space on a full disk, the reserve is released.
+    /// If it still fails, it is retried after a later checkpoint.
     /// </summary>
-    /// <returns>What <see cref="Replica.LogTruncated"/> is to be told: the first index that is left. Null when nothing was deleted; else it is to be asked again.</returns>
+    /// <returns>
+    /// The new first index, for <see cref="Replica.LogTruncated"/>; call again to continue. Null if nothing was
+    /// deleted.
+    /// </returns>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public LogIndex? Truncate(TruncateLogEffect truncate)
     {
@@ -120,7 +128,7 @@ internal sealed class LogWriter
         return deleted > 0 ? new LogIndex(_log.FirstIndex) : null;
     }
 
-    // Null without space for it: what is left is still part of the log.
+    // Returns null if there is no space for the deletion. The remaining segments are still part of the log.
     private int? TryTruncate(TruncateLogEffect truncate)
     {
         try
@@ -172,7 +180,8 @@ internal sealed class LogWriter
 
     private void Write(AppendEffect append)
     {
-        // The core counts a snapshot as committed once it is installed; the log has said so since it began after it, and must not take that back.
+        // The core treats an installed snapshot as committed. The log recorded that when it was reset, and its commit
+        // index must not regress.
         LogHardState? hardState = append.HardState is { } hard
             ? new LogHardState(hard.Term.Value, hard.Vote.Value, Math.Max(hard.Commit.Value, _installedIndex))
             : null;

@@ -65,7 +65,7 @@ public sealed record NewClusterOptions
     public bool SkipHashCheck { get; init; }
 
     /// <summary>
-    /// Called from time to time, on the calling thread, with the part of the work that is done: 0 to 1.
+    /// Called from time to time, on the calling thread, with the share of the work that is done: 0 to 1.
     /// </summary>
     public Action<double>? Progress { get; init; }
 }

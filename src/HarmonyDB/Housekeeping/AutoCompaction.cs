@@ -3,8 +3,9 @@ using HarmonyDB.Configuration;
 namespace HarmonyDB.Housekeeping;
 
 /// <summary>
-/// Says to which revision history is to be compacted, as etcd's auto-compaction does. By time: every retention, or every hour if that is shorter, to the revision of a retention
-/// ago. By number: every five minutes, to as many revisions back. Every node keeps the times, so that a new leader knows them; only a leader proposes. Pure.
+/// Decides the revision to compact to, as etcd's auto-compaction does. By time: once per retention period, or every
+/// hour if that is shorter, to the revision of one period ago. By revision: every five minutes, keeping the configured
+/// number of revisions. Every node records the times, so that a new leader has them; only a leader proposes. Pure.
 /// </summary>
 internal sealed class AutoCompaction
 {
@@ -17,7 +18,7 @@ internal sealed class AutoCompaction
     private readonly Timeline _revisions;
     private TimeSpan? _proposedAt;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Starts with no samples.</summary>
     /// <param name="settings">What is kept.</param>
     public AutoCompaction(CompactionSettings settings)
     {
@@ -28,7 +29,7 @@ internal sealed class AutoCompaction
         _revisions = new Timeline(settings.Retention, _interval / SamplesPerInterval);
     }
 
-    /// <summary>Notes the newest revision; on every node, time and again.</summary>
+    /// <summary>Records the newest revision. Every node calls it periodically.</summary>
     public void Observe(TimeSpan now, long revision)
     {
         if (_settings.Mode == CompactionMode.Periodic)
@@ -42,10 +43,10 @@ internal sealed class AutoCompaction
     /// <summary>The revision to compact to; null when there is nothing to do.</summary>
     /// <param name="now">The time.</param>
     /// <param name="revision">The newest revision.</param>
-    /// <param name="compactedRevision">The newest that a compaction was asked for.</param>
+    /// <param name="compactedRevision">The newest revision that a compaction was requested for.</param>
     public long? Due(TimeSpan now, long revision, long compactedRevision)
     {
-        // Asked each time, so that what is too old is forgotten.
+        // Queried every time, so that old samples are dropped.
         long? target = _settings.Mode switch
         {
             CompactionMode.Periodic => _revisions.SpanAgo(now),
@@ -55,6 +56,9 @@ internal sealed class AutoCompaction
         return target > compactedRevision && now - _proposedAt >= _interval ? target : null;
     }
 
-    /// <summary>A compaction was proposed. Whether it is made shows in the compacted revision; if not, it is due again after the next interval.</summary>
+    /// <summary>
+    /// Records a proposed compaction. The compacted revision shows whether it took effect; if not, it is due again
+    /// after the next interval.
+    /// </summary>
     public void Proposed(TimeSpan now) => _proposedAt = now;
 }

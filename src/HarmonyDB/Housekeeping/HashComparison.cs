@@ -3,8 +3,8 @@ using HarmonyDB.Keyspace;
 namespace HarmonyDB.Housekeeping;
 
 /// <summary>
-/// Compares what the members report of their state after the newest checked entry. The reports come out of the log, so every member reads the same; what each concludes of itself
-/// needs nobody's word. Pure.
+/// Compares the state hashes that members report for the newest check. The reports come from the log, so every member
+/// reads the same ones and judges itself without trusting another's verdict. Pure.
 /// </summary>
 internal sealed class HashComparison
 {
@@ -12,8 +12,8 @@ internal sealed class HashComparison
     private ulong _index;
     private StateSummary? _own;
 
-    /// <summary>What is known of a check, and not reported by this node yet; null when there is nothing to report.</summary>
-    /// <param name="reports">What applied entries say, in their order.</param>
+    /// <summary>This node's report for a check that it has not reported yet; null if there is none.</summary>
+    /// <param name="reports">The reports in applied entries, in order.</param>
     public StateHashReport? Take(IReadOnlyList<StateHashReport> reports)
     {
         StateHashReport? toReport = null;
@@ -21,7 +21,7 @@ internal sealed class HashComparison
         {
             if (report.Member == 0)
             {
-                // An older check that not all have answered is none any more: its answers would never end.
+                // A newer check supersedes an incomplete older one, whose reports might never arrive.
                 _reports.Clear();
                 (_index, _own, toReport) = (report.Index, report.Content, report);
             }
@@ -34,13 +34,14 @@ internal sealed class HashComparison
         return toReport;
     }
 
-    /// <summary>What this node has to conclude of itself.</summary>
+    /// <summary>Judges this node's own state.</summary>
     /// <param name="voters">Ids of the members that vote.</param>
     /// <param name="finding">What was found, as a sentence; empty while nothing is wrong.</param>
     public HashVerdict Judge(IReadOnlyCollection<ulong> voters, out string finding)
     {
         finding = "";
-        var reported = voters.Where(_reports.ContainsKey).GroupBy(v => _reports[v]).OrderByDescending(g => g.Count()).ToList();
+        var reported =
+            voters.Where(_reports.ContainsKey).GroupBy(v => _reports[v]).OrderByDescending(g => g.Count()).ToList();
         if (_own is not { } own || reported.Count == 0)
         {
             return HashVerdict.NothingWrong;
@@ -55,7 +56,9 @@ internal sealed class HashComparison
                 return HashVerdict.NothingWrong;
             }
 
-            finding = $"After entry {_index} the state here is {own}, and {most} on {reported[0].Count()} of {voters.Count} voters.";
+            finding =
+                $"After entry {_index} the state here is {own}, and {most} on {reported[0].Count()} of "
+                + $"{voters.Count} voters.";
             return HashVerdict.Diverged;
         }
 
@@ -64,20 +67,22 @@ internal sealed class HashComparison
             return HashVerdict.NothingWrong;
         }
 
-        finding = $"After entry {_index} no state is that of a majority: {string.Join("; ", reported.Select(g => $"{g.Key} on {string.Join(", ", g.Select(v => $"{v:x}"))}"))}.";
+        finding =
+            $"After entry {_index} no state is that of a majority: "
+            + $"{string.Join("; ", reported.Select(g => $"{g.Key} on {string.Join(", ", g.Select(v => $"{v:x}"))}"))}.";
         return HashVerdict.NoMajority;
     }
 }
 
-/// <summary>What a member concludes of itself.</summary>
+/// <summary>A member's verdict on its own state.</summary>
 internal enum HashVerdict
 {
-    /// <summary>It is as most are, or nobody knows yet.</summary>
+    /// <summary>It matches the majority, or the result is not known yet.</summary>
     NothingWrong,
 
-    /// <summary>Most are alike, and this one is not.</summary>
+    /// <summary>A majority agrees, and this member differs.</summary>
     Diverged,
 
-    /// <summary>All have reported, and no state is that of most: nobody can tell which one is right.</summary>
+    /// <summary>All have reported and no state has a majority, so the correct one is unknown.</summary>
     NoMajority,
 }

@@ -5,8 +5,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Housekeeping;
 
 /// <summary>
-/// Says which alarms a member has to raise of itself, and which to take back, for the replicated ones to say how it is. A leader also takes back what a member said of itself that is
-/// none any more. Asks again, less and less often, while that does not get into the log. Pure.
+/// Decides which of its own alarms a member must raise or clear, so that the replicated alarms match its health. A
+/// leader also clears the alarms of former members. Retries with backoff until the change is in the log. Pure.
 /// </summary>
 internal sealed class OwnAlarms
 {
@@ -16,11 +16,11 @@ internal sealed class OwnAlarms
     private TimeSpan _retryInterval = RetryIntervalMinimum;
     private TimeSpan _dueFrom;
 
-    /// <summary>What to ask the leader for now.</summary>
+    /// <summary>The alarm commands to propose now.</summary>
     /// <param name="now">The time.</param>
     /// <param name="self">This member's id; 0 before it has one.</param>
     /// <param name="health">How it is.</param>
-    /// <param name="alarms">What the replicated state says.</param>
+    /// <param name="alarms">The replicated alarms.</param>
     /// <param name="leads">Whether this member leads.</param>
     public IReadOnlyList<AlarmCommand> Due(TimeSpan now, ulong self, MemberHealth health, AlarmSet alarms, bool leads)
     {
@@ -33,7 +33,9 @@ internal sealed class OwnAlarms
 
         if (leads && health.Members.Count > 0)
         {
-            changes.AddRange(alarms.All.Where(a => a.By.HasFlag(AlarmSources.Member) && !health.Members.Contains(a.Member)).Select(a => Change(a.Member, a.Kind, isRaised: false)));
+            changes.AddRange(
+                alarms.All.Where(a => a.By.HasFlag(AlarmSources.Member) && !health.Members.Contains(a.Member))
+                    .Select(a => Change(a.Member, a.Kind, isRaised: false)));
         }
 
         if (changes.Count == 0)
@@ -52,8 +54,9 @@ internal sealed class OwnAlarms
         return changes;
     }
 
-    /// <summary>What a member says of itself.</summary>
-    public static AlarmCommand Change(ulong member, AlarmKind kind, bool isRaised) => new() { MemberId = member, Kind = (int)kind, IsOver = !isRaised, IsOwn = true };
+    /// <summary>The command that raises or clears one of a member's own alarms.</summary>
+    public static AlarmCommand Change(ulong member, AlarmKind kind, bool isRaised) =>
+        new() { MemberId = member, Kind = (int)kind, IsOver = !isRaised, IsOwn = true };
 
     private static void AddChange(List<AlarmCommand> changes, AlarmSet alarms, ulong self, AlarmKind kind, bool isSo)
     {
@@ -64,8 +67,10 @@ internal sealed class OwnAlarms
     }
 }
 
-/// <summary>How a member is, and who the members are.</summary>
+/// <summary>A member's health, and the ids of all members.</summary>
 /// <param name="IsDiskFull">Whether its disk is full.</param>
-/// <param name="HasCorruptState">Whether its state was found wrong, and it serves nothing until it has made it anew.</param>
+/// <param name="HasCorruptState">
+/// Whether its state was found corrupt, so that it serves nothing until it has rebuilt its store.
+/// </param>
 /// <param name="Members">The ids of all members.</param>
 internal sealed record MemberHealth(bool IsDiskFull, bool HasCorruptState, IReadOnlyCollection<ulong> Members);

@@ -27,7 +27,7 @@ internal sealed class SpaceMonitor(long quotaBytes, bool compactsItself = true)
             : null;
 
     /// <summary>
-    /// Whether to warn now that the store is mostly history, and is running out of room or grows without compaction.
+    /// Whether to warn now that the store is mostly history, and is running out of space or grows without compaction.
     /// </summary>
     /// <param name="now">The monotonic clock.</param>
     /// <param name="space">The store's size.</param>

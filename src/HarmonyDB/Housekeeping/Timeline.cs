@@ -1,6 +1,8 @@
 namespace HarmonyDB.Housekeeping;
 
-/// <summary>How far a number that only grows was at which time, for as far back as is asked for. Pure; its memory is bounded by the span and the interval.</summary>
+/// <summary>
+/// Samples a monotonic number over a sliding time span. Pure; the span and the interval bound its memory.
+/// </summary>
 internal sealed class Timeline
 {
     private readonly Queue<(TimeSpan Time, long Value)> _samples = new();
@@ -9,16 +11,16 @@ internal sealed class Timeline
     private TimeSpan? _last;
     private long? _before;
 
-    /// <summary>Creates it empty.</summary>
-    /// <param name="span">How far back it is asked for.</param>
-    /// <param name="interval">Time between two samples at the least.</param>
+    /// <summary>Starts with no samples.</summary>
+    /// <param name="span">How far back it is queried.</param>
+    /// <param name="interval">The minimum time between two samples.</param>
     public Timeline(TimeSpan span, TimeSpan interval)
     {
         _span = span;
         _interval = interval;
     }
 
-    /// <summary>Notes where the number is now.</summary>
+    /// <summary>Records the current value.</summary>
     public void Observe(TimeSpan now, long value)
     {
         SpanAgo(now);
@@ -31,7 +33,7 @@ internal sealed class Timeline
         _samples.Enqueue((now, value));
     }
 
-    /// <summary>The newest number noted the whole span ago or longer; null while nothing is known from then.</summary>
+    /// <summary>The newest value that was recorded at least one span ago; null if there is none yet.</summary>
     public long? SpanAgo(TimeSpan now)
     {
         while (_samples.TryPeek(out var oldest) && now - oldest.Time >= _span)

@@ -3,7 +3,10 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>The replicated configuration: who the members are. From birth on it is the only truth about membership and addresses.</summary>
+/// <summary>
+/// The replicated configuration, which lists the members. After the bootstrap it is the only authority on membership
+/// and addresses.
+/// </summary>
 internal sealed class ClusterConfiguration
 {
     private readonly ClusterConfigurationMessage _message;
@@ -12,9 +15,11 @@ internal sealed class ClusterConfiguration
     private ClusterConfiguration(ClusterConfigurationMessage message)
     {
         _message = message;
-        IEnumerable<ClusterMemberMessage> leaving = message.Outgoing.Where(m => message.Members.All(stays => stays.MemberId != m.MemberId));
+        IEnumerable<ClusterMemberMessage> leaving = message.Outgoing.Where(
+            m => message.Members.All(stays => stays.MemberId != m.MemberId));
         _members = message.Members.Concat(leaving).Select(m => new ClusterMember(
-            new MemberId(m.MemberId), new Guid(m.BirthId.Span, bigEndian: true), m.Name, m.RaftAddress, [.. m.ClientUrls], m.IsLearner)
+            new MemberId(m.MemberId), new Guid(m.BirthId.Span, bigEndian: true), m.Name, m.RaftAddress,
+            [.. m.ClientUrls], m.IsLearner)
         {
             WantsVote = m.WantsVote,
             UrlScheme = m.UrlScheme,
@@ -30,7 +35,8 @@ internal sealed class ClusterConfiguration
     /// <param name="createdAt">The time of day in milliseconds of Unix time; 0 if unknown.</param>
     public static ClusterConfiguration Initial(ulong clusterId, IReadOnlyList<NodeIdentity> members, long createdAt = 0)
     {
-        var message = new ClusterConfigurationMessage { ClusterId = clusterId, NextMemberId = (ulong)members.Count + 1 };
+        var message =
+            new ClusterConfigurationMessage { ClusterId = clusterId, NextMemberId = (ulong)members.Count + 1 };
         message.ClusterVersion = ClusterVersion.ToWire(members.Min(m => m.SupportedVersion));
         if (createdAt != 0 && message.ClusterVersion >= ClusterVersion.V3)
         {
@@ -54,8 +60,11 @@ internal sealed class ClusterConfiguration
     }
 
     /// <summary>Reads the payload of a configuration entry.</summary>
-    /// <exception cref="MalformedMessageException">It is not protobuf, or breaks a rule every configuration keeps.</exception>
-    public static ClusterConfiguration Parse(ReadOnlySpan<byte> payload) => From(WireParser.Parse(ClusterConfigurationMessage.Parser, payload));
+    /// <exception cref="MalformedMessageException">
+    /// It is not protobuf, or breaks a rule every configuration keeps.
+    /// </exception>
+    public static ClusterConfiguration Parse(ReadOnlySpan<byte> payload) =>
+        From(WireParser.Parse(ClusterConfigurationMessage.Parser, payload));
 
     /// <summary>Reads a configuration that came in a message.</summary>
     /// <exception cref="MalformedMessageException">It breaks a rule every configuration keeps.</exception>
@@ -66,11 +75,13 @@ internal sealed class ClusterConfiguration
             && message.Members.All(m => m.MemberId != 0 && m.MemberId < message.NextMemberId && m.BirthId.Length == 16)
             && message.Members.Select(m => m.MemberId).Distinct().Count() == message.Members.Count
             && message.Members.Any(m => !m.IsLearner)
-            && message.Outgoing.All(m => m.MemberId != 0 && m.MemberId < message.NextMemberId && m.BirthId.Length == 16 && !m.IsLearner)
+            && message.Outgoing.All(
+                m => m.MemberId != 0 && m.MemberId < message.NextMemberId && m.BirthId.Length == 16 && !m.IsLearner)
             && message.Outgoing.Select(m => m.MemberId).Distinct().Count() == message.Outgoing.Count;
         return sound
             ? new ClusterConfiguration(message)
-            : throw new MalformedMessageException("A cluster configuration names no cluster, no voter, or a member twice.");
+            : throw new MalformedMessageException(
+                "A cluster configuration names no cluster, no voter, or a member twice.");
     }
 
     /// <summary>The cluster version in a configuration entry's payload; 1 if it names none.</summary>
@@ -96,13 +107,15 @@ internal sealed class ClusterConfiguration
     /// <summary>The cluster.</summary>
     public ulong ClusterId => _message.ClusterId;
 
-    /// <summary>The members, in the order they joined; in a joint configuration then those that leave.</summary>
+    /// <summary>
+    /// The members, in the order they joined; in a joint configuration, followed by those that leave.
+    /// </summary>
     public IReadOnlyList<ClusterMember> Members => _members;
 
-    /// <summary>Whether a change of members is half done: the voters before it count as well.</summary>
+    /// <summary>Whether a membership change is in progress, so that the previous voters count as well.</summary>
     public bool IsJoint => _message.Outgoing.Count > 0;
 
-    /// <summary>The form that travels.</summary>
+    /// <summary>The wire form.</summary>
     public ClusterConfigurationMessage ToMessage() => _message;
 
     /// <summary>The payload of a configuration entry.</summary>
@@ -124,24 +137,32 @@ internal sealed class ClusterConfiguration
     }
 
     /// <summary>The member with a birth id, or null.</summary>
-    public ClusterMember? Find(Guid birthId) => birthId == default ? null : Members.FirstOrDefault(m => m.BirthId == birthId);
+    public ClusterMember? Find(Guid birthId) =>
+        birthId == default ? null : Members.FirstOrDefault(m => m.BirthId == birthId);
 
-    /// <summary>Whether this id was given to a member once and is in the configuration no more. Ids are never given twice, so this is for good.</summary>
+    /// <summary>
+    /// Whether this id belonged to a member that is no longer listed. Ids are never reused, so this is permanent.
+    /// </summary>
     public bool WasRemoved(MemberId id) => id.Value < _message.NextMemberId && Find(id) is null;
 
-    /// <summary>The same with one more learner, to which the first blank folder that comes from this address will be bound.</summary>
+    /// <summary>
+    /// A copy with another learner, which will be bound to the first uninitialized directory at this address.
+    /// </summary>
     /// <param name="raftAddress">Where the new member's remoting will listen.</param>
     /// <param name="wantsVote">Whether the leader promotes it once it has caught up.</param>
-    public ClusterConfiguration WithLearner(string raftAddress, bool wantsVote) => With(message => message.Members.Add(new ClusterMemberMessage
-    {
-        MemberId = message.NextMemberId++,
-        BirthId = ByteString.CopyFrom(new byte[16]),
-        RaftAddress = raftAddress,
-        IsLearner = true,
-        WantsVote = wantsVote,
-    }));
+    public ClusterConfiguration WithLearner(string raftAddress, bool wantsVote) =>
+        With(message => message.Members.Add(new ClusterMemberMessage
+        {
+            MemberId = message.NextMemberId++,
+            BirthId = ByteString.CopyFrom(new byte[16]),
+            RaftAddress = raftAddress,
+            IsLearner = true,
+            WantsVote = wantsVote,
+        }));
 
-    /// <summary>The same with a member bound to a folder: from now on only that one can be this member (R9).</summary>
+    /// <summary>
+    /// A copy with a member bound to a directory. From then on only that directory can be this member (R9).
+    /// </summary>
     public ClusterConfiguration WithBinding(MemberId id, NodeIdentity folder) => With(id, member =>
     {
         member.BirthId = ByteString.CopyFrom(folder.BirthId.ToByteArray(bigEndian: true));
@@ -150,46 +171,48 @@ internal sealed class ClusterConfiguration
         member.ClientUrls.AddRange(folder.ClientUrls);
     });
 
-    /// <summary>The same with a learner as a voter.</summary>
+    /// <summary>A copy with a learner promoted to a voter.</summary>
     public ClusterConfiguration WithVoter(MemberId id) => With(id, member =>
     {
         member.IsLearner = false;
         member.WantsVote = false;
     });
 
-    /// <summary>The same with a voter as a learner.</summary>
+    /// <summary>A copy with a voter demoted to a learner.</summary>
     public ClusterConfiguration WithoutVote(MemberId id) => With(id, member => member.IsLearner = true);
 
-    /// <summary>The same with a member on another node, whose name it takes.</summary>
+    /// <summary>A copy with a member on another node, whose name it takes.</summary>
     public ClusterConfiguration WithNode(MemberId id, string name, string raftAddress) => With(id, member =>
     {
         member.Name = name;
         member.RaftAddress = raftAddress;
     });
 
-    /// <summary>The same with another lineage.</summary>
+    /// <summary>A copy with another lineage.</summary>
     public ClusterConfiguration WithLineage(Lineage lineage) => With(message => message.Lineage = lineage.ToWire());
 
-    /// <summary>The same with a member at another address. Learner or voter, it stays what it is (R10).</summary>
-    public ClusterConfiguration WithAddress(MemberId id, string raftAddress) => With(id, member => member.RaftAddress = raftAddress);
+    /// <summary>A copy with a member at another address. It stays a learner or a voter (R10).</summary>
+    public ClusterConfiguration WithAddress(MemberId id, string raftAddress) =>
+        With(id, member => member.RaftAddress = raftAddress);
 
     /// <summary>With the scheme of a member's peer URL. Unchanged below cluster version 3, which stores none.</summary>
     public ClusterConfiguration WithUrlScheme(MemberId id, string scheme) =>
         Version < ClusterVersion.V3 ? this : With(id, member => member.UrlScheme = scheme);
 
-    /// <summary>The same with other client URLs for a member.</summary>
+    /// <summary>A copy with other client URLs for a member.</summary>
     public ClusterConfiguration WithClientUrls(MemberId id, IReadOnlyList<string> urls) => With(id, member =>
     {
         member.ClientUrls.Clear();
         member.ClientUrls.AddRange(urls);
     });
 
-    /// <summary>The same at another cluster version.</summary>
+    /// <summary>A copy at another cluster version.</summary>
     public ClusterConfiguration WithVersion(int version) =>
         With(message => message.ClusterVersion = ClusterVersion.ToWire(version));
 
-    /// <summary>The same without a member.</summary>
-    public ClusterConfiguration Without(MemberId id) => With(message => message.Members.Remove(message.Members.Single(m => m.MemberId == id.Value)));
+    /// <summary>A copy without a member.</summary>
+    public ClusterConfiguration Without(MemberId id) =>
+        With(message => message.Members.Remove(message.Members.Single(m => m.MemberId == id.Value)));
 
     private ClusterConfiguration With(Action<ClusterConfigurationMessage> change)
     {
@@ -212,14 +235,14 @@ internal sealed record ClusterMember(
     /// <summary>The scheme of the peer URL that it was added or updated with; empty for none.</summary>
     public string UrlScheme { get; init; } = "";
 
-    /// <summary>Whether a folder has joined as this member.</summary>
+    /// <summary>Whether a directory has joined as this member.</summary>
     public bool IsBound => BirthId != default;
 
     /// <summary>Whether it listens at an address, however that is spelled.</summary>
     public bool IsAt(string raftAddress) => PeerAddress.AreSame(RaftAddress, raftAddress);
 }
 
-/// <summary>Tells Raft who votes, out of the payload of a configuration entry.</summary>
+/// <summary>Reads the voters and learners for Raft from the payload of a configuration entry.</summary>
 internal sealed class ClusterConfigurationCodec : IConfigurationCodec
 {
     /// <inheritdoc/>
@@ -241,7 +264,8 @@ internal sealed class ClusterConfigurationCodec : IConfigurationCodec
     public ReadOnlyMemory<byte> EncodeJoint(Raft.Configuration current, Raft.Configuration target)
     {
         ClusterConfigurationMessage joint = ClusterConfiguration.Parse(target.Payload.Span).ToMessage().Clone();
-        joint.Outgoing.Add(ClusterConfiguration.Parse(current.Payload.Span).ToMessage().Members.Where(m => !m.IsLearner));
+        joint.Outgoing.Add(
+            ClusterConfiguration.Parse(current.Payload.Span).ToMessage().Members.Where(m => !m.IsLearner));
         return joint.ToByteArray();
     }
 

@@ -3,14 +3,21 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>From requests to commands of the log, and from what applying gave to results. Requests are copied, unless they promise not to change; results are handed over without a copy.</summary>
+/// <summary>
+/// Converts requests to log commands, and apply results to API results. Requests are copied unless they are declared
+/// immutable; results are passed on without a copy.
+/// </summary>
 internal static class CommandConversions
 {
     /// <summary>The command of a put.</summary>
     public static PutCommand ToCommand(this PutRequest request) => new()
     {
-        Key = request.IsImmutable ? UnsafeByteOperations.UnsafeWrap(request.Key) : ByteString.CopyFrom(request.Key.Span),
-        Value = request.IsImmutable ? UnsafeByteOperations.UnsafeWrap(request.Value) : ByteString.CopyFrom(request.Value.Span),
+        Key = request.IsImmutable
+            ? UnsafeByteOperations.UnsafeWrap(request.Key)
+            : ByteString.CopyFrom(request.Key.Span),
+        Value = request.IsImmutable
+            ? UnsafeByteOperations.UnsafeWrap(request.Value)
+            : ByteString.CopyFrom(request.Value.Span),
         Lease = request.Lease,
         PreviousKeyValue = request.PreviousKeyValue,
         IgnoreValue = request.IgnoreValue,
@@ -44,7 +51,9 @@ internal static class CommandConversions
         return command;
     }
 
-    /// <summary>The result of a transaction. As in etcd the operations before its first write have the revision before it.</summary>
+    /// <summary>
+    /// The result of a transaction. As in etcd the operations before its first write have the revision before it.
+    /// </summary>
     /// <param name="result">What applying gave.</param>
     /// <param name="header">Where and when.</param>
     public static TxnResult ToResult(this TxnCommandResult result, ResponseHeader header)
@@ -53,9 +62,10 @@ internal static class CommandConversions
         return ToResult(result, header, ref reached);
     }
 
-    /// <summary>A key with a version of it.</summary>
+    /// <summary>Converts one version of a key.</summary>
     public static KeyValue ToKeyValue(this StoredKeyValue stored) => new(
-        stored.Key.Memory, stored.Value.Memory, stored.CreateRevision, stored.ModRevision, stored.Version, stored.Lease);
+        stored.Key.Memory, stored.Value.Memory, stored.CreateRevision, stored.ModRevision, stored.Version,
+        stored.Lease);
 
     private static bool HasWritten(OperationCommandResult result) => result.ResultCase switch
     {
@@ -85,15 +95,16 @@ internal static class CommandConversions
         return new TxnResult(header, result.Succeeded, results);
     }
 
-    private static TxnOperationResult ToResult(OperationCommandResult result, ResponseHeader header) => result.ResultCase switch
-    {
-        OperationCommandResult.ResultOneofCase.Put => new PutResult(header, result.Put.Previous?.ToKeyValue()),
-        OperationCommandResult.ResultOneofCase.DeleteRange => new DeleteRangeResult(
-            header, result.DeleteRange.Deleted, [.. result.DeleteRange.Previous.Select(ToKeyValue)]),
-        OperationCommandResult.ResultOneofCase.Range => new RangeResult(
-            header, [.. result.Range.KeyValues.Select(ToKeyValue)], result.Range.More, result.Range.Count),
-        _ => throw new MalformedMessageException("An operation of a transaction has no result."),
-    };
+    private static TxnOperationResult ToResult(OperationCommandResult result, ResponseHeader header) =>
+        result.ResultCase switch
+        {
+            OperationCommandResult.ResultOneofCase.Put => new PutResult(header, result.Put.Previous?.ToKeyValue()),
+            OperationCommandResult.ResultOneofCase.DeleteRange => new DeleteRangeResult(
+                header, result.DeleteRange.Deleted, [.. result.DeleteRange.Previous.Select(ToKeyValue)]),
+            OperationCommandResult.ResultOneofCase.Range => new RangeResult(
+                header, [.. result.Range.KeyValues.Select(ToKeyValue)], result.Range.More, result.Range.Count),
+            _ => throw new MalformedMessageException("An operation of a transaction has no result."),
+        };
 
     private static OperationCommand ToOperation(TxnOperation operation) => operation switch
     {

@@ -2,7 +2,10 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>Why applying refused a command, as the exception that its sender gets. In all cases nothing was written.</summary>
+/// <summary>
+/// Converts the rejection of a command during apply into the exception that its sender gets. In all cases nothing was
+/// written.
+/// </summary>
 internal static class CommandRefusals
 {
     /// <summary>The exception for a command that an alarm forbade; null when none did.</summary>
@@ -22,7 +25,9 @@ internal static class CommandRefusals
     public static AuthException? ForAuth(CommandResult result) =>
         result.Refusal == CommandRefusal.AuthRefused ? new AuthException((AuthRefusal)result.AuthRefusal) : null;
 
-    /// <summary>The exception for a command that was refused for a lease that is not there, or is already; null when it was not.</summary>
+    /// <summary>
+    /// The exception for a command that was rejected because a lease is missing or already exists; null otherwise.
+    /// </summary>
     public static LeaseException? ForLease(Command command, CommandResult result) => result.Refusal switch
     {
         CommandRefusal.LeaseExists => new LeaseException(LeaseRefusal.AlreadyExists,
@@ -31,14 +36,14 @@ internal static class CommandRefusals
         _ => null,
     };
 
-    /// <summary>The exception for a lease that is not there; 0 for one that is not known.</summary>
+    /// <summary>The exception for a missing lease. The id is 0 if it is unknown.</summary>
     public static LeaseException LeaseNotFound(long id) => new(
         LeaseRefusal.NotFound, id == 0 ? "A lease that the request names has ended or never existed." :
             $"There is no lease {id:x}: it has ended or never existed.");
 
-    /// <summary>Throws if the command was refused.</summary>
+    /// <summary>Throws if the command was rejected.</summary>
     /// <param name="result">What applying gave.</param>
-    /// <param name="revision">The revision that was asked for, if one was.</param>
+    /// <param name="revision">The requested revision, if any.</param>
     /// <exception cref="HarmonyException">It was refused.</exception>
     public static void ThrowIfRefused(CommandResult result, long revision)
     {

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Messages;
 
 /// <summary>
-/// Tells the commands that add data from the rest. Only the former are rejected on a full disk or under a NOSPACE
-/// alarm: the others free space, or keep the cluster running.
+/// Distinguishes the commands that add data from the rest. Only the former are rejected on a full disk or under a
+/// NOSPACE alarm: the others free space, or keep the cluster running.
 /// </summary>
 internal static class CommandSpace
 {

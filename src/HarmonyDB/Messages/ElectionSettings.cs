@@ -3,26 +3,33 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Messages;
 
 /// <summary>
-/// Settings that all members should have alike: with lease reads one that stands for election earlier than the leader's lease allows for makes reads
-/// stale (Raft dissertation, section 6.4.1).
+/// Settings that should be equal on all members. With lease reads, a member that campaigns before the leader's lease
+/// ends causes stale reads (Raft dissertation, section 6.4.1).
 /// </summary>
 /// <param name="TimeoutMinimum"><c>harmony.raft.election-timeout-min</c>, to the millisecond.</param>
 /// <param name="TimeoutMaximum"><c>harmony.raft.election-timeout-max</c>, to the millisecond.</param>
 /// <param name="CheckQuorum"><c>harmony.raft.check-quorum</c>.</param>
-/// <param name="LeaseReads">Whether the member keeps to the rules of leases: <c>harmony.raft.lease-reads</c> is not off, and check-quorum is on.</param>
-internal sealed record ElectionSettings(TimeSpan TimeoutMinimum, TimeSpan TimeoutMaximum, bool CheckQuorum, bool LeaseReads)
+/// <param name="LeaseReads">
+/// Whether the member follows the rules of leases: <c>harmony.raft.lease-reads</c> is not off, and check-quorum is on.
+/// </param>
+internal sealed record ElectionSettings(
+    TimeSpan TimeoutMinimum, TimeSpan TimeoutMaximum, bool CheckQuorum, bool LeaseReads)
 {
-    /// <summary>Those of the core.</summary>
+    /// <summary>Extracts them from the core's options.</summary>
     public static ElectionSettings From(RaftOptions options) =>
         new(options.ElectionTimeoutMinimum, options.ElectionTimeoutMaximum, options.CheckQuorum, options.LeaseReads);
 
-    /// <summary>What is different, in words; null when nothing is.</summary>
+    /// <summary>A description of the differences; null if there are none.</summary>
     public string? Differences(ElectionSettings other)
     {
         string[] differences =
         [
-            .. Difference("election-timeout-min", TimeoutMinimum.TotalMilliseconds, other.TimeoutMinimum.TotalMilliseconds, " ms"),
-            .. Difference("election-timeout-max", TimeoutMaximum.TotalMilliseconds, other.TimeoutMaximum.TotalMilliseconds, " ms"),
+            .. Difference(
+                "election-timeout-min", TimeoutMinimum.TotalMilliseconds, other.TimeoutMinimum.TotalMilliseconds,
+                " ms"),
+            .. Difference(
+                "election-timeout-max", TimeoutMaximum.TotalMilliseconds, other.TimeoutMaximum.TotalMilliseconds,
+                " ms"),
             .. Difference("check-quorum", OnOff(CheckQuorum), OnOff(other.CheckQuorum), ""),
             .. Difference("lease-reads", LeaseReads ? "not off" : "off", other.LeaseReads ? "not off" : "off", ""),
         ];
@@ -35,7 +42,8 @@ internal sealed record ElectionSettings(TimeSpan TimeoutMinimum, TimeSpan Timeou
     {
         if (!Equals(own, other))
         {
-            yield return FormattableString.Invariant($"harmony.raft.{name} is {own}{unit} here and {other}{unit} there");
+            yield return FormattableString.Invariant(
+                $"harmony.raft.{name} is {own}{unit} here and {other}{unit} there");
         }
     }
 }

@@ -1,25 +1,30 @@
 namespace HarmonyDB.Messages;
 
-/// <summary>Questions about leases, and their answers, in their wire form.</summary>
+/// <summary>Converts lease requests and responses to and from their wire form.</summary>
 internal static class LeaseCodec
 {
-    /// <summary>The wire form of questions.</summary>
+    /// <summary>Encodes requests.</summary>
     public static LeaseQuestionsMessage ToWire(LeaseQuestions questions)
     {
         var wire = new LeaseQuestionsMessage { ClusterId = questions.ClusterId };
         foreach (LeaseQuestion question in questions.Questions)
         {
-            wire.Questions.Add(new LeaseQuestionMessage { QuestionId = question.Id, Lease = question.Lease, Renews = question.Renews });
+            wire.Questions.Add(new LeaseQuestionMessage
+            {
+                QuestionId = question.Id,
+                Lease = question.Lease,
+                Renews = question.Renews,
+            });
         }
 
         return wire;
     }
 
-    /// <summary>The questions of a wire form.</summary>
+    /// <summary>Decodes requests.</summary>
     public static LeaseQuestions FromWire(LeaseQuestionsMessage wire) =>
         new(wire.ClusterId, [.. wire.Questions.Select(q => new LeaseQuestion(q.QuestionId, q.Lease, q.Renews))]);
 
-    /// <summary>The wire form of answers.</summary>
+    /// <summary>Encodes responses.</summary>
     public static LeaseAnswersMessage ToWire(LeaseAnswers answers)
     {
         var wire = new LeaseAnswersMessage();
@@ -37,8 +42,8 @@ internal static class LeaseCodec
         return wire;
     }
 
-    /// <summary>The answers of a wire form. An outcome that this version does not know claims nothing: the question is asked again.</summary>
-    /// <exception cref="MalformedMessageException">A time is none that a lease can have.</exception>
+    /// <summary>Decodes responses. An unknown outcome is inconclusive, so the request is retried.</summary>
+    /// <exception cref="MalformedMessageException">A time is out of range for a lease.</exception>
     public static LeaseAnswers FromWire(LeaseAnswersMessage wire) => new([.. wire.Answers.Select(FromWire)]);
 
     private static LeaseAnswer FromWire(LeaseAnswerMessage wire)
@@ -47,7 +52,8 @@ internal static class LeaseCodec
         const long SecondsMaximum = 10_000_000_000;
         if (wire.TimeToLive is < 0 or > SecondsMaximum || wire.RemainingMilliseconds is < 0 or > SecondsMaximum * 1000)
         {
-            throw new MalformedMessageException($"A lease has {wire.RemainingMilliseconds} ms left of {wire.TimeToLive} s.");
+            throw new MalformedMessageException(
+                $"A lease has {wire.RemainingMilliseconds} ms left of {wire.TimeToLive} s.");
         }
 
         return new LeaseAnswer(

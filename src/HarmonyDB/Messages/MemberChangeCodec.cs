@@ -2,10 +2,10 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>Changes of the members in their wire form.</summary>
+/// <summary>Converts membership changes to and from their wire form.</summary>
 internal static class MemberChangeCodec
 {
-    /// <summary>The wire form of a change.</summary>
+    /// <summary>Encodes a change.</summary>
     public static ForwardedChangeMessage ToWire(ForwardedChange forwarded)
     {
         var wire = new ForwardedChangeMessage { ClusterId = forwarded.ClusterId, ChangeId = forwarded.ChangeId };
@@ -50,8 +50,8 @@ internal static class MemberChangeCodec
         return wire;
     }
 
-    /// <summary>The change of a wire form.</summary>
-    /// <exception cref="MalformedMessageException">It is of no kind this version knows.</exception>
+    /// <summary>Decodes a change.</summary>
+    /// <exception cref="MalformedMessageException">Its kind is unknown to this version.</exception>
     public static ForwardedChange FromWire(ForwardedChangeMessage wire)
     {
         var member = new MemberId(wire.MemberId);
@@ -70,7 +70,7 @@ internal static class MemberChangeCodec
         return new ForwardedChange(wire.ClusterId, wire.ChangeId, change);
     }
 
-    /// <summary>The wire form of an answer.</summary>
+    /// <summary>Encodes a response.</summary>
     public static ForwardedChangeAnswerMessage ToWire(ForwardedChangeAnswer answer) => new()
     {
         ChangeId = answer.ChangeId,
@@ -79,11 +79,13 @@ internal static class MemberChangeCodec
         Configuration = answer.Configuration?.ToMessage(),
     };
 
-    /// <summary>The answer of a wire form. An outcome that this version does not know is unknown: it claims nothing.</summary>
+    /// <summary>Decodes a response. An outcome that this version does not know counts as unknown.</summary>
     /// <exception cref="MalformedMessageException">Its configuration breaks a rule.</exception>
     public static ForwardedChangeAnswer FromWire(ForwardedChangeAnswerMessage wire) => new(
         wire.ChangeId,
-        wire.Outcome <= int.MaxValue && Enum.IsDefined((ChangeOutcome)wire.Outcome) ? (ChangeOutcome)wire.Outcome : ChangeOutcome.Unknown,
+        wire.Outcome <= int.MaxValue && Enum.IsDefined((ChangeOutcome)wire.Outcome)
+            ? (ChangeOutcome)wire.Outcome
+            : ChangeOutcome.Unknown,
         new MemberId(wire.MemberId),
         wire.Configuration is null ? null : ClusterConfiguration.From(wire.Configuration));
 }

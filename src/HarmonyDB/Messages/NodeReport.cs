@@ -3,7 +3,7 @@ using Google.Protobuf;
 namespace HarmonyDB.Messages;
 
 /// <summary>What a node reports to the other nodes of its Akka.Cluster, beside its identity.</summary>
-/// <param name="Phase">How far it has come since it opened its data directory.</param>
+/// <param name="Phase">Its phase since it opened its data directory.</param>
 internal sealed record NodeReport(NodePhase Phase)
 {
     /// <summary>The data directory that it last heard at the receiver's address: an acknowledgement.</summary>
@@ -78,7 +78,7 @@ internal sealed record NodeReport(NodePhase Phase)
     };
 }
 
-/// <summary>How far a node has come since it opened its data directory. The numbers travel.</summary>
+/// <summary>A node's phase since it opened its data directory. The numbers are sent to peers.</summary>
 internal enum NodePhase
 {
     /// <summary>It takes no part in Raft, and writes nothing.</summary>

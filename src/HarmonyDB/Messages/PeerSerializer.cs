@@ -7,8 +7,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Messages;
 
 /// <summary>
-/// What travels between nodes, as protobuf under short manifests. The set is closed: no type name is ever read from the wire, and what
-/// is malformed or unknown is an exception of the transport that costs that one message (A11, A14).
+/// Serializes peer messages as protobuf with short manifests. The set is closed: no type name is ever read from the
+/// wire, and a malformed or unknown message throws in the transport, which drops only that message (A11, A14).
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PeerSerializer : SerializerWithStringManifest
@@ -27,7 +27,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     private const string ClientFramesManifest = "calls1";
     private const string MemberFramesManifest = "responses1";
 
-    /// <summary>All that travels.</summary>
+    /// <summary>All peer message types.</summary>
     internal static IReadOnlyList<Type> Types { get; } =
     [
         typeof(PeerFrame), typeof(Hello), typeof(HelloResponse), typeof(ForwardedBatch), typeof(ForwardedBatchAnswer),
@@ -121,12 +121,15 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         SnapshotChunkManifest => SnapshotCodec.FromWire(WireParser.Parse(SnapshotChunkMessage.Parser, bytes)),
         SnapshotAnswerManifest => SnapshotCodec.FromWire(WireParser.Parse(SnapshotAnswerMessage.Parser, bytes)),
         ForwardedChangeManifest => MemberChangeCodec.FromWire(WireParser.Parse(ForwardedChangeMessage.Parser, bytes)),
-        ForwardedChangeAnswerManifest => MemberChangeCodec.FromWire(WireParser.Parse(ForwardedChangeAnswerMessage.Parser, bytes)),
+        ForwardedChangeAnswerManifest =>
+            MemberChangeCodec.FromWire(WireParser.Parse(ForwardedChangeAnswerMessage.Parser, bytes)),
         LeaseQuestionsManifest => LeaseCodec.FromWire(WireParser.Parse(LeaseQuestionsMessage.Parser, bytes)),
         LeaseAnswersManifest => LeaseCodec.FromWire(WireParser.Parse(LeaseAnswersMessage.Parser, bytes)),
         ClientFramesManifest => WireParser.Parse(ClientFrames.Parser, bytes),
         MemberFramesManifest => WireParser.Parse(MemberFrames.Parser, bytes),
-        _ => throw new MalformedMessageException($"A peer sent a message of an unknown kind \"{manifest}\"; it may be of a newer version."),
+        _ =>
+            throw new MalformedMessageException(
+                $"A peer sent a message of an unknown kind \"{manifest}\"; it may be of a newer version."),
     };
 
     private static HelloMessage ToWire(Hello greeting) => new()
@@ -146,7 +149,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     };
 
     private static Hello FromWire(HelloMessage wire) => new(
-        new NodeIdentity(wire.Name, wire.RaftAddress, [.. wire.ClientUrls], BirthId(wire.BirthId), wire.ClusterId, wire.MemberId)
+        new NodeIdentity(
+            wire.Name, wire.RaftAddress, [.. wire.ClientUrls], BirthId(wire.BirthId), wire.ClusterId, wire.MemberId)
         {
             Replaces = (wire.ReplacesClusterId, wire.ReplacesMemberId),
             SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
@@ -188,7 +192,8 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     };
 
     private static HelloResponse FromWire(HelloResponseMessage wire) => new(
-        new NodeIdentity(wire.Name, wire.RaftAddress, [.. wire.ClientUrls], BirthId(wire.BirthId), wire.ClusterId, wire.MemberId)
+        new NodeIdentity(
+            wire.Name, wire.RaftAddress, [.. wire.ClientUrls], BirthId(wire.BirthId), wire.ClusterId, wire.MemberId)
         {
             Replaces = (wire.ReplacesClusterId, wire.ReplacesMemberId),
             SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
@@ -205,10 +210,13 @@ public sealed class PeerSerializer : SerializerWithStringManifest
         RequiredVersion = wire.RequiredVersion == 0 ? 0 : ClusterVersion.FromWire(wire.RequiredVersion),
     };
 
-    private static ElectionSettings FromWire(ElectionSettingsMessage wire) => new(
-        TimeSpan.FromMilliseconds(wire.TimeoutMinimumMilliseconds), TimeSpan.FromMilliseconds(wire.TimeoutMaximumMilliseconds), wire.CheckQuorum, wire.LeaseReads);
+    private static ElectionSettings FromWire(ElectionSettingsMessage wire) =>
+        new(
+            TimeSpan.FromMilliseconds(wire.TimeoutMinimumMilliseconds),
+            TimeSpan.FromMilliseconds(wire.TimeoutMaximumMilliseconds), wire.CheckQuorum, wire.LeaseReads);
 
-    private static ForwardedBatch FromWire(ForwardedBatchMessage wire) => new(wire.ClusterId, wire.BatchId, wire.Payload.Memory) { After = wire.After };
+    private static ForwardedBatch FromWire(ForwardedBatchMessage wire) =>
+        new(wire.ClusterId, wire.BatchId, wire.Payload.Memory) { After = wire.After };
 
     private static ForwardedBatchAnswer FromWire(ForwardedBatchAnswerMessage wire) => new(
         wire.BatchId,

@@ -4,12 +4,14 @@ using Google.Protobuf.Collections;
 namespace HarmonyDB.Messages;
 
 /// <summary>
-/// Finds a key that a transaction, with those inside it, would write twice. As in etcd (checkIntervals) a key is put once on one way through the branches and not deleted beside that, except
-/// that a transaction inside may delete what an earlier one beside it puts. A delete of all keys from one on conflicts
-/// with no put in etcd, nor here from cluster version 2 on.
+/// Finds a key that a transaction, including its nested ones, would write twice. As in etcd (checkIntervals), on any
+/// path through the branches a key is put at most once and not also deleted, except that a nested transaction may
+/// delete what an earlier sibling puts. A delete of all keys from a given one conflicts with no put in etcd, nor here
+/// from cluster version 2 on.
 /// </summary>
 /// <remarks>
-/// Goes once through all puts and deletes in the order of their keys: its time grows little faster than the request, whatever is in it. Every member spends it while it applies.
+/// Sweeps once over all puts and deletes in key order, so its time is nearly linear in the request's size for any
+/// content. Every member runs it during apply.
 /// </remarks>
 internal sealed class TxnWrites
 {
@@ -21,7 +23,7 @@ internal sealed class TxnWrites
 
     private TxnWrites(int clusterVersion) => _clusterVersion = clusterVersion;
 
-    // In the order in which those of one key are gone through.
+    // In the order in which the marks of one key are processed.
     private enum MarkKind
     {
         EndBeforeKey,
@@ -51,7 +53,8 @@ internal sealed class TxnWrites
         Collect(txn.Failure, new Branch(around, number, deletesBefore));
     }
 
-    // The deletes of the branch itself get the first numbers: with those of the transactions inside that come before one, they are what its puts must not meet.
+    // The branch's own deletes get the first numbers. A nested transaction's puts must not overlap those, nor the
+    // deletes of its earlier siblings.
     private void Collect(RepeatedField<OperationCommand> operations, Branch branch)
     {
         branch.FirstDelete = _deletes;
@@ -119,9 +122,12 @@ internal sealed class TxnWrites
             {
                 open.Add(mark.Number, mark.Kind == MarkKind.Begin ? 1 : -1);
             }
-            else if (IsDeleted(branch, open) || (i > 0 && _marks[i - 1].Branch is { } other && _marks[i - 1].Key == mark.Key && !AreAlternatives(other, branch)))
+            else if (IsDeleted(branch, open)
+                || (i > 0 && _marks[i - 1].Branch is { } other && _marks[i - 1].Key == mark.Key
+                    && !AreAlternatives(other, branch)))
             {
-                // Of puts of one key neighbours are enough: they are in the order of the branches, so two that meet have two neighbours between them that do.
+                // Comparing adjacent puts of one key is enough. They are in branch order, so if any two conflict, an
+                // adjacent pair between them does too.
                 return true;
             }
         }
@@ -140,7 +146,7 @@ internal sealed class TxnWrites
         return isDeleted;
     }
 
-    // Whether at most one of the two is taken: where their ways part there are the two branches of one transaction.
+    // Whether at most one of the two runs: their paths diverge at the two branches of one transaction.
     private static bool AreAlternatives(Branch a, Branch b)
     {
         while (a.Level > b.Level)
@@ -193,7 +199,7 @@ internal sealed class TxnWrites
             : a.Number.CompareTo(b.Number);
     }
 
-    /// <summary>The deletes that the key just gone through is in, by their numbers: a Fenwick tree.</summary>
+    /// <summary>The numbers of the deletes that cover the current key, as a Fenwick tree.</summary>
     private sealed class OpenDeletes(int count)
     {
         private readonly int[] _sums = new int[count + 1];
@@ -208,7 +214,7 @@ internal sealed class TxnWrites
             }
         }
 
-        /// <summary>Whether one of them has a number from the first on and before the end.</summary>
+        /// <summary>Whether any of them has a number in [first, end).</summary>
         public bool Any(int first, int end) => _open > 0 && first < end && Before(end) > Before(first);
 
         private int Before(int number)

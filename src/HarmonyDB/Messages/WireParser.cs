@@ -2,10 +2,10 @@ using Google.Protobuf;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>Decodes what came from elsewhere. Whatever is wrong with the bytes, the exception is ours.</summary>
+/// <summary>Decodes untrusted bytes. Any decoding failure becomes this project's own exception.</summary>
 internal static class WireParser
 {
-    // Protobuf takes 100 levels by itself. A transaction is two of them.
+    // Protobuf's default nesting limit is 100 levels. A transaction takes two.
     private const int StoredLevelsMaximum = 300;
 
     /// <summary>Decodes a message.</summary>
@@ -19,13 +19,17 @@ internal static class WireParser
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // Not only InvalidProtocolBufferException: a length close to 2 GiB overflows in the decoder, which then reads beyond its buffer and
-            // throws IndexOutOfRangeException (protobuf issue 26856). It is a pure function of the bytes, so what it throws is about them.
+            // Not only InvalidProtocolBufferException: a length close to 2 GiB overflows in the decoder, which then
+            // reads beyond its buffer and throws IndexOutOfRangeException (protobuf issue 26856). It is a pure function
+            // of the bytes, so what it throws is about them.
             throw Malformed<TMessage>(bytes.Length, e);
         }
     }
 
-    /// <summary>Decodes a message that is in the log or the store of every member, and so must be read, also if it has more levels than one that travels may have.</summary>
+    /// <summary>
+    /// Decodes a message from the log or the store. Every member must be able to read it, even if it is nested deeper
+    /// than a network message may be.
+    /// </summary>
     /// <inheritdoc cref="Parse" path="/exception"/>
     public static TMessage ParseStored<TMessage>(MessageParser<TMessage> parser, ReadOnlySpan<byte> bytes)
         where TMessage : IMessage<TMessage>
@@ -36,7 +40,7 @@ internal static class WireParser
         }
         catch (MalformedMessageException)
         {
-            // It may be for its levels alone.
+            // The nesting limit may be the only cause.
             using var copy = new MemoryStream(bytes.ToArray(), writable: false);
             using var input = CodedInputStream.CreateWithLimits(copy, bytes.Length + 1, StoredLevelsMaximum);
             try

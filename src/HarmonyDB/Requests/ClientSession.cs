@@ -1,30 +1,34 @@
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// The session of a node's front door: numbers its requests, and knows up to which of them all are answered. The state that all members have in common keeps the rest. Pure.
+/// The session of a node's ClientActor. It numbers the requests, and tracks the sequence up to which all are complete.
+/// The replicated state holds the rest. Pure.
 /// </summary>
 internal sealed class ClientSession
 {
-    /// <summary>Most requests after the oldest one without an answer: more wait here. Bounds what is remembered here and in the replicated state.</summary>
+    /// <summary>
+    /// The most requests after the oldest incomplete one; further ones wait. This bounds the state here and in the
+    /// replicated session.
+    /// </summary>
     public const int WindowMaximum = 1 << 16;
 
-    // Those that come out of order; in order, it never has more than one.
+    // Sequences that completed out of order. With ordered completions it never holds more than one.
     private readonly HashSet<ulong> _answeredAhead = [];
     private ulong _lastSequence;
 
     /// <summary>Its id; 0 while there is none.</summary>
     public ulong Id { get; private set; }
 
-    /// <summary>Whether its registration is on its way.</summary>
+    /// <summary>Whether its registration is in flight.</summary>
     public bool IsRegistering { get; set; }
 
-    /// <summary>Requests up to this one are answered.</summary>
+    /// <summary>Requests up to this one are complete.</summary>
     public ulong AnsweredThrough { get; private set; }
 
-    /// <summary>Whether it takes another request.</summary>
+    /// <summary>Whether it can accept another request.</summary>
     public bool HasRoom => Id != 0 && _lastSequence - AnsweredThrough < WindowMaximum;
 
-    /// <summary>It was registered, or is gone.</summary>
+    /// <summary>Switches to a newly registered session, or to none.</summary>
     /// <param name="id">Its id; 0 for none.</param>
     public void Become(ulong id)
     {
@@ -37,7 +41,9 @@ internal sealed class ClientSession
     /// <summary>The sequence of the next request.</summary>
     public ulong TakeSequence() => ++_lastSequence;
 
-    /// <summary>A request needs its answer no more: it has it, or nobody waits for it.</summary>
+    /// <summary>
+    /// Records that a request no longer needs its result: it has it, or its caller has stopped waiting.
+    /// </summary>
     public void Answered(ulong sequence)
     {
         _answeredAhead.Add(sequence);

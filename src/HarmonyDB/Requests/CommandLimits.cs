@@ -6,7 +6,9 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>What a command must keep to before it may enter the log: the same on the node that takes it and on the one that leads.</summary>
+/// <summary>
+/// The limits that a command must meet to enter the log. The receiving node and the leader apply the same ones.
+/// </summary>
 internal static class CommandLimits
 {
     private const int BatchCommandsMaximum = 65536;
@@ -14,8 +16,8 @@ internal static class CommandLimits
     private static readonly MessageParser<CommandBatch> Parser = CommandBatch.Parser.WithDiscardUnknownFields(true);
 
     /// <summary>
-    /// What is wrong with a batch that a peer sent; null when nothing is. What is taken here goes into the log of every member, and none of them can get
-    /// past an entry that it cannot apply.
+    /// What is wrong with a peer's batch; null if it is valid. An accepted batch enters every member's log, and no
+    /// member can get past an entry that it cannot apply.
     /// </summary>
     public static string? BatchProblem(
         ReadOnlySpan<byte> payload, LimitSettings limits, int clusterVersion = ClusterVersion.Newest)
@@ -30,8 +32,10 @@ internal static class CommandLimits
             return e.Message;
         }
 
-        // What this version would drop is refused: every member would stop at an entry that it does not understand in full, at each start anew.
-        return batch.CalculateSize() != payload.Length ? $"Of its {payload.Length} bytes this version understands {batch.CalculateSize()}."
+        // Reject fields that this version would drop. Every member would stop at an entry that it does not fully
+        // understand, again at each start.
+        return batch.CalculateSize()
+            != payload.Length ? $"Of its {payload.Length} bytes this version understands {batch.CalculateSize()}."
             : batch.Commands.Count is 0 or > BatchCommandsMaximum ? $"It has {batch.Commands.Count} commands."
             : clusterVersion < ClusterVersion.Newest
                 && batch.Commands.Any(c => ClusterVersion.RequiredBy(c) > clusterVersion)
@@ -40,7 +44,8 @@ internal static class CommandLimits
     }
 
     /// <summary>
-    /// What is wrong with a command; null when nothing is. Checkpoints of leases, the end of sessions and checks of the hash are refused: only a leader knows them, and proposes them itself.
+    /// What is wrong with a command; null if it is valid. Lease checkpoints, session expiries and hash checks are
+    /// rejected, since only a leader may propose them.
     /// </summary>
     public static InvalidRequestException? Problem(Command command, LimitSettings limits)
     {
@@ -59,16 +64,20 @@ internal static class CommandLimits
             command.CalculateSize() - (command.Session?.CalculateSize() + 2 ?? 0) - (command.Caller is null ? 0 : 2);
         if (bytes > limits.RequestBytesMaximum)
         {
-            return new InvalidRequestException(InvalidRequestReason.RequestTooLarge,
-                $"The request has {bytes} bytes; at most {limits.RequestBytesMaximum} are allowed (harmony.limits.max-request-bytes).");
+            return new InvalidRequestException(
+                InvalidRequestReason.RequestTooLarge,
+                $"The request has {bytes} bytes; at most {limits.RequestBytesMaximum} are allowed "
+                    + $"(harmony.limits.max-request-bytes).");
         }
 
         return command.OperationCase switch
         {
-            Command.OperationOneofCase.Compact or Command.OperationOneofCase.SessionRegister or Command.OperationOneofCase.HashReport => null,
+            Command.OperationOneofCase.Compact or Command.OperationOneofCase.SessionRegister
+                or Command.OperationOneofCase.HashReport => null,
             Command.OperationOneofCase.Alarm => Enum.IsDefined((AlarmKind)command.Alarm.Kind) ? null
                 : new InvalidRequestException(InvalidRequestReason.Malformed, $"{command.Alarm.Kind} is no alarm."),
-            Command.OperationOneofCase.Put => KeyProblem(command.Put.Key, isPut: true, limits) ?? RuleProblem(TxnRules.Problem(command.Put)),
+            Command.OperationOneofCase.Put =>
+                KeyProblem(command.Put.Key, isPut: true, limits) ?? RuleProblem(TxnRules.Problem(command.Put)),
             Command.OperationOneofCase.DeleteRange => KeyProblem(command.DeleteRange.Key, isPut: false, limits),
             Command.OperationOneofCase.Txn => TxnProblem(command.Txn, limits),
             Command.OperationOneofCase.Stream => StreamLayout.Problem(command.Stream) is { } wrong
@@ -83,10 +92,12 @@ internal static class CommandLimits
 
     // Only what is put is stored. A range may begin and end at the longest key with a zero byte after it.
     private static InvalidRequestException? KeyProblem(ByteString key, bool isPut, LimitSettings limits) =>
-        key.IsEmpty ? new InvalidRequestException(InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.")
+        key.IsEmpty ? new InvalidRequestException(
+            InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.")
         : isPut && key.Length > limits.KeyBytesMaximum
             ? new InvalidRequestException(InvalidRequestReason.KeyTooLarge,
-                $"The key has {key.Length} bytes; at most {limits.KeyBytesMaximum} are allowed (harmony.limits.max-key-bytes).")
+                $"The key has {key.Length} bytes; at most {limits.KeyBytesMaximum} are allowed "
+                    + $"(harmony.limits.max-key-bytes).")
         : null;
 
     private static InvalidRequestException? TxnProblem(TxnCommand txn, LimitSettings limits)
@@ -100,15 +111,19 @@ internal static class CommandLimits
         int operations = TxnRules.Operations(txn);
         if (operations > limits.TxnOperationsMaximum)
         {
-            return new InvalidRequestException(InvalidRequestReason.TooManyOperations,
-                $"The transaction has {operations} operations or comparisons; at most {limits.TxnOperationsMaximum} are allowed (harmony.limits.max-txn-operations).");
+            return new InvalidRequestException(
+                InvalidRequestReason.TooManyOperations,
+                $"The transaction has {operations} operations or comparisons; at most {limits.TxnOperationsMaximum} "
+                    + $"are allowed (harmony.limits.max-txn-operations).");
         }
 
         ByteString? invalidKey = TxnRules.InvalidKey(txn, limits.KeyBytesMaximum);
         return (invalidKey is null ? null : KeyProblem(invalidKey, isPut: true, limits))
             ?? RuleProblem(TxnRules.Problem(txn))
             ?? (TxnWrites.AnyTwice(txn)
-                ? new InvalidRequestException(InvalidRequestReason.DuplicateKey, "The transaction would put a key twice, or put it and delete it.")
+                ? new InvalidRequestException(
+                    InvalidRequestReason.DuplicateKey,
+                    "The transaction would put a key twice, or put it and delete it.")
                 : null);
     }
 

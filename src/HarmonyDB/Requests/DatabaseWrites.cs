@@ -17,7 +17,7 @@ internal sealed class DatabaseWrites
     private readonly Func<long, ResponseHeader> _header;
     private readonly Func<CommandResult, PutResult> _toPutResult;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the write API over a gateway.</summary>
     /// <param name="gateway">Takes the commands.</param>
     /// <param name="settings">The node's settings.</param>
     /// <param name="options">How the commands are submitted.</param>

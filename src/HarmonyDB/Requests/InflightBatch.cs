@@ -3,38 +3,45 @@ using HarmonyDB.Actors;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>A batch handed to a leader.</summary>
-/// <param name="Commands">The commands of this node's clients in it; empty for one that was handed over whole.</param>
+/// <summary>A batch that was sent to a leader.</summary>
+/// <param name="Commands">The commands of this node's clients; empty for a batch that was received whole.</param>
 /// <param name="Proposer">
-/// Who handed it over whole: ClientActor of another node, or an actor of this one (<see cref="ProposeInTerm"/>); null for one made here of clients' commands.
+/// The sender of a batch that was received whole: another node's ClientActor, or a local actor
+/// (<see cref="ProposeInTerm"/>). Null for a batch built here.
 /// </param>
 /// <param name="ProposerBatchId">Its number there.</param>
-/// <param name="Deadline">When the last of them gives up.</param>
-/// <param name="HandedTo">The leadership it was handed to.</param>
-/// <param name="Bytes">What it takes in memory.</param>
+/// <param name="Deadline">The latest deadline of its commands.</param>
+/// <param name="HandedTo">The leader that it was sent to.</param>
+/// <param name="Bytes">Its size in memory.</param>
 /// <param name="HandedOverAt">When that was.</param>
 internal sealed record InflightBatch(
-    IReadOnlyList<PendingCommand> Commands, IActorRef? Proposer, ulong ProposerBatchId, TimeSpan Deadline, LeaderKnown HandedTo, long Bytes, TimeSpan HandedOverAt)
+    IReadOnlyList<PendingCommand> Commands,
+    IActorRef? Proposer,
+    ulong ProposerBatchId,
+    TimeSpan Deadline,
+    LeaderKnown HandedTo,
+    long Bytes,
+    TimeSpan HandedOverAt)
 {
-    /// <summary>When the next of its commands gives up.</summary>
+    /// <summary>The next deadline of its commands.</summary>
     public TimeSpan NextDeadline { get; set; } = NextAfter(Commands, TimeSpan.MinValue);
 
-    /// <summary>How many of its commands count as handed over. What is handed over again counts there.</summary>
+    /// <summary>How many of its commands count as in flight. A resent command counts in its new batch.</summary>
     public int CountedCommands { get; set; } = Commands.Count;
 
     /// <summary>How many of its bytes count.</summary>
     public long CountedBytes { get; set; } = Bytes;
 
-    /// <summary>The batch that the leader must have taken before; 0 for none.</summary>
+    /// <summary>The batch that the leader must have accepted first; 0 for none.</summary>
     public ulong After { get; init; }
 
-    /// <summary>When those of its commands for which that is safe are handed over again if there is no answer.</summary>
+    /// <summary>When its retryable commands are resent if there is no response.</summary>
     public TimeSpan RepeatAt { get; set; } = TimeSpan.MaxValue;
 
-    /// <summary>Whether they were: they are not this batch's any more.</summary>
+    /// <summary>Whether they were resent, and so no longer belong to this batch.</summary>
     public bool IsRepeated { get; set; }
 
-    /// <summary>Whether nobody needs its answer any more: its commands were handed over again, and are answered.</summary>
+    /// <summary>Whether its response is no longer needed, because its commands were resent and are complete.</summary>
     public bool IsAnsweredElsewhere => IsRepeated && Commands.All(c => c.IsDone);
 
     /// <summary>The first deadline of a client's command after this time.</summary>

@@ -4,33 +4,38 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// Requests to a node in this process as activities of the source <c>HarmonyDB</c>, with OpenTelemetry's attributes for
-/// databases; docs/monitoring.md lists them. While nobody listens nothing is allocated for them. Safe for use from any
-/// thread.
+/// Traces requests to a node in this process as activities of the source <c>HarmonyDB</c>, with OpenTelemetry's
+/// database attributes; docs/monitoring.md lists them. Allocates nothing without a listener. Thread-safe.
 /// </summary>
 internal static class NodeActivities
 {
     private static readonly ActivitySource Source = new("HarmonyDB");
 
-    /// <summary>Whether somebody listens.</summary>
+    /// <summary>Whether there is a listener.</summary>
     public static bool HasListeners => Source.HasListeners();
 
-    /// <summary>The request that this thread is working on, if it is an activity of this source that somebody records.</summary>
-    public static Activity? Current => Source.HasListeners() && Activity.Current is { IsAllDataRequested: true } activity && activity.Source == Source ? activity : null;
+    /// <summary>The current request's activity, if it comes from this source and is recorded.</summary>
+    public static Activity? Current =>
+        Source.HasListeners() && Activity.Current is { IsAllDataRequested: true } activity && activity.Source == Source
+            ? activity
+            : null;
 
-    /// <summary>Makes a call, as an activity if somebody listens.</summary>
+    /// <summary>Makes a call, as an activity if there is a listener.</summary>
     /// <param name="operation">Its name, as etcd calls it.</param>
     /// <param name="state">What the call needs, so that it can be a static function.</param>
     /// <param name="call">The call.</param>
-    public static Task<TResult> TraceAsync<TState, TResult>(string operation, TState state, Func<TState, Task<TResult>> call) =>
+    public static Task<TResult> TraceAsync<TState, TResult>(
+        string operation, TState state, Func<TState, Task<TResult>> call) =>
         Source.HasListeners() ? RecordAsync(operation, state, call) : call(state);
 
-    /// <summary>A part of a request that is worth a span of its own. To be called in an asynchronous method, and disposed there.</summary>
+    /// <summary>
+    /// Starts a span for a stage of a request. Call it in an asynchronous method, and dispose the span there.
+    /// </summary>
     public static Activity? Start(string part) => Source.StartActivity(part);
 
-    /// <summary>A batch of writes was applied: those of them that are recorded get the time of their stages.</summary>
+    /// <summary>Adds the stage durations to the recorded writes of an applied batch.</summary>
     /// <param name="batch">The batch.</param>
-    /// <param name="times">When it came how far; null if another node leads.</param>
+    /// <param name="times">The times of its stages; null if another node leads.</param>
     /// <param name="now">The time.</param>
     public static void Applied(InflightBatch batch, BatchTimes? times, TimeSpan now)
     {
@@ -62,11 +67,16 @@ internal static class NodeActivities
         }
     }
 
-    private static async Task<TResult> RecordAsync<TState, TResult>(string operation, TState state, Func<TState, Task<TResult>> call)
+    private static async Task<TResult> RecordAsync<TState, TResult>(
+        string operation, TState state, Func<TState, Task<TResult>> call)
     {
-        // Given at the start, for samplers to decide by. Internal: no network lies between the caller and this node.
-        using Activity? activity = Source.StartActivity(
-            operation, ActivityKind.Internal, parentContext: default, [new("db.system.name", "harmonydb"), new("db.operation.name", operation)]);
+        // The tags are passed at the start, for samplers. The kind is Internal, since no network lies between the
+        // caller and this node.
+        using Activity? activity = Source.StartActivity(operation, ActivityKind.Internal, parentContext: default,
+        [
+            new("db.system.name", "harmonydb"),
+            new("db.operation.name", operation),
+        ]);
         try
         {
             return await call(state).ConfigureAwait(false);

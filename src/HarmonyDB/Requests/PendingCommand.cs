@@ -5,11 +5,11 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>A command that waits for its answer.</summary>
-/// <param name="Command">What is to be done.</param>
+/// <summary>A command that waits for its result.</summary>
+/// <param name="Command">The command.</param>
 /// <param name="CommandBytes">Its size, without a session.</param>
-/// <param name="Requester">Whom to tell; null for the registration of this node's own session.</param>
-/// <param name="Deadline">When it gives up.</param>
+/// <param name="Requester">The receiver of the result; null for the registration of this node's own session.</param>
+/// <param name="Deadline">When it times out.</param>
 internal sealed record PendingCommand(Command Command, int CommandBytes, IActorRef? Requester, TimeSpan Deadline)
 {
     // What a session's id, a sequence and the protobuf around them add at most.
@@ -19,30 +19,36 @@ internal sealed record PendingCommand(Command Command, int CommandBytes, IActorR
     [MemberNotNullWhen(false, nameof(Requester))]
     public bool IsRegistration => Requester is null;
 
-    /// <summary>What the command takes in a batch.</summary>
+    /// <summary>The command's size in a batch.</summary>
     public int Bytes => CommandBytes + (UsesSession ? SessionBytesMaximum : 0);
 
-    /// <summary>Whether it is to be a request of the session: handed over again until its deadline, and carried out once.</summary>
+    /// <summary>Whether it is a session request, which is retried until its deadline and applied once.</summary>
     public bool UsesSession { get; init; }
 
-    /// <summary>When it came, on the monotonic clock.</summary>
+    /// <summary>When it arrived, on the monotonic clock.</summary>
     public TimeSpan ArrivedAt { get; init; }
 
-    /// <summary>Its number among all that came, by which those that wait are ordered; 0 for the registration, which goes before them.</summary>
+    /// <summary>Its arrival number, which orders the queue; 0 for the registration, which goes first.</summary>
     public long ArrivalNumber { get; set; }
 
-    /// <summary>The activity that it belongs to, if somebody records it.</summary>
+    /// <summary>Its activity, if that is recorded.</summary>
     public Activity? Activity { get; init; }
 
-    /// <summary>How often it was handed to a leader that may have taken it.</summary>
+    /// <summary>How often it was sent to a leader that may have accepted it.</summary>
     public int HandedOver { get; set; }
 
-    /// <summary>Whether it gets a batch of its own: a leader refused one that it was in because of a command, which may be this one.</summary>
+    /// <summary>
+    /// Whether it gets a batch of its own, because a leader rejected its batch for an invalid command, which may be
+    /// this one.
+    /// </summary>
     public bool TravelsAlone { get; set; }
 
-    /// <summary>Whether it was answered: it may be on its way more than once, and the first answer counts.</summary>
+    /// <summary>Whether it is complete. It may be in flight more than once, and the first response counts.</summary>
     public bool IsDone { get; set; }
 
-    /// <summary>Whether it may be handed over again although it may have been carried out. A session that was registered twice is one that nobody uses, and expires.</summary>
+    /// <summary>
+    /// Whether it may be resent although it may have been applied. A duplicate registration only creates an unused
+    /// session, which expires.
+    /// </summary>
     public bool IsSafeToRepeat => Command.Session is not null || IsRegistration;
 }

@@ -4,9 +4,10 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// Linearizable reads that wait for a read index. One question stands for all reads that came before it was asked; the next is asked, with
-/// a fresh id (R18), when it is answered, refused, or late: a lost message must not hold up the reads behind it (R21). A late answer still
-/// counts: where every answer takes longer than the patience for one, no read would ever proceed otherwise.
+/// Linearizable reads that wait for a read index. One request covers all reads that arrived before it was sent. The
+/// next is sent, with a new id (R18), when that one is confirmed, rejected or late, so a lost message does not block
+/// later reads (R21). A late response still counts; otherwise no read could proceed if every response took longer than
+/// the retry interval.
 /// </summary>
 internal sealed class PendingReads
 {
@@ -14,7 +15,8 @@ internal sealed class PendingReads
 
     private readonly int _requestsMaximum;
     private readonly TimeSpan _retryAfter;
-    private readonly Queue<(ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline)> _waiting = new();
+    private readonly Queue<(ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline)> _waiting =
+        new();
     private readonly Queue<(ulong RequestId, ulong Through, TimeSpan At)> _asked = new();
     private ulong _lastSequence;
     private ulong _lastRequestId;
@@ -31,12 +33,13 @@ internal sealed class PendingReads
     /// <summary>Whether nothing waits.</summary>
     public bool IsEmpty => _waiting.Count == 0;
 
-    /// <summary>Takes a read in, or answers that there are too many.</summary>
+    /// <summary>Queues a read, or rejects it if there are too many.</summary>
     public void Add(IActorRef requester, TimeSpan now, TimeSpan timeout)
     {
         if (_waiting.Count >= _requestsMaximum)
         {
-            requester.Tell(new ReadAnswer(new TooManyRequestsException($"{_requestsMaximum} reads are waiting on this node already (harmony.limits.max-pending-requests).")));
+            requester.Tell(new ReadAnswer(new TooManyRequestsException(
+                $"{_requestsMaximum} reads are waiting on this node already (harmony.limits.max-pending-requests).")));
         }
         else
         {
@@ -44,7 +47,7 @@ internal sealed class PendingReads
         }
     }
 
-    /// <summary>The id of the question to ask now, if one is due.</summary>
+    /// <summary>The id of the request to send now, if one is due.</summary>
     public bool TryAsk(TimeSpan now, out ulong requestId)
     {
         requestId = 0;
@@ -66,16 +69,19 @@ internal sealed class PendingReads
         return true;
     }
 
-    /// <summary>A question was answered: the reads it stood for may proceed.</summary>
-    /// <returns>When the one of them that waited longest came, and when the question was asked; null when there were none.</returns>
+    /// <summary>Completes a request and the reads that it covers.</summary>
+    /// <returns>
+    /// When the oldest of those reads arrived, and when the request was sent; null if there were none.
+    /// </returns>
     public (TimeSpan ArrivedAt, TimeSpan AskedAt)? Complete(ulong requestId, bool confirmed)
     {
         bool known = false;
         ulong through = 0;
         TimeSpan askedAt = default;
-        while (_asked.TryPeek(out (ulong RequestId, ulong Through, TimeSpan At) question) && question.RequestId <= requestId)
+        while (_asked.TryPeek(out (ulong RequestId, ulong Through, TimeSpan At) question)
+            && question.RequestId <= requestId)
         {
-            // What was asked before this question stood for no other reads than this one does.
+            // Earlier requests cover only reads that this one covers too.
             _asked.Dequeue();
             known = true;
             (through, askedAt) = (question.Through, question.At);
@@ -88,7 +94,9 @@ internal sealed class PendingReads
 
         _refused = !confirmed;
         (TimeSpan, TimeSpan)? oldest = null;
-        while (confirmed && _waiting.TryPeek(out (ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline) read) && read.Sequence <= through)
+        while (confirmed
+            && _waiting.TryPeek(out (ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline) read)
+            && read.Sequence <= through)
         {
             _waiting.Dequeue();
             oldest ??= (read.ArrivedAt, askedAt);
@@ -98,23 +106,24 @@ internal sealed class PendingReads
         return oldest;
     }
 
-    /// <summary>A leader is known: ask again at once what was refused.</summary>
+    /// <summary>A leader is known, so a rejected request is retried at once.</summary>
     public void LeaderChanged() => _refused = false;
 
-    /// <summary>Gives up what is past its deadline.</summary>
-    /// <returns>When the one of them that waited longest came; null when there were none.</returns>
+    /// <summary>Fails the reads that are past their deadline.</summary>
+    /// <returns>When the oldest of them arrived; null if there were none.</returns>
     public TimeSpan? Expire(TimeSpan now)
     {
         TimeSpan? oldest = null;
 
-        // Deadlines differ, order must not: what is not late goes round once.
+        // Deadlines are not in queue order, so rotate the whole queue once to keep the order of the rest.
         for (int i = _waiting.Count; i > 0; i--)
         {
             (ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline) read = _waiting.Dequeue();
             if (read.Deadline <= now)
             {
                 oldest ??= read.ArrivedAt;
-                read.Requester.Tell(new ReadAnswer(new RequestTimeoutException("No leader could confirm the read before its deadline.")));
+                read.Requester.Tell(new ReadAnswer(
+                    new RequestTimeoutException("No leader could confirm the read before its deadline.")));
             }
             else
             {
@@ -125,10 +134,11 @@ internal sealed class PendingReads
         return oldest;
     }
 
-    /// <summary>Answers all that waits: the node is stopping.</summary>
+    /// <summary>Fails all waiting reads when the node stops.</summary>
     public void Stop()
     {
-        while (_waiting.TryDequeue(out (ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline) read))
+        while (_waiting.TryDequeue(
+            out (ulong Sequence, IActorRef Requester, TimeSpan ArrivedAt, TimeSpan Deadline) read))
         {
             read.Requester.Tell(new ReadAnswer(new NodeStoppedException("The node is stopping.")));
         }

@@ -1,11 +1,18 @@
 namespace HarmonyDB.Requests;
 
-/// <summary>What bounds the writes of a node.</summary>
+/// <summary>The limits on a node's pending writes.</summary>
 /// <param name="RequestsMaximum">Most commands of this node's clients.</param>
-/// <param name="BytesMaximum">Most bytes of commands that wait or are handed over, forwarded ones included.</param>
+/// <param name="BytesMaximum">Most bytes of commands that wait or are in flight, forwarded ones included.</param>
 /// <param name="BatchCommandsMaximum">Most commands in one batch.</param>
 /// <param name="BatchBytesMaximum">Most bytes in one batch, unless a single command is larger.</param>
-/// <param name="AnswerBytesMaximum">Most bytes of results in one answer to another node.</param>
-/// <param name="RepeatAfter">How long another node may be silent before requests of the session are handed over again; twice as long each time.</param>
+/// <param name="AnswerBytesMaximum">Most bytes of results in one response to another node.</param>
+/// <param name="RepeatAfter">
+/// How long another node may be silent before session requests are resent. It doubles with each retry.
+/// </param>
 internal sealed record PendingWriteLimits(
-    int RequestsMaximum, long BytesMaximum, int BatchCommandsMaximum, int BatchBytesMaximum, int AnswerBytesMaximum, TimeSpan RepeatAfter);
+    int RequestsMaximum,
+    long BytesMaximum,
+    int BatchCommandsMaximum,
+    int BatchBytesMaximum,
+    int AnswerBytesMaximum,
+    TimeSpan RepeatAfter);

@@ -6,8 +6,9 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// The writes of a node between its clients and the leader: waiting ones, which may still be handed to anyone, and handed-over ones, which are never sent a second
-/// time unless they belong to the node's session: those are, until their deadline, and are carried out once (R54). No clock of its own; bounded by the limits it is given.
+/// A node's writes between its clients and the leader. Waiting writes may be sent to any leader. Writes in flight are
+/// never resent unless they belong to the node's session; those are retried until their deadline and applied once
+/// (R54). It has no clock of its own, and is bounded by the given limits.
 /// </summary>
 internal sealed class PendingWrites
 {
@@ -33,16 +34,19 @@ internal sealed class PendingWrites
         _limits = limits;
     }
 
-    /// <summary>Told of each command of a client that fails.</summary>
+    /// <summary>Called for each command of a client that fails.</summary>
     public Action<PendingCommand>? Failed { get; init; }
 
-    /// <summary>Whether nothing waits and nothing is handed over.</summary>
+    /// <summary>Whether no write is waiting or in flight.</summary>
     public bool IsEmpty => _waiting.Count == 0 && _inflight.Count == 0 && _waitingForSession.Count == 0;
 
     /// <summary>Whether a command waits for a leader.</summary>
     public bool AnyWaiting => _waiting.Count > 0;
 
-    /// <summary>Whether enough waits to be worth a batch of its own while others are under way. One that is full gains nothing by waiting.</summary>
+    /// <summary>
+    /// Whether enough commands wait to justify a batch while others are in flight. A full batch gains nothing by
+    /// waiting.
+    /// </summary>
     public bool IsWorthBatch =>
         _waiting.Count >= _limits.BatchCommandsMaximum || _waitingBytes >= _limits.BatchBytesMaximum
         || Batching.IsWorthBatch(_waiting.Count, _inflightCommands, RoundTrip);
@@ -52,17 +56,20 @@ internal sealed class PendingWrites
 
     private long HeldBytes => _waitingBytes + _inflightBytes;
 
-    /// <summary>Takes a command in, or answers that there are too many.</summary>
+    /// <summary>Queues a command, or rejects it if there are too many.</summary>
     public void Add(PendingCommand command)
     {
         if (_waiting.Count + _waitingForSession.Count + _inflightCommands >= _limits.RequestsMaximum)
         {
-            Fail(command, new TooManyRequestsException($"{_limits.RequestsMaximum} requests are waiting on this node already (harmony.limits.max-pending-requests)."));
+            Fail(command, new TooManyRequestsException(
+                $"{_limits.RequestsMaximum} requests are waiting on this node already "
+                + $"(harmony.limits.max-pending-requests)."));
         }
         else if (HeldBytes > 0 && HeldBytes + command.Bytes > _limits.BytesMaximum)
         {
             // One command always fits, or a large one could never be written.
-            Fail(command, new TooManyRequestsException($"{HeldBytes} bytes of requests are waiting on this node already (harmony.limits.max-pending-bytes)."));
+            Fail(command, new TooManyRequestsException(
+                $"{HeldBytes} bytes of requests are waiting on this node already (harmony.limits.max-pending-bytes)."));
         }
         else
         {
@@ -72,23 +79,25 @@ internal sealed class PendingWrites
         }
     }
 
-    /// <summary>Makes the next batch for a leader out of waiting commands.</summary>
-    /// <param name="leader">Who leads.</param>
+    /// <summary>Builds the next batch for a leader from the waiting commands.</summary>
+    /// <param name="leader">The current leader.</param>
     /// <param name="now">The time.</param>
     /// <param name="batchId">The batch's number.</param>
-    /// <param name="after">The batch that the leader must have taken before; 0 for none.</param>
+    /// <param name="after">The batch that the leader must have accepted first; 0 for none.</param>
     /// <param name="payload">The batch.</param>
-    /// <returns>False when none of those that wait can be handed over now.</returns>
+    /// <returns>False if no waiting command can be sent now.</returns>
     public bool TryTakeBatch(LeaderKnown leader, TimeSpan now, out ulong batchId, out ulong after, out byte[] payload)
     {
         var batch = new CommandBatch();
         var commands = new List<PendingCommand>();
         int bytes = 0;
         after = _order.Newest;
-        while (!_order.MustWait && commands.Count < _limits.BatchCommandsMaximum && TryPrepareFirst(out PendingCommand? command))
+        while (!_order.MustWait && commands.Count < _limits.BatchCommandsMaximum
+            && TryPrepareFirst(out PendingCommand? command))
         {
             int size = command.Bytes + CommandOverheadBytes;
-            if (commands.Count > 0 && (bytes + size > _limits.BatchBytesMaximum || command.TravelsAlone || commands[0].TravelsAlone))
+            if (commands.Count > 0
+                && (bytes + size > _limits.BatchBytesMaximum || command.TravelsAlone || commands[0].TravelsAlone))
             {
                 break;
             }
@@ -107,7 +116,9 @@ internal sealed class PendingWrites
             return false;
         }
 
-        var inflight = new InflightBatch(commands, null, 0, commands.Max(c => c.Deadline), leader, bytes, now) { After = after };
+        var inflight = new InflightBatch(
+            commands, null, 0, commands.Max(c => c.Deadline), leader, bytes, now)
+        { After = after };
         if (!leader.IsSelf && commands.Exists(c => c.IsSafeToRepeat))
         {
             // A message between nodes can get lost; one to this node's own RaftActor cannot.
@@ -124,24 +135,42 @@ internal sealed class PendingWrites
         return true;
     }
 
-    /// <summary>Notes a batch that was handed over whole. False when there are too many.</summary>
-    public bool TryTrack(IActorRef proposer, ulong proposerBatchId, long bytes, TimeSpan now, TimeSpan timeout, LeaderKnown leader, out ulong batchId)
+    /// <summary>Tracks a batch that was received whole. False if there are too many.</summary>
+    public bool TryTrack(
+        IActorRef proposer,
+        ulong proposerBatchId,
+        long bytes,
+        TimeSpan now,
+        TimeSpan timeout,
+        LeaderKnown leader,
+        out ulong batchId)
     {
-        bool room = _inflight.Count < _limits.RequestsMaximum && (HeldBytes == 0 || HeldBytes + bytes <= _limits.BytesMaximum);
+        bool room = _inflight.Count < _limits.RequestsMaximum
+            && (HeldBytes == 0 || HeldBytes + bytes <= _limits.BytesMaximum);
         batchId = room ? Track(new InflightBatch([], proposer, proposerBatchId, now + timeout, leader, bytes, now)) : 0;
         return room;
     }
 
-    /// <summary>A batch that was handed over and is not completed; null when there is none of this number.</summary>
+    /// <summary>The batch in flight with this id; null if there is none.</summary>
     public InflightBatch? Find(ulong batchId) => _inflight.GetValueOrDefault(batchId);
 
-    /// <summary>A leader said what became of a batch. Unknown and late numbers are ignored: their clients have their answer, or their commands are on their way again.</summary>
-    public void Complete(ulong batchId, BatchOutcome outcome, IReadOnlyList<CommandResult> results) => Complete(batchId, outcome, results, mayRepeat: true);
+    /// <summary>
+    /// Processes a leader's outcome for a batch. Unknown and late ids are ignored: their commands are complete or have
+    /// been resent.
+    /// </summary>
+    public void Complete(ulong batchId, BatchOutcome outcome, IReadOnlyList<CommandResult> results) =>
+        Complete(batchId, outcome, results, mayRepeat: true);
 
-    /// <summary>Another leader is known: what the one before it was handed elsewhere and has not answered is unknown.</summary>
+    /// <summary>
+    /// The leader has changed. Batches that the previous remote leader has not responded to have an unknown outcome.
+    /// </summary>
     public void LeaderChanged(LeaderKnown leader)
     {
-        ulong[] lost = [.. _inflight.Where(b => b.Value.Proposer is null && !b.Value.HandedTo.IsSelf && b.Value.HandedTo != leader).Select(b => b.Key)];
+        ulong[] lost =
+        [
+            .. _inflight.Where(b => b.Value.Proposer is null && !b.Value.HandedTo.IsSelf && b.Value.HandedTo != leader)
+                .Select(b => b.Key),
+        ];
         foreach (ulong batchId in lost)
         {
             Complete(batchId, BatchOutcome.Unknown, []);
@@ -149,14 +178,14 @@ internal sealed class PendingWrites
 
         if (_inflight.Values.Any(b => b.Proposer is null && b.HandedTo != leader))
         {
-            // This node may not have refused yet what it was handed as the leader before.
+            // This node may not have rejected yet the batches that it got as the previous leader.
             _order.ComeBack();
         }
     }
 
     /// <summary>
-    /// Another cluster has taken the old one's place, and may or may not have the writes that the old one was handed.
-    /// They fail. The others continue in a new session.
+    /// Another cluster has replaced the old one, and may or may not have the writes that were in flight. Those fail.
+    /// The others continue in a new session.
     /// </summary>
     public void ClusterChanged()
     {
@@ -179,12 +208,13 @@ internal sealed class PendingWrites
         Release();
     }
 
-    /// <summary>Gives up what is past its deadline, and hands over again what had no answer for long, where that is safe.</summary>
+    /// <summary>Fails the commands that are past their deadline, and resends overdue ones where that is safe.</summary>
     public void Expire(TimeSpan now)
     {
         Expire(_waiting, now);
         Expire(_waitingForSession, now);
-        ulong[] late = [.. _inflight.Where(b => b.Value.Deadline <= now || b.Value.IsAnsweredElsewhere).Select(b => b.Key)];
+        ulong[] late =
+            [.. _inflight.Where(b => b.Value.Deadline <= now || b.Value.IsAnsweredElsewhere).Select(b => b.Key)];
         foreach (ulong batchId in late)
         {
             Complete(batchId, BatchOutcome.Unknown, [], mayRepeat: false);
@@ -210,12 +240,14 @@ internal sealed class PendingWrites
         Release();
     }
 
-    /// <summary>Answers all that waits: the node is stopping.</summary>
+    /// <summary>Fails all pending writes when the node stops.</summary>
     public void Stop()
     {
         foreach (PendingCommand command in _waiting.Concat(_waitingForSession))
         {
-            Fail(command, command.HandedOver == 0 ? new NodeStoppedException("The node is stopping. Nothing was written.") : WriteOutcomes.Unknown());
+            Fail(command, command.HandedOver == 0
+                ? new NodeStoppedException("The node is stopping. Nothing was written.")
+                : WriteOutcomes.Unknown());
         }
 
         _waiting.Clear();
@@ -238,7 +270,8 @@ internal sealed class PendingWrites
         _order.End(batchId);
         if (batch.Proposer is not null)
         {
-            batch.Proposer.Tell(new ForwardedBatchAnswer(batch.ProposerBatchId, outcome, WriteOutcomes.FitToTravel(results, _limits.AnswerBytesMaximum)));
+            batch.Proposer.Tell(new ForwardedBatchAnswer(
+                batch.ProposerBatchId, outcome, WriteOutcomes.FitToTravel(results, _limits.AnswerBytesMaximum)));
         }
         else if (outcome == BatchOutcome.NotTaken
             || (batch.Commands.Count > 1 && batch.Commands.Any(c => MayPassAlone(c, outcome))))
@@ -246,14 +279,16 @@ internal sealed class PendingWrites
             _order.ComeBack();
             if (outcome == BatchOutcome.NotTaken && _inflight.ContainsKey(batch.After))
             {
-                // The batch before it may be lost, and all writes wait for it now. What the leader has is mostly answered sooner than this.
+                // The preceding batch may be lost, and all writes now wait for it. A batch that did reach the leader
+                // usually completes sooner than this.
                 foreach (InflightBatch silent in _inflight.Values.Where(b => b.RepeatAt < TimeSpan.MaxValue))
                 {
-                    silent.RepeatAt = TimeSpan.FromTicks(Math.Min(silent.RepeatAt.Ticks, (silent.HandedOverAt + (_limits.RepeatAfter / 4)).Ticks));
+                    silent.RepeatAt = TimeSpan.FromTicks(
+                        Math.Min(silent.RepeatAt.Ticks, (silent.HandedOverAt + (_limits.RepeatAfter / 4)).Ticks));
                 }
             }
 
-            // Nothing happened: back into the queue. If one of them is at fault, it must not take the others with it.
+            // Nothing happened, so requeue the commands. An invalid one must not fail the others.
             foreach (PendingCommand command in batch.Commands)
             {
                 command.HandedOver--;
@@ -278,18 +313,18 @@ internal sealed class PendingWrites
     private static bool MayPassAlone(PendingCommand command, BatchOutcome outcome) => outcome == BatchOutcome.Invalid
         || (outcome == BatchOutcome.DiskFull && !CommandSpace.AddsData(command.Command));
 
-    // Whichever is answered first counts.
+    // The first response counts.
     private void Repeat(InflightBatch batch)
     {
         (batch.RepeatAt, batch.IsRepeated) = (TimeSpan.MaxValue, true);
         PendingCommand[] again = [.. batch.Commands.Where(c => c.IsSafeToRepeat)];
 
-        // The others of the batch keep all of it in memory.
+        // The batch's other commands keep all of it in memory.
         Uncount(batch, again.Length, again.Length == batch.Commands.Count ? batch.CountedBytes : 0);
         PutBack(again);
     }
 
-    // A leader that answers with another number of results is not to be believed in anything, so this is for that, too.
+    // Also handles a response with the wrong number of results, none of which can be trusted.
     private void NotApplied(InflightBatch batch, BatchOutcome outcome, bool mayRepeat)
     {
         bool isRefused = outcome is BatchOutcome.Overloaded or BatchOutcome.DiskFull or BatchOutcome.Invalid;
@@ -304,11 +339,11 @@ internal sealed class PendingWrites
         {
             if (isRefused)
             {
-                // This time nothing came of it. What was handed over before, too, may have happened then.
+                // This attempt had no effect. An earlier attempt may still have been applied.
                 command.HandedOver--;
             }
 
-            // What is on its way again is decided there.
+            // A command that was resent is decided by its new batch.
             if (!command.IsSafeToRepeat || !(repeats || (isRefused && batch.IsRepeated)))
             {
                 Fail(
@@ -346,7 +381,7 @@ internal sealed class PendingWrites
                 }
                 else
                 {
-                    // It was in the log once, and refused there: another session can have it.
+                    // It was in the log once and was rejected there, so another session may retry it.
                     (command.Command.Session, command.HandedOver) = (null, 0);
                     (again ??= []).Add(command);
                 }
@@ -360,7 +395,7 @@ internal sealed class PendingWrites
         PutBack(again ?? []);
     }
 
-    // The command at the head that can be handed over: one of the session waits elsewhere while there is none.
+    // The first command that can be sent. Session commands wait in another list while there is no session.
     private bool TryPrepareFirst([NotNullWhen(true)] out PendingCommand? command)
     {
         while (_waiting.First is { } first)
@@ -392,11 +427,16 @@ internal sealed class PendingWrites
         command.HandedOver++;
         if (command.UsesSession && command.Command.Session is null)
         {
-            command.Command.Session = new SessionRequest { Id = _session.Id, Sequence = _session.TakeSequence(), AnsweredThrough = _session.AnsweredThrough };
+            command.Command.Session = new SessionRequest
+            {
+                Id = _session.Id,
+                Sequence = _session.TakeSequence(),
+                AnsweredThrough = _session.AnsweredThrough,
+            };
         }
     }
 
-    // Those that wait for a session have one now, or need another.
+    // Requeues the commands that wait for a session: there is one now, or another must be registered.
     private void Release()
     {
         if (_waitingForSession.Count == 0)
@@ -421,7 +461,9 @@ internal sealed class PendingWrites
         {
             _session.IsRegistering = true;
             var register = new Command { SessionRegister = new SessionRegisterCommand() };
-            var registration = new PendingCommand(register, register.CalculateSize(), null, first.Value.Deadline) { ArrivedAt = first.Value.ArrivedAt };
+            var registration = new PendingCommand(
+                register, register.CalculateSize(), null, first.Value.Deadline)
+            { ArrivedAt = first.Value.ArrivedAt };
             _waitingBytes += registration.Bytes;
             _waiting.AddFirst(registration);
         }
@@ -434,12 +476,14 @@ internal sealed class PendingWrites
         Place(unanswered);
     }
 
-    // Into the queue, which is in order of arrival, as they are. Batches mostly come back in order, too, so the place is looked for from that of the last one on.
+    // Inserts commands into the queue in arrival order. Batches mostly return in order too, so each search starts at
+    // the previous insertion.
     private void Place(IEnumerable<PendingCommand> commands)
     {
         foreach (PendingCommand command in commands)
         {
-            bool isBehindLast = _lastPlaced?.List is not null && _lastPlaced.Value.ArrivalNumber <= command.ArrivalNumber;
+            bool isBehindLast = _lastPlaced?.List is not null
+                && _lastPlaced.Value.ArrivalNumber <= command.ArrivalNumber;
             LinkedListNode<PendingCommand>? next = isBehindLast ? _lastPlaced!.Next : _waiting.First;
             while (next?.Value.ArrivalNumber < command.ArrivalNumber)
             {
@@ -460,8 +504,10 @@ internal sealed class PendingWrites
             {
                 _waitingBytes -= command.Bytes;
                 waiting.Remove(node);
-                Fail(command, command.HandedOver > 0 ? WriteOutcomes.Unknown() : new RequestTimeoutException(
-                    "No leader accepted the write before its deadline. Nothing was written."));
+                Fail(command, command.HandedOver > 0
+                    ? WriteOutcomes.Unknown()
+                    : new RequestTimeoutException(
+                        "No leader accepted the write before its deadline. Nothing was written."));
             }
 
             node = next;
@@ -486,7 +532,7 @@ internal sealed class PendingWrites
         _session.IsRegistering = false;
         if (failure is TooManyRequestsException or DiskSpaceException or InvalidRequestException)
         {
-            // What keeps the session from being registered keeps its requests from being taken.
+            // The failure of the registration also fails the requests that wait for the session.
             foreach (PendingCommand waiting in _waitingForSession)
             {
                 _waitingBytes -= waiting.Bytes;

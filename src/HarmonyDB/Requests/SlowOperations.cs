@@ -5,8 +5,9 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// Tells of writes and linearizable reads that took long, and where: one line a second at most, about the slowest since the line before, with the number of the others. While
-/// nothing is slow it costs a comparison for each batch.
+/// Logs slow writes and linearizable reads with their stages. It writes at most one line a second, about the slowest
+/// operation since the last line, with the number of others. While nothing is slow it costs one comparison for each
+/// batch.
 /// </summary>
 /// <remarks>For one thread, and without a clock of its own.</remarks>
 internal sealed class SlowOperations
@@ -20,22 +21,24 @@ internal sealed class SlowOperations
     private int _count;
     private TimeSpan _nextLineAt;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the log of slow operations.</summary>
     /// <param name="log">Where the lines go.</param>
-    /// <param name="threshold">What takes this long is slow; null for nothing.</param>
+    /// <param name="threshold">The duration from which an operation is slow; null to log none.</param>
     public SlowOperations(NodeLog log, TimeSpan? threshold)
     {
         _log = log;
         _threshold = threshold ?? TimeSpan.MaxValue;
     }
 
-    /// <summary>Whether something is to be told at a later <see cref="Tick"/>.</summary>
+    /// <summary>Whether a line is pending for a later <see cref="Tick"/>.</summary>
     public bool IsPending => _tellSlowest is not null;
 
     /// <summary>A batch of writes was applied.</summary>
     /// <param name="batch">The batch.</param>
-    /// <param name="results">What its commands gave.</param>
-    /// <param name="times">When it came how far, if this node leads; null if another one does, whose log has that.</param>
+    /// <param name="results">The results of its commands.</param>
+    /// <param name="times">
+    /// The times of its stages if this node leads. Otherwise null, and the leader's log has them.
+    /// </param>
     /// <param name="now">The time.</param>
     public void Applied(InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan now)
     {
@@ -46,11 +49,11 @@ internal sealed class SlowOperations
         }
     }
 
-    /// <summary>Linearizable reads may go on.</summary>
-    /// <param name="arrivedAt">When the first of them came.</param>
-    /// <param name="askedAt">When the leader was asked from when on they may.</param>
-    /// <param name="indexKnownAt">When it had answered.</param>
-    /// <param name="now">The time: this node has applied that far.</param>
+    /// <summary>Linearizable reads may proceed.</summary>
+    /// <param name="arrivedAt">When the first of them arrived.</param>
+    /// <param name="askedAt">When the read index was requested.</param>
+    /// <param name="indexKnownAt">When the read index arrived.</param>
+    /// <param name="now">The current time, at which this node has applied the read index.</param>
     public void Confirmed(TimeSpan arrivedAt, TimeSpan askedAt, TimeSpan indexKnownAt, TimeSpan now)
     {
         if (now - arrivedAt >= _threshold)
@@ -59,7 +62,7 @@ internal sealed class SlowOperations
         }
     }
 
-    /// <summary>A write failed: one that takes long mostly because it had no answer by its deadline.</summary>
+    /// <summary>A write failed. A slow failure is usually a timeout.</summary>
     /// <param name="command">The write.</param>
     /// <param name="now">The time.</param>
     public void Failed(PendingCommand command, TimeSpan now)
@@ -71,13 +74,14 @@ internal sealed class SlowOperations
             Add(
                 took,
                 others => _log.SlowFailedWrite(
-                    command.Command.OperationCase.ToString(), took.TotalMilliseconds, handedOver, KeyBytes(command.Command), command.Bytes, others),
+                    command.Command.OperationCase.ToString(), took.TotalMilliseconds, handedOver,
+                    KeyBytes(command.Command), command.Bytes, others),
                 now);
         }
     }
 
-    /// <summary>Linearizable reads had no answer by their deadline.</summary>
-    /// <param name="arrivedAt">When the first of them came.</param>
+    /// <summary>Linearizable reads timed out.</summary>
+    /// <param name="arrivedAt">When the first of them arrived.</param>
     /// <param name="now">The time.</param>
     public void Unconfirmed(TimeSpan arrivedAt, TimeSpan now)
     {
@@ -88,7 +92,7 @@ internal sealed class SlowOperations
         }
     }
 
-    /// <summary>Time has come this far.</summary>
+    /// <summary>Writes the pending line if it is due.</summary>
     public void Tick(TimeSpan now)
     {
         if (_tellSlowest is { } tell && now >= _nextLineAt)
@@ -117,9 +121,10 @@ internal sealed class SlowOperations
         _ => 0,
     };
 
-    private Action<int> Describe(InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan arrivedAt, TimeSpan now)
+    private Action<int> Describe(
+        InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan arrivedAt, TimeSpan now)
     {
-        // The oldest command stands for its batch; of one that another node forwarded, only that is known.
+        // The oldest command represents its batch. For a forwarded batch, only the fact that it was forwarded is known.
         PendingCommand? oldest = batch.Commands.Count > 0 ? batch.Commands[0] : null;
         string operation = oldest?.Command.OperationCase.ToString() ?? "Forwarded batch";
         int keyBytes = KeyBytes(oldest?.Command);
@@ -129,7 +134,8 @@ internal sealed class SlowOperations
         if (times is not { } known)
         {
             double queue = (batch.HandedOverAt - arrivedAt).TotalMilliseconds;
-            return others => _log.SlowForwardedWrite(operation, total, queue, total - queue, keyBytes, bytes, revision, results.Count, others);
+            return others => _log.SlowForwardedWrite(
+                operation, total, queue, total - queue, keyBytes, bytes, revision, results.Count, others);
         }
 
         var stages = WriteStages.Of(arrivedAt, known, now);
@@ -147,10 +153,11 @@ internal sealed class SlowOperations
             others);
     }
 
-    private Action<int> Describe(TimeSpan arrivedAt, TimeSpan askedAt, TimeSpan indexKnownAt, TimeSpan now) => others => _log.SlowRead(
-        (now - arrivedAt).TotalMilliseconds,
-        (askedAt - arrivedAt).TotalMilliseconds,
-        (indexKnownAt - askedAt).TotalMilliseconds,
-        (now - indexKnownAt).TotalMilliseconds,
-        others);
+    private Action<int> Describe(TimeSpan arrivedAt, TimeSpan askedAt, TimeSpan indexKnownAt, TimeSpan now) =>
+        others => _log.SlowRead(
+            (now - arrivedAt).TotalMilliseconds,
+            (askedAt - arrivedAt).TotalMilliseconds,
+            (indexKnownAt - askedAt).TotalMilliseconds,
+            (now - indexKnownAt).TotalMilliseconds,
+            others);
 }

@@ -2,7 +2,7 @@ using HarmonyDB.Replication;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>Where the time of a write went, one stage after the other.</summary>
+/// <summary>The duration of each stage of a write.</summary>
 /// <param name="Queue">Until the leader's RaftActor had it.</param>
 /// <param name="Flush">Until it was durable in the leader's log.</param>
 /// <param name="Replicate">Until a quorum had it; zero if one had it before the leader.</param>
@@ -13,6 +13,8 @@ internal readonly record struct WriteStages(TimeSpan Queue, TimeSpan Flush, Time
     public static WriteStages Of(TimeSpan arrivedAt, BatchTimes times, TimeSpan now)
     {
         TimeSpan replicatedAt = times.Committed > times.Durable ? times.Committed : times.Durable;
-        return new WriteStages(times.Proposed - arrivedAt, times.Durable - times.Proposed, replicatedAt - times.Durable, now - replicatedAt);
+        return new WriteStages(
+            times.Proposed - arrivedAt, times.Durable - times.Proposed, replicatedAt - times.Durable,
+            now - replicatedAt);
     }
 }

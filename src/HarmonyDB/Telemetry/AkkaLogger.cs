@@ -4,12 +4,12 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
 namespace HarmonyDB.Telemetry;
 
-/// <summary>Writes what is logged to Akka's log, as text: for a node in an application that has no other loggers.</summary>
+/// <summary>Writes log events to Akka's log as text, for a node in an application that has no other loggers.</summary>
 internal sealed class AkkaLogger : ILogger
 {
     private readonly ILoggingAdapter _log;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Wraps a logging adapter.</summary>
     /// <param name="log">Takes the lines.</param>
     public AkkaLogger(ILoggingAdapter log)
     {
@@ -31,14 +31,19 @@ internal sealed class AkkaLogger : ILogger
     };
 
     /// <inheritdoc/>
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter)
     {
         if (!IsEnabled(logLevel))
         {
             return;
         }
 
-        // Akka.NET takes no exception for none, whatever its annotations say.
+        // Akka.NET accepts a null exception, despite its annotations.
         string text = formatter(state, exception);
         switch (logLevel)
         {

@@ -3,8 +3,8 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// Measures how long the disk takes, and tells of what takes too long: one line when the threshold is passed, while it still lasts, and one with its duration when it
-/// is over. A disk that never comes back is told of, too.
+/// Times disk operations and logs stalls: one line when the threshold is passed, and one with the duration when the
+/// operation ends. So a disk that never recovers is logged too.
 /// </summary>
 /// <remarks>For one thread; the first line comes from another.</remarks>
 internal sealed class DiskStallMeter : IDisposable
@@ -20,9 +20,9 @@ internal sealed class DiskStallMeter : IDisposable
     private long _stepBegan;
     private bool _isTimed;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates a meter for one component.</summary>
     /// <param name="log">Where the lines go.</param>
-    /// <param name="part">What is written or flushed: only the log keeps acknowledgements waiting.</param>
+    /// <param name="part">The component that is written or flushed. Only the log delays acknowledgements.</param>
     /// <param name="threshold">What takes longer is a stall.</param>
     /// <param name="time">Source of timestamps.</param>
     public DiskStallMeter(NodeLog log, DiskPart part, TimeSpan threshold, TimeProvider time)
@@ -34,15 +34,15 @@ internal sealed class DiskStallMeter : IDisposable
         _timer = time.CreateTimer(_ => TellThatItLasts(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Does something that may stall.</summary>
-    /// <param name="what">What it is, for the lines.</param>
-    /// <param name="work">Does it; its exceptions pass through.</param>
+    /// <summary>Times an operation that may stall.</summary>
+    /// <param name="what">The operation's name, for the log.</param>
+    /// <param name="work">The operation. Its exceptions propagate.</param>
     public void Time(string what, Action work) => Measure(what, work);
 
     /// <summary>The same for a flush, whose duration is a metric of its own.</summary>
     public void TimeFlush(string what, Action flush) => _log.Metrics.Flushed(Measure(what, flush));
 
-    /// <summary>Waits, to leave the disk to others. For the work that is being timed, of which the rest is no part.</summary>
+    /// <summary>Pauses the timed operation to leave the disk to others. The pause is not counted.</summary>
     public void Rest(TimeSpan duration)
     {
         string? what = _underWay;
@@ -97,7 +97,8 @@ internal sealed class DiskStallMeter : IDisposable
             (_underWay, _began) = (what, began);
             if (what is not null && !_isTimed)
             {
-                // One timer serves all that begins before it rings: setting it for each flush would wake the thread of the timers each time.
+                // One timer serves all operations that start before it fires. Setting it for each flush would wake the
+                // timer thread each time.
                 _isTimed = true;
                 _timer.Change(_threshold, Timeout.InfiniteTimeSpan);
             }
@@ -108,7 +109,7 @@ internal sealed class DiskStallMeter : IDisposable
     {
         lock (_gate)
         {
-            // It may have been set for what has ended since.
+            // The operation that it was set for may have ended.
             _isTimed = false;
             if (_underWay is null)
             {

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// A logger whose failures are its own: the host's loggers pass on what their providers throw, and a full event log must neither stop a node nor keep it from stopping in
-/// good order.
+/// A logger that swallows its own failures. The host's loggers propagate their providers' exceptions, and a full event
+/// log must neither stop a node nor keep it from stopping gracefully.
 /// </summary>
 /// <param name="logger">Takes the events.</param>
 internal sealed class ForgivingLogger(ILogger logger) : ILogger
@@ -17,7 +17,12 @@ internal sealed class ForgivingLogger(ILogger logger) : ILogger
     public bool IsEnabled(LogLevel logLevel) => logger.IsEnabled(logLevel);
 
     /// <inheritdoc/>
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter)
     {
         try
         {
@@ -25,7 +30,7 @@ internal sealed class ForgivingLogger(ILogger logger) : ILogger
         }
         catch (Exception)
         {
-            // There is nobody left to tell.
+            // There is nowhere left to report it.
         }
     }
 }

@@ -9,10 +9,10 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// What an operator must see of a node, as events with fixed ids and named fields; docs/monitoring.md lists them. An id
-/// keeps its meaning for good. What is of use to developers alone goes to Akka's log at debug level.
+/// A node's log events for operators, with fixed ids and named fields; docs/monitoring.md lists them. An id never
+/// changes its meaning. Messages for developers go to Akka's log at debug level.
 /// </summary>
-/// <remarks>Safe for use from any thread, as the logger behind it is.</remarks>
+/// <remarks>Thread-safe, like the underlying logger.</remarks>
 internal sealed partial class NodeLog
 {
     /// <summary>The category of a node's events in the host's loggers.</summary>
@@ -20,7 +20,7 @@ internal sealed partial class NodeLog
 
     private readonly ILogger _logger;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Wraps a logger.</summary>
     /// <param name="logger">Takes the events.</param>
     /// <param name="database">The database's name; null for the unnamed one.</param>
     public NodeLog(ILogger logger, string? database = null)
@@ -32,7 +32,9 @@ internal sealed partial class NodeLog
     /// <summary>The metrics of the same database.</summary>
     public NodeMetrics Metrics { get; }
 
-    /// <summary>The log for an actor: the loggers that the node was given, or else Akka's log with the actor as source.</summary>
+    /// <summary>
+    /// The log for an actor: the loggers that the node was given, or else Akka's log with the actor as source.
+    /// </summary>
     public static NodeLog Of(IActorContext context)
     {
         string? database = DatabaseScope.Of(context);
@@ -41,7 +43,7 @@ internal sealed partial class NodeLog
         return new NodeLog(given ?? new AkkaLogger(context.GetLogger()), database);
     }
 
-    /// <summary>The replica has something to tell.</summary>
+    /// <summary>Logs a replica's notice.</summary>
     public void Notice(NoticeEffect notice)
     {
         LogLevel level = notice.IsWarning ? LogLevel.Warning : LogLevel.Information;
@@ -74,20 +76,20 @@ internal sealed partial class NodeLog
         }
     }
 
-    /// <summary>More authorities than a cluster's own can make somebody a peer.</summary>
+    /// <summary>Authorities other than the cluster's own can issue peer certificates.</summary>
     [LoggerMessage(
         EventId = 24, Level = LogLevel.Warning,
         Message = "This process trusts {Authorities} CAs, and a certificate from any of them is accepted as a peer. "
             + "Trust only the cluster's own CA, or use harmony.peer.tls.")]
     public partial void TrustsMany(int authorities);
 
-    /// <summary>Akka.Remote answers through connections that peers have opened.</summary>
+    /// <summary>Akka.Remote responds through connections that peers have opened.</summary>
     [LoggerMessage(
         EventId = 26, Level = LogLevel.Warning,
         Message = "akka.remote.use-passive-connections is on: after a restart or a lost connection, one member may not hear another until one of them is restarted. Set it to off on every node.")]
     public partial void PassiveConnections();
 
-    /// <summary>The daily reading of the whole store found what may not be there the next time.</summary>
+    /// <summary>The daily scan of the store found a mismatch, which may be transient.</summary>
     [LoggerMessage(
         EventId = 25, Level = LogLevel.Warning,
         Message = "After entry {Index} the store's content hashes to {Computed}, and its record says {Recorded}. The "
@@ -98,7 +100,7 @@ internal sealed partial class NodeLog
     [LoggerMessage(EventId = 1, Level = LogLevel.Error, Message = "The node stops: {Reason}")]
     public partial void Stops(string reason, Exception? failure);
 
-    /// <summary>What opening the data folder found, and how far replaying the log is.</summary>
+    /// <summary>Findings from opening the data directory, and the progress of the log's replay.</summary>
     [LoggerMessage(EventId = 2, Message = "{Text}")]
     public partial void Recovery(LogLevel level, string text);
 
@@ -115,12 +117,13 @@ internal sealed partial class NodeLog
             + "{Consequence}")]
     public partial void DiskStalls(string operation, double seconds, string consequence);
 
-    /// <summary>RaftActor's timer rang so late that it may explain an election.</summary>
+    /// <summary>RaftActor's timer fired so late that it may explain an election.</summary>
     [LoggerMessage(
         EventId = 5, Level = LogLevel.Warning,
         Message = "The Raft tick fired {LateMilliseconds:F0} ms late. Since the previous tick, the GC paused for "
             + "{CollectorPauseMilliseconds:F0} ms, and the thread waited {RunDelayMilliseconds:F0} ms for a CPU.")]
-    public partial void TimerLate(double lateMilliseconds, double collectorPauseMilliseconds, double runDelayMilliseconds);
+    public partial void TimerLate(
+        double lateMilliseconds, double collectorPauseMilliseconds, double runDelayMilliseconds);
 
     /// <summary>Another node forwarded a batch that breaks a limit.</summary>
     [LoggerMessage(EventId = 6, Level = LogLevel.Warning, Message = "Rejecting a batch from {Peer}: {Problem}")]
@@ -143,50 +146,83 @@ internal sealed partial class NodeLog
     public partial void HoldsNoData(string reason);
 
     /// <summary>The leader proposes a compaction by itself.</summary>
-    [LoggerMessage(EventId = 10, Level = LogLevel.Information, Message = "Compacting the history before revision {Revision}")]
+    [LoggerMessage(
+        EventId = 10, Level = LogLevel.Information, Message = "Compacting the history before revision {Revision}")]
     public partial void Compacting(long revision);
 
-    /// <summary>A write that went through this leader took longer than <c>harmony.slow-operation-threshold</c>.</summary>
+    /// <summary>
+    /// A write that went through this leader took longer than <c>harmony.slow-operation-threshold</c>.
+    /// </summary>
     [LoggerMessage(
         EventId = 18, Level = LogLevel.Warning,
         Message = "Slow write: {Operation} took {TotalMilliseconds:F0} ms: {QueueMilliseconds:F0} queue, {FlushMilliseconds:F0} flush, {ReplicateMilliseconds:F0} replicate, "
-            + "{ApplyMilliseconds:F0} apply. Key of {KeyBytes} bytes, {Bytes} bytes in all, revision {Revision}, {BatchCommands} commands in its batch. Others as slow: {Others}.")]
+            + "{ApplyMilliseconds:F0} apply. Key of {KeyBytes} bytes, {Bytes} bytes in all, revision {Revision}, "
+            + "{BatchCommands} commands in its batch. Others as slow: {Others}.")]
     public partial void SlowWrite(
-        string operation, double totalMilliseconds, double queueMilliseconds, double flushMilliseconds, double replicateMilliseconds, double applyMilliseconds,
-        int keyBytes, long bytes, long revision, int batchCommands, int others);
+        string operation,
+        double totalMilliseconds,
+        double queueMilliseconds,
+        double flushMilliseconds,
+        double replicateMilliseconds,
+        double applyMilliseconds,
+        int keyBytes,
+        long bytes,
+        long revision,
+        int batchCommands,
+        int others);
 
-    /// <summary>The same of a write that another node leads; its log has the stages.</summary>
+    /// <summary>The same for a write that another node leads; that node's log has the stages.</summary>
     [LoggerMessage(
         EventId = 19, Level = LogLevel.Warning,
         Message = "Slow write: {Operation} took {TotalMilliseconds:F0} ms: {QueueMilliseconds:F0} queue, {LeaderMilliseconds:F0} on the way to the leader and back. "
-            + "Key of {KeyBytes} bytes, {Bytes} bytes in all, revision {Revision}, {BatchCommands} commands in its batch. Others as slow: {Others}.")]
+            + "Key of {KeyBytes} bytes, {Bytes} bytes in all, revision {Revision}, "
+            + "{BatchCommands} commands in its batch. Others as slow: {Others}.")]
     public partial void SlowForwardedWrite(
-        string operation, double totalMilliseconds, double queueMilliseconds, double leaderMilliseconds, int keyBytes, long bytes, long revision, int batchCommands, int others);
+        string operation,
+        double totalMilliseconds,
+        double queueMilliseconds,
+        double leaderMilliseconds,
+        int keyBytes,
+        long bytes,
+        long revision,
+        int batchCommands,
+        int others);
 
-    /// <summary>A linearizable read waited longer than <c>harmony.slow-operation-threshold</c> until it might read.</summary>
+    /// <summary>
+    /// A linearizable read waited longer than <c>harmony.slow-operation-threshold</c> until it might read.
+    /// </summary>
     [LoggerMessage(
         EventId = 20, Level = LogLevel.Warning,
         Message = "Slow read: it waited {TotalMilliseconds:F0} ms: {QueueMilliseconds:F0} queue, {ConfirmMilliseconds:F0} until the leader had confirmed it, "
             + "{ApplyMilliseconds:F0} apply. Others as slow: {Others}.")]
-    public partial void SlowRead(double totalMilliseconds, double queueMilliseconds, double confirmMilliseconds, double applyMilliseconds, int others);
+    public partial void SlowRead(
+        double totalMilliseconds,
+        double queueMilliseconds,
+        double confirmMilliseconds,
+        double applyMilliseconds,
+        int others);
 
     /// <summary>A write failed after longer than <c>harmony.slow-operation-threshold</c>.</summary>
     [LoggerMessage(
         EventId = 22, Level = LogLevel.Warning,
         Message = "Slow write: {Operation} failed after {TotalMilliseconds:F0} ms. Leaders that received it and did "
             + "not respond: {HandedOver}. Key of {KeyBytes} bytes, {Bytes} bytes in all. Others as slow: {Others}.")]
-    public partial void SlowFailedWrite(string operation, double totalMilliseconds, int handedOver, int keyBytes, long bytes, int others);
+    public partial void SlowFailedWrite(
+        string operation, double totalMilliseconds, int handedOver, int keyBytes, long bytes, int others);
 
-    /// <summary>A linearizable read was given up after longer than <c>harmony.slow-operation-threshold</c>.</summary>
-    [LoggerMessage(EventId = 23, Level = LogLevel.Warning, Message = "Slow read: no leader confirmed it within {TotalMilliseconds:F0} ms. Others as slow: {Others}.")]
+    /// <summary>A linearizable read timed out after longer than <c>harmony.slow-operation-threshold</c>.</summary>
+    [LoggerMessage(
+        EventId = 23,
+        Level = LogLevel.Warning,
+        Message = "Slow read: no leader confirmed it within {TotalMilliseconds:F0} ms. Others as slow: {Others}.")]
     public partial void SlowFailedRead(double totalMilliseconds, int others);
 
-    /// <summary>The node's state was not that of the others: it makes its store anew.</summary>
+    /// <summary>The node's state diverged from the others', so it rebuilds its store.</summary>
     [LoggerMessage(EventId = 21, Level = LogLevel.Error, Message =
         "The node is rebuilding its store and serves nothing meanwhile: {Reason}")]
     public partial void Rebuilding(string reason);
 
-    /// <summary>The store is running out of room, and most of it is history.</summary>
+    /// <summary>The store is running out of space, and most of it is history.</summary>
     [LoggerMessage(
         EventId = 70, Level = LogLevel.Warning,
         Message = "History fills the store: it has {UsedMebibytes} MiB, "

@@ -3,7 +3,8 @@ using Akka.Event;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// Akka.NET's logger for the standard output, without what remoting repeats: while a member is not there, each attempt to reach it, one a second, has three lines that say the same.
+/// Akka.NET's standard output logger, without remoting's repetitions. While a member is down, each connection attempt,
+/// one a second, logs three equivalent lines.
 /// </summary>
 internal sealed class NodeLogger : DefaultLogger
 {

@@ -18,7 +18,7 @@ internal sealed class NodeLogging : IExtension
     /// <summary>The loggers that the node was given, or those that write to Akka's log.</summary>
     public ILoggerFactory Factory { get; }
 
-    /// <summary>Decides it for an ActorSystem, unless it is decided.</summary>
+    /// <summary>Sets the loggers of an ActorSystem, unless they are set already.</summary>
     public static NodeLogging Register(ActorSystem system, ILoggerFactory? given) => new Provider(given).Apply(system);
 
     private sealed class Provider(ILoggerFactory? given) : ExtensionIdProvider<NodeLogging>
@@ -28,9 +28,11 @@ internal sealed class NodeLogging : IExtension
 
     private sealed class AkkaLoggerFactory(ActorSystem system) : ILoggerFactory
     {
-        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("These loggers write to the ActorSystem's log only.");
+        public void AddProvider(ILoggerProvider provider) =>
+            throw new NotSupportedException("These loggers write to the ActorSystem's log only.");
 
-        public ILogger CreateLogger(string categoryName) => new AkkaLogger(Akka.Event.Logging.GetLogger(system, categoryName));
+        public ILogger CreateLogger(string categoryName) =>
+            new AkkaLogger(Akka.Event.Logging.GetLogger(system, categoryName));
 
         public void Dispose()
         {

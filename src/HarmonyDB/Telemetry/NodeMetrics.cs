@@ -7,8 +7,8 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// The instruments of the meter <c>HarmonyDB</c> (System.Diagnostics.Metrics); docs/monitoring.md lists them. Safe for
-/// use from any thread.
+/// The instruments of the meter <c>HarmonyDB</c> (System.Diagnostics.Metrics); docs/monitoring.md lists them.
+/// Thread-safe.
 /// </summary>
 internal sealed class NodeMetrics
 {
@@ -143,10 +143,10 @@ internal sealed class NodeMetrics
         }
     }
 
-    /// <summary>A torn tail was cut.</summary>
+    /// <summary>A torn tail was truncated.</summary>
     public void TailCut(long bytes) => Interlocked.Add(ref _cutBytes, bytes);
 
-    /// <summary>A damaged file was set aside.</summary>
+    /// <summary>A corrupt file was quarantined.</summary>
     public void FileQuarantined(DiskPart part) => Interlocked.Increment(ref _quarantinedFiles[(int)part]);
 
     private static void ObserveTraffic(string name, PeerTraffic traffic, string description) =>

@@ -2,10 +2,14 @@ using System.Text.RegularExpressions;
 
 namespace HarmonyDB.Telemetry;
 
-/// <summary>Lets what remoting repeats word for word through once a minute, and all else always. For one thread.</summary>
+/// <summary>
+/// Lets each of remoting's repeated lines through once a minute, and all other lines always. For one thread.
+/// </summary>
 internal sealed partial class RemotingRepeats
 {
-    /// <summary>Most lines that are known at a time. More different ones in a minute are let through again sooner.</summary>
+    /// <summary>
+    /// The most lines that are remembered. With more distinct lines in a minute, repeats pass sooner.
+    /// </summary>
     public const int LinesMaximum = 1000;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
@@ -19,9 +23,9 @@ internal sealed partial class RemotingRepeats
         || source.Contains("/system/endpointManager/", StringComparison.Ordinal);
 
     /// <summary>Whether a line is to be written.</summary>
-    /// <param name="source">Who logs it, as Akka.NET names it.</param>
+    /// <param name="source">The log source, as Akka.NET names it.</param>
     /// <param name="text">The line.</param>
-    /// <param name="at">When it came, on a monotonic clock.</param>
+    /// <param name="at">When it was logged, on a monotonic clock.</param>
     public bool IsDue(string source, string text, TimeSpan at)
     {
         if (!IsFromRemoting(source))

@@ -3,13 +3,14 @@ using System.Globalization;
 namespace HarmonyDB.Telemetry;
 
 /// <summary>
-/// Measures how late RaftActor's timer rings, and tells of what comes near an election timeout: one line, with what is known of the cause. A leader that is
-/// late sends no heartbeats, and a follower that is late hears none.
+/// Measures how late RaftActor's timer fires, and logs a delay near the election timeout with its known causes. A late
+/// leader sends no heartbeats, and a late follower hears none.
 /// </summary>
-/// <remarks>For one thread, the one that it measures: what waits for a processor is counted by thread.</remarks>
+/// <remarks>Use it only on the thread that it measures, since CPU wait time is counted by thread.</remarks>
 internal sealed class TickMeter
 {
-    // In nanoseconds, the second number: how long the thread could run and waited for a processor. Linux only, and not with every kernel.
+    // The second number is the time, in nanoseconds, that the thread was runnable but waited for a CPU. Linux only, and
+    // not on every kernel.
     private const string SchedulerStatistics = "/proc/thread-self/schedstat";
     private static readonly bool HasSchedulerStatistics = OperatingSystem.IsLinux() && File.Exists(SchedulerStatistics);
 
@@ -18,17 +19,17 @@ internal sealed class TickMeter
     private TimeSpan _collectorPauses = GC.GetTotalPauseDuration();
     private TimeSpan _runDelay = ReadRunDelay(TimeSpan.Zero);
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the meter.</summary>
     /// <param name="log">Where the line goes.</param>
-    /// <param name="threshold">How late is told.</param>
+    /// <param name="threshold">The delay from which a tick is logged.</param>
     public TickMeter(NodeLog log, TimeSpan threshold)
     {
         _log = log;
         _threshold = threshold;
     }
 
-    /// <summary>The timer rang.</summary>
-    /// <param name="due">When it should have; both on the monotonic clock.</param>
+    /// <summary>The timer fired.</summary>
+    /// <param name="due">When it was due. Both times are on the monotonic clock.</param>
     /// <param name="now">When it did.</param>
     public void Rang(TimeSpan due, TimeSpan now)
     {
@@ -38,7 +39,10 @@ internal sealed class TickMeter
         _log.Metrics.Ticked(late);
         if (late >= _threshold)
         {
-            _log.TimerLate(late.TotalMilliseconds, (collectorPauses - _collectorPauses).TotalMilliseconds, (runDelay - _runDelay).TotalMilliseconds);
+            _log.TimerLate(
+                late.TotalMilliseconds,
+                (collectorPauses - _collectorPauses).TotalMilliseconds,
+                (runDelay - _runDelay).TotalMilliseconds);
         }
 
         _collectorPauses = collectorPauses;
@@ -59,7 +63,7 @@ internal sealed class TickMeter
         }
         catch (IOException)
         {
-            // The process has no more file descriptors, for now. The node goes on without knowing this.
+            // The process is out of file descriptors for now. The node continues without this figure.
             return last;
         }
     }

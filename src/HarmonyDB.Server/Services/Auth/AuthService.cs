@@ -104,7 +104,12 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
             ? [new Permission { PermType = Permission.Types.Type.Readwrite, RangeEnd = ByteString.CopyFromUtf8("\0") }]
             : role.Stored.Permissions.Select(
                 stored =>
-                    new Permission { PermType = (Permission.Types.Type)stored.Kind, Key = stored.Key, RangeEnd = stored.RangeEnd });
+                    new Permission
+                    {
+                        PermType = (Permission.Types.Type)stored.Kind,
+                        Key = stored.Key,
+                        RangeEnd = stored.RangeEnd,
+                    });
         return new() { Perm = { permissions } };
     }
 
@@ -113,7 +118,12 @@ internal sealed class AuthService(NodeAuth auth, TokenProvider tokens, int cost)
         Action = AuthAction.RoleGrantPermission,
         Role = request.Name,
         Permission = request.Perm is { } given
-            ? new KeyPermission { Kind = (KeyPermission.Types.Kind)given.PermType, Key = given.Key, RangeEnd = given.RangeEnd }
+            ? new KeyPermission
+            {
+                Kind = (KeyPermission.Types.Kind)given.PermType,
+                Key = given.Key,
+                RangeEnd = given.RangeEnd,
+            }
             : null,
     };
 

@@ -43,26 +43,40 @@ internal sealed class ElectionService
         return new CampaignResponse { Header = place.Header.ToWire(), Leader = ToWire(request.Name, place.Own) };
     }
 
-    /// <summary>Gives the caller's key another value, if it still leads. Without a lease the key keeps the one it has: it must not outlive its owner.</summary>
+    /// <summary>
+    /// Gives the caller's key another value, if it still leads. Without a lease the key keeps the one it has: it must
+    /// not outlive its owner.
+    /// </summary>
     public async Task<ProclaimResponse> ProclaimAsync(ProclaimRequest request, CancellationToken cancellationToken)
     {
         var leader = request.Leader ?? throw Refuse(EtcdErrors.LeaderNotGiven);
-        return new ProclaimResponse { Header = (await ProclaimAsync(leader, request.Value, cancellationToken)).ToWire() };
+        return new ProclaimResponse
+        {
+            Header = (await ProclaimAsync(leader, request.Value, cancellationToken)).ToWire(),
+        };
     }
 
     public async Task<LeaderResponse> LeaderAsync(LeaderRequest request, CancellationToken cancellationToken)
     {
         var first = await _turns.FirstAsync(request.Name.Memory, cancellationToken);
-        return first.KeyValues.Count > 0 ? ToWire(first.Header, first.KeyValues[0]) : throw Refuse(EtcdErrors.NobodyElected);
+        return first.KeyValues.Count > 0
+            ? ToWire(first.Header, first.KeyValues[0])
+            : throw Refuse(EtcdErrors.NobodyElected);
     }
 
     public async Task<ResignResponse> ResignAsync(ResignRequest request, CancellationToken cancellationToken)
     {
         var leader = request.Leader ?? throw Refuse(EtcdErrors.LeaderNotGiven);
-        return new ResignResponse { Header = (await _turns.LeaveAsync(leader.Key.Memory, leader.Rev, cancellationToken)).ToWire() };
+        return new ResignResponse
+        {
+            Header = (await _turns.LeaveAsync(leader.Key.Memory, leader.Rev, cancellationToken)).ToWire(),
+        };
     }
 
-    /// <summary>Tells who leads, and every value that the leader proclaims, until the caller gives it up. Leaders that were soon gone may be left out.</summary>
+    /// <summary>
+    /// Tells who leads, and every value that the leader proclaims, until the caller gives it up. Leaders that were soon
+    /// gone may be left out.
+    /// </summary>
     public async Task ObserveAsync(LeaderRequest request, RpcStream<LeaderRequest, LeaderResponse> stream)
     {
         while (true)
@@ -76,15 +90,27 @@ internal sealed class ElectionService
             else
             {
                 var all = WaiterQueue.RangeOf(request.Name.Memory);
-                await _turns.ChangedAsync(new Db.WatchRequest(all.Key, all.RangeEnd) { WithoutDeletes = true, StartRevision = first.Header.Revision + 1 }, stream.Cancellation);
+                await _turns.ChangedAsync(
+                    new Db.WatchRequest(all.Key, all.RangeEnd)
+                    {
+                        WithoutDeletes = true,
+                        StartRevision = first.Header.Revision + 1,
+                    },
+                    stream.Cancellation);
             }
         }
     }
 
-    private static LeaderResponse ToWire(Db.ResponseHeader header, Db.KeyValue leader) => new() { Header = header.ToWire(), Kv = leader.ToWire() };
+    private static LeaderResponse ToWire(Db.ResponseHeader header, Db.KeyValue leader) =>
+        new() { Header = header.ToWire(), Kv = leader.ToWire() };
 
-    private static LeaderKey ToWire(ByteString name, Db.KeyValue own) =>
-        new() { Name = name, Key = UnsafeByteOperations.UnsafeWrap(own.Key), Rev = own.CreateRevision, Lease = own.Lease };
+    private static LeaderKey ToWire(ByteString name, Db.KeyValue own) => new()
+    {
+        Name = name,
+        Key = UnsafeByteOperations.UnsafeWrap(own.Key),
+        Rev = own.CreateRevision,
+        Lease = own.Lease,
+    };
 
     private static GrpcStatusException Refuse(GrpcStatus status) => new(status.Code, status.Message);
 
@@ -92,7 +118,8 @@ internal sealed class ElectionService
     {
         var changed = await _turns.WriteAsync(new Db.TxnRequest
         {
-            Compares = [Db.TxnCompare.CreateRevision(place.Own.Key, Db.TxnCompareResult.Equal, place.Own.CreateRevision)],
+            Compares =
+                [Db.TxnCompare.CreateRevision(place.Own.Key, Db.TxnCompareResult.Equal, place.Own.CreateRevision)],
             Success = [new Db.PutRequest(place.Own.Key, request.Value.Memory) { Lease = place.Own.Lease },
                 WaiterQueue.FirstKeyOf(place.Name)],
         });
@@ -103,7 +130,12 @@ internal sealed class ElectionService
 
         // Its turn may have come meanwhile, and an earlier call for the same lease have been elected.
         var isFirst = ((Db.RangeResult)changed.Results[^1]).KeyValues[0].Key.Span.SequenceEqual(place.Own.Key.Span);
-        return place with { Own = place.Own with { Value = request.Value.Memory, ModRevision = changed.Header.Revision }, IsFirst = isFirst, Header = changed.Header };
+        return place with
+        {
+            Own = place.Own with { Value = request.Value.Memory, ModRevision = changed.Header.Revision },
+            IsFirst = isFirst,
+            Header = changed.Header,
+        };
     }
 
     private async Task LeaveAsync(WaiterQueue.Place place, Task<WaiterQueue.Place> changing)
@@ -112,7 +144,8 @@ internal sealed class ElectionService
         {
             place = await changing;
         }
-        catch (Exception exception) when (exception is Db.HarmonyException or GrpcStatusException or OperationCanceledException)
+        catch (Exception exception)
+            when (exception is Db.HarmonyException or GrpcStatusException or OperationCanceledException)
         {
             // It is as it was, or gone; or nobody knows, and it ends with its lease.
         }
@@ -124,24 +157,31 @@ internal sealed class ElectionService
         }
     }
 
-    private async Task<Db.ResponseHeader> ProclaimAsync(LeaderKey leader, ByteString value, CancellationToken cancellationToken)
+    private async Task<Db.ResponseHeader> ProclaimAsync(
+        LeaderKey leader, ByteString value, CancellationToken cancellationToken)
     {
         var proclaimed = await _database.TxnAsync(
             new Db.TxnRequest
             {
                 Compares = [Db.TxnCompare.CreateRevision(leader.Key.Memory, Db.TxnCompareResult.Equal, leader.Rev)],
-                Success = [new Db.PutRequest(leader.Key.Memory, value.Memory) { Lease = leader.Lease, IgnoreLease = leader.Lease == 0 }],
+                Success =
+                [
+                    new Db.PutRequest(
+                        leader.Key.Memory, value.Memory) { Lease = leader.Lease, IgnoreLease = leader.Lease == 0 },
+                ],
             },
             cancellationToken);
         return proclaimed.Succeeded ? proclaimed.Header : throw Refuse(EtcdErrors.NotElected);
     }
 
     /// <summary>Tells what becomes of a leader's key until it is gone.</summary>
-    private async Task FollowAsync(ReadOnlyMemory<byte> key, long revision, RpcStream<LeaderRequest, LeaderResponse> stream)
+    private async Task FollowAsync(
+        ReadOnlyMemory<byte> key, long revision, RpcStream<LeaderRequest, LeaderResponse> stream)
     {
         try
         {
-            await foreach (var response in _database.WatchAsync(new Db.WatchRequest(key) { StartRevision = revision }, stream.Cancellation))
+            await foreach (var response in _database.WatchAsync(
+                new Db.WatchRequest(key) { StartRevision = revision }, stream.Cancellation))
             {
                 foreach (var change in response.Events)
                 {

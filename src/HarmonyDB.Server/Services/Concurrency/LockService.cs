@@ -32,9 +32,16 @@ internal sealed class LockService
             throw new GrpcStatusException(EtcdErrors.LockLeaseEnded);
         }
 
-        return new LockResponse { Header = place.Header.ToWire(), Key = UnsafeByteOperations.UnsafeWrap(place.Own.Key) };
+        return new LockResponse
+        {
+            Header = place.Header.ToWire(),
+            Key = UnsafeByteOperations.UnsafeWrap(place.Own.Key),
+        };
     }
 
-    public async Task<UnlockResponse> UnlockAsync(UnlockRequest request, CancellationToken cancellationToken) =>
-        new() { Header = (await _database.DeleteRangeAsync(new Db.DeleteRangeRequest(request.Key.Memory), cancellationToken)).Header.ToWire() };
+    public async Task<UnlockResponse> UnlockAsync(UnlockRequest request, CancellationToken cancellationToken) => new()
+    {
+        Header = (await _database.DeleteRangeAsync(new Db.DeleteRangeRequest(request.Key.Memory), cancellationToken))
+            .Header.ToWire(),
+    };
 }

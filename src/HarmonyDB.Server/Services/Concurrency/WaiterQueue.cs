@@ -6,8 +6,8 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// Whose turn it is under a name: each lease that waits has a key there, and the oldest key has its turn. Etcd's clients lock and elect with the same keys when they do it by
-/// themselves, so that all wait for each other.
+/// Whose turn it is under a name: each lease that waits has a key there, and the oldest key has its turn. Etcd's
+/// clients lock and elect with the same keys when they do it by themselves, so that all wait for each other.
 /// </summary>
 internal sealed class WaiterQueue
 {
@@ -19,7 +19,8 @@ internal sealed class WaiterQueue
 
     private readonly Db.IHarmonyDb _database;
 
-    // Places that are being written, or taken back because their caller gave up, by their keys in Latin-1. There is one write for each, however often it is asked for.
+    // Places that are being written, or taken back because their caller gave up, by their keys in Latin-1. There is one
+    // write for each, however often it is asked for.
     private readonly ConcurrentDictionary<string, Task> _unsettled = new();
 
     public WaiterQueue(Db.IHarmonyDb database)
@@ -33,9 +34,12 @@ internal sealed class WaiterQueue
     /// <param name="value">The value of the key, if it is not there yet.</param>
     /// <param name="cancellationToken">Gives up, and the place with it.</param>
     /// <exception cref="Db.LeaseException">There is no such lease.</exception>
-    public async Task<Place> JoinAsync(ReadOnlyMemory<byte> name, long lease, ReadOnlyMemory<byte> value, CancellationToken cancellationToken)
+    public async Task<Place> JoinAsync(
+        ReadOnlyMemory<byte> name, long lease, ReadOnlyMemory<byte> value, CancellationToken cancellationToken)
     {
-        var owner = lease != 0 ? lease : (await _database.GrantLeaseAsync(new Db.GrantLeaseRequest(OwnLeaseTimeToLive), cancellationToken)).Id;
+        var owner = lease != 0
+            ? lease
+            : (await _database.GrantLeaseAsync(new Db.GrantLeaseRequest(OwnLeaseTimeToLive), cancellationToken)).Id;
         return await JoinOrTakeBackAsync(name, owner, value, 0, cancellationToken);
     }
 
@@ -50,11 +54,19 @@ internal sealed class WaiterQueue
             {
                 while (await LastBeforeAsync(place, cancellationToken) is var before && before.KeyValues.Count > 0)
                 {
-                    await ChangedAsync(new Db.WatchRequest(before.KeyValues[0].Key) { WithoutPuts = true, StartRevision = before.Header.Revision + 1 }, cancellationToken);
+                    await ChangedAsync(
+                        new Db.WatchRequest(before.KeyValues[0].Key)
+                        {
+                            WithoutPuts = true,
+                            StartRevision = before.Header.Revision + 1,
+                        },
+                        cancellationToken);
                 }
 
-                // Those before it may be gone because time has passed, and so may it; or an earlier call for the same lease gave it up.
-                place = await JoinOrTakeBackAsync(place.Name, place.Own.Lease, place.Own.Value, place.Own.ModRevision, cancellationToken);
+                // Those before it may be gone because time has passed, and so may it; or an earlier call for the same
+                // lease gave it up.
+                place = await JoinOrTakeBackAsync(
+                    place.Name, place.Own.Lease, place.Own.Value, place.Own.ModRevision, cancellationToken);
             }
 
             return place;
@@ -68,7 +80,8 @@ internal sealed class WaiterQueue
     }
 
     /// <summary>Gives a place up; nothing happens if it is another's by now.</summary>
-    public async Task<Db.ResponseHeader> LeaveAsync(ReadOnlyMemory<byte> key, long createRevision, CancellationToken cancellationToken) =>
+    public async Task<Db.ResponseHeader> LeaveAsync(
+        ReadOnlyMemory<byte> key, long createRevision, CancellationToken cancellationToken) =>
         (await _database.TxnAsync(
             new Db.TxnRequest
             {
@@ -77,7 +90,9 @@ internal sealed class WaiterQueue
             },
             cancellationToken)).Header;
 
-    /// <summary>Gives up a place that nobody has touched since. One that cannot be given up ends with its lease.</summary>
+    /// <summary>
+    /// Gives up a place that nobody has touched since. One that cannot be given up ends with its lease.
+    /// </summary>
     public async Task LeaveQuietlyAsync(Place place)
     {
         using var patience = new CancellationTokenSource(LeavePatience);
@@ -86,7 +101,8 @@ internal sealed class WaiterQueue
             await _database.TxnAsync(
                 new Db.TxnRequest
                 {
-                    Compares = [Db.TxnCompare.ModRevision(place.Own.Key, Db.TxnCompareResult.Equal, place.Own.ModRevision)],
+                    Compares =
+                        [Db.TxnCompare.ModRevision(place.Own.Key, Db.TxnCompareResult.Equal, place.Own.ModRevision)],
                     Success = [new Db.DeleteRangeRequest(place.Own.Key)],
                 },
                 patience.Token);
@@ -98,8 +114,8 @@ internal sealed class WaiterQueue
     }
 
     /// <summary>
-    /// Writes a place, in a way that does no harm when it is done twice: once more if nobody knows whether it was written. It would be in everybody's way, and nobody
-    /// would hold it.
+    /// Writes a place, in a way that does no harm when it is done twice: once more if nobody knows whether it was
+    /// written. It would be in everybody's way, and nobody would hold it.
     /// </summary>
     public async Task<Db.TxnResult> WriteAsync(Db.TxnRequest request)
     {
@@ -143,7 +159,10 @@ internal sealed class WaiterQueue
         return new Db.RangeRequest(prefix, Db.RangeEnd.OfPrefix(prefix.Span));
     }
 
-    /// <summary>The key whose turn it is, without its value: an answer with more than one large value would be left out on its way from the leader.</summary>
+    /// <summary>
+    /// The key whose turn it is, without its value: an answer with more than one large value would be left out on its
+    /// way from the leader.
+    /// </summary>
     public static Db.RangeRequest FirstKeyOf(ReadOnlyMemory<byte> name) => FirstOf(name) with { KeysOnly = true };
 
     private static Db.RangeRequest FirstOf(ReadOnlyMemory<byte> name) =>
@@ -156,9 +175,15 @@ internal sealed class WaiterQueue
     /// <param name="value">The value of the key, if it is not there yet.</param>
     /// <param name="known">The last change of the place that the caller has; 0 if it has none.</param>
     /// <param name="cancellationToken">Gives up, and the place with it.</param>
-    private async Task<Place> JoinOrTakeBackAsync(ReadOnlyMemory<byte> name, long lease, ReadOnlyMemory<byte> value, long known, CancellationToken cancellationToken)
+    private async Task<Place> JoinOrTakeBackAsync(
+        ReadOnlyMemory<byte> name,
+        long lease,
+        ReadOnlyMemory<byte> value,
+        long known,
+        CancellationToken cancellationToken)
     {
-        byte[] key = [.. PrefixOf(name).Span, .. Encoding.ASCII.GetBytes(lease.ToString("x", CultureInfo.InvariantCulture))];
+        byte[] key =
+            [.. PrefixOf(name).Span, .. Encoding.ASCII.GetBytes(lease.ToString("x", CultureInfo.InvariantCulture))];
         var place = Encoding.Latin1.GetString(key);
         var settled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -180,7 +205,8 @@ internal sealed class WaiterQueue
             {
                 if (joining.IsCanceled)
                 {
-                    // It is written all the same, and would be in everybody's way for as long as the lease lives. The caller does not wait for that.
+                    // It is written all the same, and would be in everybody's way for as long as the lease lives. The
+                    // caller does not wait for that.
                     await TakeBackAsync(writing, known);
                 }
             }
@@ -192,16 +218,23 @@ internal sealed class WaiterQueue
         }
     }
 
-    private async Task<Place> WritePlaceAsync(ReadOnlyMemory<byte> name, byte[] key, long lease, ReadOnlyMemory<byte> value, bool isKnown)
+    private async Task<Place> WritePlaceAsync(
+        ReadOnlyMemory<byte> name, byte[] key, long lease, ReadOnlyMemory<byte> value, bool isKnown)
     {
         var joined = await WriteAsync(new Db.TxnRequest
         {
             Compares = [Db.TxnCompare.CreateRevision(key, Db.TxnCompareResult.Equal, 0)],
 
             // Without a value that is known here: a session keeps no large answer for a second time.
-            Success = [new Db.PutRequest(key, value) { Lease = lease }, new Db.RangeRequest(key) { KeysOnly = true }, FirstKeyOf(name)],
+            Success =
+            [
+                new Db.PutRequest(key, value) { Lease = lease },
+                new Db.RangeRequest(key) { KeysOnly = true },
+                FirstKeyOf(name),
+            ],
 
-            // Touched, so that an earlier call for the same lease, which gives it up at this moment, no longer takes it away.
+            // Touched, so that an earlier call for the same lease, which gives it up at this moment, no longer takes it
+            // away.
             Failure =
             [
                 new Db.RangeRequest(key) { KeysOnly = true },
@@ -255,5 +288,6 @@ internal sealed class WaiterQueue
     /// <param name="IsFirst">Whether it had its turn then.</param>
     /// <param name="Header">Where and when that was.</param>
     /// <param name="Before">The revision of the change before that; 0 if the place is new.</param>
-    internal sealed record Place(ReadOnlyMemory<byte> Name, Db.KeyValue Own, bool IsFirst, Db.ResponseHeader Header, long Before);
+    internal sealed record Place(
+        ReadOnlyMemory<byte> Name, Db.KeyValue Own, bool IsFirst, Db.ResponseHeader Header, long Before);
 }

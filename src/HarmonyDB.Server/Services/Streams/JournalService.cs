@@ -189,16 +189,18 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
     private async Task ReadAsync(ReadRequest request, RpcStream<ReadRequest, ReadResponse> call)
     {
         IEventStreams streams = database.Streams(request.Journal);
-        EventQuery query = request is { HasStream: true, HasTag: true } ? throw Invalid("give a stream or a tag") : new()
-        {
-            Stream = request.HasStream ? request.Stream : null,
-            Tag = request.HasTag ? request.Tag : null,
-            After = request.After,
-            Through = request.HasThrough ? request.Through : long.MaxValue,
-            Last = request.HasLast ? request.Last : null,
-            Limit = request.HasLimit ? request.Limit : long.MaxValue,
-            Follow = request.Follow,
-        };
+        EventQuery query = request is { HasStream: true, HasTag: true }
+            ? throw Invalid("give a stream or a tag")
+            : new()
+            {
+                Stream = request.HasStream ? request.Stream : null,
+                Tag = request.HasTag ? request.Tag : null,
+                After = request.After,
+                Through = request.HasThrough ? request.Through : long.MaxValue,
+                Last = request.HasLast ? request.Last : null,
+                Limit = request.HasLimit ? request.Limit : long.MaxValue,
+                Follow = request.Follow,
+            };
         query = await PinAsync(streams, query, call.Cancellation);
         IAsyncEnumerable<IReadOnlyList<StoredEvent>> pages = streams.ReadAsync(query, call.Cancellation);
         ulong clusterId = await ClusterIdAsync(call.Cancellation);

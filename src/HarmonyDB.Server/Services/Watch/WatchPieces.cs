@@ -5,7 +5,10 @@ using HarmonyDB.Server.Mvcc;
 
 namespace HarmonyDB.Server.Services;
 
-/// <summary>Writes a large response piece by piece, and its values from where they are: many callers who are sent the same one have no copies of it that wait for them (S2).</summary>
+/// <summary>
+/// Writes a large response piece by piece, and its values from where they are: many callers who are sent the same one
+/// have no copies of it that wait for them (S2).
+/// </summary>
 internal static class WatchPieces
 {
     /// <summary>How much is written at a time, about.</summary>
@@ -13,7 +16,9 @@ internal static class WatchPieces
 
     /// <summary>The pieces, in order.</summary>
     /// <param name="whole">A response with events.</param>
-    /// <param name="restart">Called with the size of each piece before it is written: the connection has taken the one before.</param>
+    /// <param name="restart">
+    /// Called with the size of each piece before it is written: the connection has taken the one before.
+    /// </param>
     public static IEnumerable<Action<IBufferWriter<byte>>> Of(WatchResponse whole, Action<long> restart)
     {
         // Protobuf merges what it reads one after the other, so the pieces' bytes in a row are a message's.
@@ -55,7 +60,8 @@ internal static class WatchPieces
         fields.WriteTag(WatchResponse.EventsFieldNumber, WireFormat.WireType.LengthDelimited);
         fields.WriteLength(size);
         new Event { Type = large.Type }.WriteTo(fields);
-        foreach (var (field, keyValue) in new[] { (Event.KvFieldNumber, large.Kv), (Event.PrevKvFieldNumber, large.PrevKv) })
+        foreach (var (field, keyValue) in
+            new[] { (Event.KvFieldNumber, large.Kv), (Event.PrevKvFieldNumber, large.PrevKv) })
         {
             if (keyValue is null)
             {

@@ -13,7 +13,9 @@ internal sealed class WatchService
     private readonly WatchCapacity _capacity;
 
     /// <param name="database">What it serves.</param>
-    /// <param name="sendTimeout">How long a caller may take nothing of a revision that others wait for before it is cut off.</param>
+    /// <param name="sendTimeout">
+    /// How long a caller may take nothing of a revision that others wait for before it is cut off.
+    /// </param>
     /// <param name="maxWatches">The most watches of all streams together.</param>
     public WatchService(Db.IHarmonyDb database, TimeSpan sendTimeout, int maxWatches)
     {
@@ -22,7 +24,9 @@ internal sealed class WatchService
         _wholes = new WholeRevisions(sendTimeout);
     }
 
-    /// <summary>Any number of watches over one stream, until the caller is gone, or has said its last and has no watch any more.</summary>
+    /// <summary>
+    /// Any number of watches over one stream, until the caller is gone, or has said its last and has no watch any more.
+    /// </summary>
     public async Task WatchAsync(RpcStream<WatchRequest, WatchResponse> stream)
     {
         await using var caller = new StreamCaller(stream.Abort);

@@ -6,8 +6,9 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// The watches of one stream. Requests are read by one task; each watch has a task that writes its responses, so that a watch that has much to tell delays the others
-/// by no more than one response, or one revision if that comes in fragments.
+/// The watches of one stream. Requests are read by one task; each watch has a task that writes its responses, so that a
+/// watch that has much to tell delays the others by no more than one response, or one revision if that comes in
+/// fragments.
 /// </summary>
 internal sealed class WatchStream : IDisposable
 {
@@ -37,7 +38,8 @@ internal sealed class WatchStream : IDisposable
     private long _nextId;
     private bool _isProgressAsked;
 
-    // What a watch was told before the request for progress that is being answered says too little for it. A newer request is answered after that one.
+    // What a watch was told before the request for progress that is being answered says too little for it. A newer
+    // request is answered after that one.
     private long _progressFrom;
     private long _progressNext;
     private ResponseHeader? _progressHeader;
@@ -64,8 +66,9 @@ internal sealed class WatchStream : IDisposable
     }
 
     /// <summary>
-    /// Serves until the caller gives the stream up, or has said its last and has no watch any more. As in etcd its watches outlive its last word: some clients say it at
-    /// once, and then listen. Others (jetcd) cancel their watch with it, and never give the stream up.
+    /// Serves until the caller gives the stream up, or has said its last and has no watch any more. As in etcd its
+    /// watches outlive its last word: some clients say it at once, and then listen. Others (jetcd) cancel their watch
+    /// with it, and never give the stream up.
     /// </summary>
     /// <exception cref="OperationCanceledException">The caller gave it up.</exception>
     /// <exception cref="Db.HarmonyException">A watch ended for a reason that is the node's.</exception>
@@ -93,7 +96,9 @@ internal sealed class WatchStream : IDisposable
             await Task.WhenAll(Running().Select(watch => watch.Completion));
             _end.Token.ThrowIfCancellationRequested();
         }
-        catch (Exception exception) when (exception is Db.RequestTimeoutException || (exception is OperationCanceledException && _failure is Db.RequestTimeoutException))
+        catch (Exception exception)
+            when (exception is Db.RequestTimeoutException
+                || (exception is OperationCanceledException && _failure is Db.RequestTimeoutException))
         {
             throw new GrpcStatusException(EtcdErrors.WatchInterrupted);
         }
@@ -119,7 +124,14 @@ internal sealed class WatchStream : IDisposable
         if (Refusal(request) is { } refusal)
         {
             var header = (await _database.StatusAsync(_end.Token)).Header.ToWire();
-            await SendAsync(new WatchResponse { Header = header, WatchId = NoWatch, Created = true, Canceled = true, CancelReason = refusal });
+            await SendAsync(new WatchResponse
+            {
+                Header = header,
+                WatchId = NoWatch,
+                Created = true,
+                Canceled = true,
+                CancelReason = refusal,
+            });
             return;
         }
 
@@ -160,9 +172,11 @@ internal sealed class WatchStream : IDisposable
         var rangeEnd = request.RangeEnd.Span;
         lock (_gate)
         {
-            return !rangeEnd.IsEmpty && !rangeEnd.SequenceEqual((byte[])[0]) && KeyOf(request).Span.SequenceCompareTo(rangeEnd) >= 0
+            return !rangeEnd.IsEmpty && !rangeEnd.SequenceEqual((byte[])[0])
+                && KeyOf(request).Span.SequenceCompareTo(rangeEnd) >= 0
                     ? "mvcc: watcher range is empty"
-                : request.WatchId != 0 && IsTaken(request.WatchId) ? "mvcc: duplicate watch ID provided on the WatchStream"
+                : request.WatchId != 0
+                    && IsTaken(request.WatchId) ? "mvcc: duplicate watch ID provided on the WatchStream"
                 : !_capacity.TryTake(request) ? EtcdErrors.TooManyRequests.Message
                 : null;
         }
@@ -171,7 +185,8 @@ internal sealed class WatchStream : IDisposable
     private bool IsTaken(long id) => _watches.ContainsKey(id) || _compacted.Contains(id);
 
     // As in etcd an empty key is the smallest one.
-    private static ReadOnlyMemory<byte> KeyOf(WatchCreateRequest request) => request.Key.IsEmpty ? new byte[1] : request.Key.Memory;
+    private static ReadOnlyMemory<byte> KeyOf(WatchCreateRequest request) =>
+        request.Key.IsEmpty ? new byte[1] : request.Key.Memory;
 
     private async Task CancelAsync(long id)
     {
@@ -192,7 +207,12 @@ internal sealed class WatchStream : IDisposable
 
         if (isCompacted)
         {
-            await SendAsync(new WatchResponse { Header = (await _database.StatusAsync(_end.Token)).Header.ToWire(), WatchId = id, Canceled = true });
+            await SendAsync(new WatchResponse
+            {
+                Header = (await _database.StatusAsync(_end.Token)).Header.ToWire(),
+                WatchId = id,
+                Canceled = true,
+            });
         }
     }
 
@@ -229,13 +249,17 @@ internal sealed class WatchStream : IDisposable
         IAsyncEnumerator<Db.WatchResponse>? responses = null;
         try
         {
-            // Off the reader's task: what can be told at once must not keep the next request waiting. The watch itself begins here and now.
-            responses = _database.WatchAsync(ToRequest(watch.Request), watch.Cancellation.Token).GetAsyncEnumerator(watch.Cancellation.Token);
+            // Off the reader's task: what can be told at once must not keep the next request waiting. The watch itself
+            // begins here and now.
+            responses = _database.WatchAsync(ToRequest(watch.Request), watch.Cancellation.Token)
+                .GetAsyncEnumerator(watch.Cancellation.Token);
             var next = responses.MoveNextAsync();
             await Task.Yield();
             while (await next)
             {
-                await (responses.Current.IsFragment && !watch.Request.Fragment ? TellWholeAsync(watch, responses) : TellAsync(watch, responses.Current));
+                await (responses.Current.IsFragment && !watch.Request.Fragment
+                    ? TellWholeAsync(watch, responses)
+                    : TellAsync(watch, responses.Current));
                 next = responses.MoveNextAsync();
             }
         }
@@ -302,7 +326,9 @@ internal sealed class WatchStream : IDisposable
         }
     }
 
-    /// <summary>What the answer to a request for progress says, if all watches have had their say; under the lock.</summary>
+    /// <summary>
+    /// What the answer to a request for progress says, if all watches have had their say; under the lock.
+    /// </summary>
     private ResponseHeader? TakeProgress()
     {
         if (_progressAwaited.Count > 0)
@@ -327,8 +353,9 @@ internal sealed class WatchStream : IDisposable
     }
 
     /// <summary>
-    /// Answers a request for progress: as in etcd with one revision for all watches. Clients go on from there after a break, so that it must not be before an event
-    /// that one of them was told meanwhile; if it would be, each watch has an answer of its own.
+    /// Answers a request for progress: as in etcd with one revision for all watches. Clients go on from there after a
+    /// break, so that it must not be before an event that one of them was told meanwhile; if it would be, each watch
+    /// has an answer of its own.
     /// </summary>
     private async Task AnswerProgressAsync(ResponseHeader header)
     {
@@ -350,21 +377,28 @@ internal sealed class WatchStream : IDisposable
     {
         lock (_gate)
         {
-            // A watch that has failed is not there any more, and may have events to come: its caller would go on behind them.
+            // A watch that has failed is not there any more, and may have events to come: its caller would go on behind
+            // them.
             _end.Token.ThrowIfCancellationRequested();
 
             // A watch that was created since has had no say.
             var least = _watches.Values.Min(watch => (long?)watch.Revision) ?? header.Revision;
             return least >= header.Revision && _watches.Values.All(watch => watch.EventRevision <= least)
                 ? [Answer(NoWatch, least)]
-                : [.. _watches.Values.Where(watch => watch.Revision >= header.Revision).Select(watch => Answer(watch.Id, watch.Revision))];
+                :
+                [
+                    .. _watches.Values.Where(watch => watch.Revision >= header.Revision)
+                        .Select(watch => Answer(watch.Id, watch.Revision)),
+                ];
         }
 
-        WatchResponse Answer(long id, long revision) => new() { Header = new ResponseHeader(header) { Revision = revision }, WatchId = id };
+        WatchResponse Answer(long id, long revision) =>
+            new() { Header = new ResponseHeader(header) { Revision = revision }, WatchId = id };
     }
 
     /// <summary>
-    /// Sends a response when it is its turn. A watch keeps the turn from its first fragment to its last: etcd's clients lose events when anything else comes in between.
+    /// Sends a response when it is its turn. A watch keeps the turn from its first fragment to its last: etcd's clients
+    /// lose events when anything else comes in between.
     /// </summary>
     /// <param name="response">The response.</param>
     /// <param name="watch">Whose it is; null for all of the stream.</param>
@@ -423,11 +457,22 @@ internal sealed class WatchStream : IDisposable
         }
     }
 
-    /// <summary>To be called while the watch may still have the turn: etcd's clients forget the fragments they have only by this answer.</summary>
+    /// <summary>
+    /// To be called while the watch may still have the turn: etcd's clients forget the fragments they have only by this
+    /// answer.
+    /// </summary>
     private Task TellCanceledAsync(RunningWatch watch, long compactRevision = 0) => TryAsync(async () =>
     {
         var header = (await _database.StatusAsync(_end.Token)).Header.ToWire();
-        await SendAsync(new WatchResponse { Header = header, WatchId = watch.Id, Canceled = true, CompactRevision = compactRevision }, watch);
+        await SendAsync(
+            new WatchResponse
+            {
+                Header = header,
+                WatchId = watch.Id,
+                Canceled = true,
+                CompactRevision = compactRevision,
+            },
+            watch);
     });
 
     // A watch that was never created is rejected as in etcd. The stream and its other watches continue.
@@ -449,7 +494,8 @@ internal sealed class WatchStream : IDisposable
     {
         if (response.IsCreated)
         {
-            await SendAsync(new WatchResponse { Header = response.Header.ToWire(), WatchId = watch.Id, Created = true }, watch);
+            await SendAsync(
+                new WatchResponse { Header = response.Header.ToWire(), WatchId = watch.Id, Created = true }, watch);
             watch.Answered.TrySetResult();
         }
         else if (response.IsProgress)
@@ -458,25 +504,37 @@ internal sealed class WatchStream : IDisposable
         }
         else
         {
-            var wire = new WatchResponse { Header = response.Header.ToWire(), WatchId = watch.Id, Fragment = response.IsFragment };
+            var wire = new WatchResponse
+            {
+                Header = response.Header.ToWire(),
+                WatchId = watch.Id,
+                Fragment = response.IsFragment,
+            };
             wire.Events.AddRange(response.Events.Select(EtcdConversions.ToWire));
-            await (wire.CalculateSize() > WatchPieces.PieceBytes ? TellLargeAsync(watch, wire) : SendAsync(wire, watch));
+            await (wire.CalculateSize() > WatchPieces.PieceBytes
+                ? TellLargeAsync(watch, wire)
+                : SendAsync(wire, watch));
         }
     }
 
     private ValueTask TellLargeAsync(RunningWatch watch, WatchResponse response) =>
-        _large.CountAsync(response, _caller, isCopied: !_stream.SendsPieces, () => UnlessCutOff(() => SendAsync(response, watch, _ => _caller.Take())));
+        _large.CountAsync(response, _caller, isCopied: !_stream.SendsPieces, () =>
+            UnlessCutOff(() => SendAsync(response, watch, _ => _caller.Take())));
 
     // What comes after that counts for nobody, and as JSON all of it would be copied.
-    private ValueTask UnlessCutOff(Func<ValueTask> wait) => _caller.IsCutOff ? throw new GrpcStatusException(EtcdErrors.WatchWithoutRoom) : wait();
+    private ValueTask UnlessCutOff(Func<ValueTask> wait) =>
+        _caller.IsCutOff ? throw new GrpcStatusException(EtcdErrors.WatchWithoutRoom) : wait();
 
     /// <summary>Sends a revision that comes in parts to a caller that does not take them.</summary>
     private async ValueTask TellWholeAsync(RunningWatch watch, IAsyncEnumerator<Db.WatchResponse> parts)
     {
         var first = new WatchResponse { Events = { parts.Current.Events.Select(EtcdConversions.ToWire) } };
-        await _large.CountAsync(first, _caller, isCopied: false, () => UnlessCutOff(() => _wholes.EnterAsync(_turn, watch.Cancellation.Token)));
+        await _large.CountAsync(first, _caller, isCopied: false, () =>
+            UnlessCutOff(() => _wholes.EnterAsync(_turn, watch.Cancellation.Token)));
         _speaker = watch;
-        await _wholes.SendAsync(watch.Id, parts, (whole, restart) => SendAsync(whole, watch, restart + (_ => _caller.Take())), _stream.Abort);
+        await _wholes.SendAsync(
+            watch.Id, parts, (whole, restart) => SendAsync(whole, watch, restart + (_ => _caller.Take())),
+            _stream.Abort);
     }
 
     private async ValueTask TellProgressAsync(RunningWatch watch, Db.ResponseHeader header)

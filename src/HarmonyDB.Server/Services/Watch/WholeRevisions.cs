@@ -5,8 +5,8 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// Puts revisions together that come in parts, for callers that take no fragments. Each is in memory as a whole until its caller has taken it, so there are few at a time
-/// (S1); whoever waits has no more than the first part.
+/// Puts revisions together that come in parts, for callers that take no fragments. Each is in memory as a whole until
+/// its caller has taken it, so there are few at a time (S1); whoever waits has no more than the first part.
 /// </summary>
 internal sealed class WholeRevisions
 {
@@ -16,14 +16,17 @@ internal sealed class WholeRevisions
     private readonly SemaphoreSlim _places = new(Max);
     private readonly TimeSpan _sendTimeout;
 
-    /// <param name="sendTimeout">How long a caller may take, beside the time for the size, before it is cut off.</param>
+    /// <param name="sendTimeout">
+    /// How long a caller may take, beside the time for the size, before it is cut off.
+    /// </param>
     public WholeRevisions(TimeSpan sendTimeout)
     {
         _sendTimeout = sendTimeout;
     }
 
     /// <summary>
-    /// Waits for a place and for the turn of a stream: so a stream has one whole revision at most, and can send it. Whoever waits for one of the two does not keep the other.
+    /// Waits for a place and for the turn of a stream: so a stream has one whole revision at most, and can send it.
+    /// Whoever waits for one of the two does not keep the other.
     /// </summary>
     public async ValueTask EnterAsync(SemaphoreSlim turn, CancellationToken cancellationToken)
     {
@@ -42,12 +45,21 @@ internal sealed class WholeRevisions
         }
     }
 
-    /// <summary>Sends the revision whose first part is the current one, and gives the place of <see cref="EnterAsync"/> back.</summary>
+    /// <summary>
+    /// Sends the revision whose first part is the current one, and gives the place of <see cref="EnterAsync"/> back.
+    /// </summary>
     /// <param name="watchId">Whose it is.</param>
     /// <param name="parts">What the watch is told; at the last part of the revision afterwards.</param>
-    /// <param name="send">Sends the whole, and says how much is sent at once whenever the caller has taken something. It must not wait for anyone but the caller: others wait for the place.</param>
+    /// <param name="send">
+    /// Sends the whole, and says how much is sent at once whenever the caller has taken something. It must not wait for
+    /// anyone but the caller: others wait for the place.
+    /// </param>
     /// <param name="abort">Cuts the caller off.</param>
-    public async ValueTask SendAsync(long watchId, IAsyncEnumerator<Db.WatchResponse> parts, Func<WatchResponse, Action<long>, ValueTask> send, Action abort)
+    public async ValueTask SendAsync(
+        long watchId,
+        IAsyncEnumerator<Db.WatchResponse> parts,
+        Func<WatchResponse, Action<long>, ValueTask> send,
+        Action abort)
     {
         try
         {

@@ -2,7 +2,7 @@ using Akka.Actor;
 
 namespace HarmonyDB.Actors;
 
-/// <summary>To LogActor and StorageActor: flush, or apply, what has gathered in the mailbox so far.</summary>
+/// <summary>To LogActor and StorageActor: flush or apply the work received so far.</summary>
 internal sealed class Gathered : INoSerializationVerificationNeeded
 {
     /// <summary>The one instance.</summary>
@@ -13,7 +13,7 @@ internal sealed class Gathered : INoSerializationVerificationNeeded
     }
 }
 
-/// <summary>To any actor of a node: time to look at the clock.</summary>
+/// <summary>To any actor of a node: a timer has fired.</summary>
 internal sealed class ClockTick : INoSerializationVerificationNeeded
 {
     /// <summary>The one instance.</summary>

@@ -5,8 +5,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// From LeaseActor to ClientActor: put this batch in the log if this node still leads in this term, and never hand it
-/// to another leader. Answered with <see cref="ForwardedBatchAnswer"/>.
+/// From LeaseActor to ClientActor: propose this batch if this node still leads in this term, and never forward it to
+/// another leader. The response is a <see cref="ForwardedBatchAnswer"/>.
 /// </summary>
 internal sealed record ProposeInTerm(Term Term, ulong BatchId, ReadOnlyMemory<byte> Payload)
     : INoSerializationVerificationNeeded;

@@ -4,8 +4,7 @@ using HarmonyDB.Keyspace;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// From RaftActor to HousekeepingActor: entries are applied, and these of them say what the state hashes to, here or on
-/// another member.
+/// From RaftActor to HousekeepingActor: the state hash reports, of this member or others, in newly applied entries.
 /// </summary>
 internal sealed record HashesReported(IReadOnlyList<StateHashReport> Reports) : INoSerializationVerificationNeeded;
 

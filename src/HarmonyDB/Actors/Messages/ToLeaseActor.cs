@@ -5,17 +5,19 @@ using HarmonyDB.Replication;
 
 namespace HarmonyDB.Actors;
 
-/// <summary>To LeaseActor: renew a lease, or say what is left of it. Answered with <see cref="LeaseReply"/>.</summary>
+/// <summary>
+/// To LeaseActor: renew a lease, or report its remaining time. The response is a <see cref="LeaseReply"/>.
+/// </summary>
 internal sealed record AskLease(long Lease, bool Renews, TimeSpan Timeout) : INoSerializationVerificationNeeded;
 
-/// <summary>What the leader said of a lease, or why nobody did.</summary>
+/// <summary>The leader's response about a lease, or why there is none.</summary>
 internal sealed record LeaseReply(LeaseAnswer Answer, HarmonyException? Failure) : INoSerializationVerificationNeeded;
 
-/// <summary>From RaftActor to LeaseActor: these entries are applied, and leases with them.</summary>
+/// <summary>From RaftActor to LeaseActor: applied entries that changed leases.</summary>
 internal sealed record LeasesChanged(IReadOnlyList<AppliedEntry> Entries) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// From MembershipActor to RaftActor, and from there to LeaseActor, which answers with the transfer: replicate what is
-/// left of leases, and then hand leadership over.
+/// From MembershipActor through RaftActor to LeaseActor: replicate the leases' remaining times before leadership is
+/// transferred. LeaseActor responds with the transfer.
 /// </summary>
 internal sealed record PrepareTransfer(ProposeTransfer Transfer) : INoSerializationVerificationNeeded;

@@ -4,19 +4,19 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// To StorageActor: make the store's file a little shorter. Answered with <see cref="StoreDefragmented"/>.
+/// To StorageActor: run one step of defragmentation. The response is a <see cref="StoreDefragmented"/>.
 /// </summary>
 /// <param name="PagesMax">Most pages to move.</param>
-/// <param name="IsFirst">Whether defragmenting begins with it.</param>
+/// <param name="IsFirst">Whether this is the first step.</param>
 internal sealed record DefragmentStore(int PagesMax, bool IsFirst) : INoSerializationVerificationNeeded;
 
 /// <summary>From StorageActor: a step of defragmenting is done and durable.</summary>
-/// <param name="Progress">How far it has come; null when the disk was too full for it, and nothing has changed.</param>
+/// <param name="Progress">The progress so far; null if the disk was too full and nothing changed.</param>
 internal sealed record StoreDefragmented(CompactionProgress? Progress) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// To StorageActor, from one that wants to hear of every change that readers can see. Answered with
-/// <see cref="RevisionApplied"/>, again and again.
+/// To StorageActor: subscribe the sender to changes. It gets a <see cref="RevisionApplied"/> whenever readers can see a
+/// new one.
 /// </summary>
 internal sealed class ObserveRevisions : INoSerializationVerificationNeeded
 {
@@ -28,7 +28,7 @@ internal sealed class ObserveRevisions : INoSerializationVerificationNeeded
     }
 }
 
-/// <summary>From StorageActor: readers see more than before.</summary>
+/// <summary>From StorageActor: new changes are visible to readers.</summary>
 internal sealed class RevisionApplied : INoSerializationVerificationNeeded
 {
     /// <summary>The one instance.</summary>

@@ -160,8 +160,10 @@ internal sealed class HoconScanner(HoconSource source)
     private char ReadEscape()
     {
         _at++;
-        if (Current == 'u' && _at + 4 < _text.Length && ushort.TryParse(
-            _text.AsSpan(_at + 1, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ushort code))
+        if (Current == 'u' && _at + 4 < _text.Length
+            && ushort.TryParse(
+                _text.AsSpan(_at + 1, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture,
+                out ushort code))
         {
             _at += 4;
             return (char)code;

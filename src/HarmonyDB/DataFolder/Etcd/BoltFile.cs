@@ -30,7 +30,7 @@ internal sealed class BoltFile
     private byte[] _node = [];
 
     /// <summary>Reads the newest valid meta page.</summary>
-    /// <param name="file">Seekable; stays its owner's.</param>
+    /// <param name="file">Seekable; the caller still owns it.</param>
     /// <exception cref="InvalidDataException">No meta page is valid, or the file is shorter than its pages.</exception>
     public BoltFile(Stream file)
     {

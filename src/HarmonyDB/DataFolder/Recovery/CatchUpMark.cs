@@ -3,20 +3,21 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The file <c>catch-up.pending</c>: the store was made anew, or is that of a member that has joined, and lacks what the cluster has. It is there before anything is applied, and until all
-/// of that is durable: a node that is started again meanwhile would take an old state for the current one.
+/// The file <c>catch-up.pending</c>, which marks a store that is behind the cluster because it was rebuilt or its
+/// member has just joined. It is created before anything is applied, and stays until the store has durably caught up.
+/// Otherwise a node that restarts meanwhile would mistake an old state for the current one.
 /// </summary>
-/// <remarks>Safe for use from any thread.</remarks>
+/// <remarks>Thread-safe.</remarks>
 internal sealed class CatchUpMark(Disk disk, string directory)
 {
     private readonly string _path = Path.Combine(directory, "catch-up.pending");
     private ulong _caughtUpAt;
 
-    /// <summary>Whether it is there.</summary>
+    /// <summary>Whether the file exists.</summary>
     public bool IsSet => disk.FileExists(_path);
 
-    /// <summary>Makes it, durably.</summary>
-    /// <exception cref="DiskFullException">There is no room even for its name.</exception>
+    /// <summary>Creates the file, durably.</summary>
+    /// <exception cref="DiskFullException">There is no space even for its directory entry.</exception>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Set()
     {
@@ -24,12 +25,12 @@ internal sealed class CatchUpMark(Disk disk, string directory)
         disk.FlushDirectory(directory);
     }
 
-    /// <summary>The store has all that there was; it may not be durable yet.</summary>
-    /// <param name="appliedIndex">What it has applied.</param>
+    /// <summary>Notes that the store has caught up. That may not be durable yet.</summary>
+    /// <param name="appliedIndex">The store's applied index.</param>
     public void CaughtUp(ulong appliedIndex) => Volatile.Write(ref _caughtUpAt, appliedIndex);
 
-    /// <summary>Deletes it, once the store has caught up and is durable that far.</summary>
-    /// <param name="durableIndex">What the store has applied durably.</param>
+    /// <summary>Deletes the file once the store has durably caught up.</summary>
+    /// <param name="durableIndex">The store's durable applied index.</param>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Settle(ulong durableIndex)
     {
@@ -51,7 +52,7 @@ internal sealed class CatchUpMark(Disk disk, string directory)
         }
         catch (DiskFullException)
         {
-            // Some file systems need space to delete: it goes after a later checkpoint.
+            // Some file systems need space to delete. Retry after a later checkpoint.
         }
     }
 }

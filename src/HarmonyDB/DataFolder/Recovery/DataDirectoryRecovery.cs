@@ -8,12 +8,12 @@ namespace HarmonyDB.DataFolder;
 /// Makes a new cluster from the data directory of one member, after a majority was lost permanently: etcd's
 /// <c>--force-new-cluster</c>.
 /// </summary>
-/// <remarks>Safe for use from any thread. No node may run on the directory; it is locked meanwhile.</remarks>
+/// <remarks>Thread-safe. No node may run on the directory; it is locked meanwhile.</remarks>
 public static class DataDirectoryRecovery
 {
-    /// <summary>Says how far a member got, so that the best of several survivors can be chosen.</summary>
+    /// <summary>Reports a member's progress, so that the best of several survivors can be chosen.</summary>
     /// <param name="dataDirectory">
-    /// The member's data directory. Only a torn tail of its log is cut, as by a start.
+    /// The member's data directory. Only a torn tail of its log is truncated, as at a start.
     /// </param>
     /// <exception cref="DataFolderException">It is no member's, or too much of it is corrupt.</exception>
     /// <exception cref="FileLockedException">A node runs on it.</exception>
@@ -90,8 +90,8 @@ public static class DataDirectoryRecovery
 }
 
 /// <summary>
-/// What a data directory says of its member. Of several survivors, the one with the highest <see cref="LastTerm"/>, and
-/// among those with the highest <see cref="LastIndex"/>, has the most.
+/// A member's state as its data directory records it. Of several survivors, the one with the highest
+/// <see cref="LastTerm"/>, and among those with the highest <see cref="LastIndex"/>, has the most.
 /// </summary>
 /// <param name="ClusterId">Its cluster.</param>
 /// <param name="MemberId">Its id there.</param>

@@ -5,19 +5,26 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.DataFolder;
 
-/// <summary>What is looked at before a data folder is used. Each refusal names the file and what to do, and changes nothing.</summary>
+/// <summary>
+/// The checks before a data directory is used. Each rejection names the file and the remedy, and changes nothing.
+/// </summary>
 internal static class FolderChecks
 {
-    /// <summary>What to do about a folder that is not whole. With an older copy the member would forget what it vouched for.</summary>
+    /// <summary>
+    /// The remedy for an incomplete directory. With an older copy the member would forget what it acknowledged.
+    /// </summary>
     public const string RemedyForLoss = "Put the whole directory back as it was when this node stopped, never an "
         + "older copy: the cluster could lose acknowledged writes. If that is impossible, run on another node, while "
         + "there is a leader: harmony member remove ID; harmony member add ADDRESS. Then empty the directory and "
         + "start this node with harmony.cluster.join = on. Only a cluster of one can go back to an older copy.";
 
-    /// <summary>Refuses the folder of a member that was removed: the others have forgotten what it promised, and must not be bound by it again (R5, R9).</summary>
+    /// <summary>
+    /// Rejects a removed member's directory. The cluster no longer accounts for its votes and acknowledgements, and
+    /// must not rely on them again (R5, R9).
+    /// </summary>
     public static void RefuseRemoved(FolderIdentity identity, HarmonySettings settings)
     {
-        // With members from Akka.Cluster the files are set aside instead.
+        // With members from Akka.Cluster the files are quarantined instead.
         if (identity.IsRemoved && !settings.Discovery.IsOn)
         {
             throw new DataFolderException(
@@ -40,7 +47,7 @@ internal static class FolderChecks
         }
     }
 
-    /// <summary>Refuses a folder whose place is taken by a file.</summary>
+    /// <summary>Rejects a path that is a file instead of a directory.</summary>
     public static void RefuseFile(Disk disk, string directory)
     {
         for (string? path = directory; path is not null; path = Path.GetDirectoryName(path))
@@ -82,10 +89,11 @@ internal static class FolderChecks
         }
     }
 
-    /// <summary>Refuses a file system that does not keep its promises. The caller holds the lock.</summary>
+    /// <summary>Rejects a file system whose locks or flushes do not work. The caller holds the lock.</summary>
     public static void RefuseUnreliableFileSystem(Disk disk, string directory, string lockPath)
     {
-        if ((DiskSelfTest.FindLockProblem(disk, lockPath) ?? DiskSelfTest.FindFlushProblem(disk, directory)) is { } problem)
+        if ((DiskSelfTest.FindLockProblem(disk, lockPath)
+            ?? DiskSelfTest.FindFlushProblem(disk, directory)) is { } problem)
         {
             throw new DataFolderException(
                 $"The file system ({disk.FileSystemOf(directory)}) of the data directory '{directory}' failed the "
@@ -95,14 +103,14 @@ internal static class FolderChecks
         }
     }
 
-    /// <summary>The refusal of a log or store that is whole, but not what this version writes.</summary>
+    /// <summary>The rejection of a log or store that is intact, but of another format.</summary>
     public static DataFolderException OtherFormat(string path, Exception cause) => new(
         $"'{path}' is intact, but cannot be used: {cause.Message} Nothing was changed. Start the release of HarmonyDB "
             + "that wrote it, or a later one. To move its data to this release, use harmony snapshot save and harmony "
             + "snapshot restore.",
         cause);
 
-    /// <summary>Refuses a store that was made for another folder.</summary>
+    /// <summary>Rejects a store that was created for another directory.</summary>
     public static void RefuseForeignStore(Store store, FolderIdentity identity, string directory)
     {
         if (store.StoreId != identity.BirthId)
@@ -113,8 +121,9 @@ internal static class FolderChecks
         }
     }
 
-    /// <summary>Refuses an identity that is not the one by which the log or the store knows this folder.</summary>
-    public static void RefuseForeignIdentity(FolderIdentity identity, ClusterConfiguration configuration, string directory)
+    /// <summary>Rejects an identity that differs from the one recorded in the log or the store.</summary>
+    public static void RefuseForeignIdentity(
+        FolderIdentity identity, ClusterConfiguration configuration, string directory)
     {
         if (configuration.ClusterId != identity.ClusterId)
         {

@@ -7,12 +7,13 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The folder <c>quarantine/</c>: files that were found damaged are set aside there, never deleted, and the node goes on without them. A crash at any point
-/// leaves the same to be done again.
+/// The directory <c>quarantine/</c>. Corrupt files are moved there, never deleted, and the node continues without them.
+/// After a crash at any point the same steps are repeated.
 /// </summary>
 /// <remarks>
-/// A damaged log takes the whole folder with it: the member may have acknowledged what is lost, and voted. So the folder gets a new identity first, one that
-/// no vote and no entry was ever given under, and then the old files go. The mark in between says that this was decided.
+/// A corrupt log invalidates the whole directory, since the member may have acknowledged the lost entries, and voted.
+/// So the directory first gets a new identity, which has never voted or acknowledged anything, and then the old files
+/// are moved. A marker records the decision in between.
 /// </remarks>
 internal static class Quarantine
 {
@@ -26,10 +27,12 @@ internal static class Quarantine
     /// <summary>The quarantine of a data directory.</summary>
     public static string PathIn(string directory) => Path.Combine(directory, DirectoryName);
 
-    /// <summary>Notes that the store was found damaged while the node ran: the next start sets it aside.</summary>
+    /// <summary>Records that the running node found the store corrupt. The next start quarantines it.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="directory">The data folder.</param>
-    /// <param name="unreadable">If that is all: the page that the device could not read. The next start tries again first.</param>
+    /// <param name="directory">The data directory.</param>
+    /// <param name="unreadable">
+    /// The page that the device could not read, if that is the only problem. The next start first retries the read.
+    /// </param>
     public static void MarkStore(Disk disk, string directory, PageId? unreadable = null)
     {
         if (unreadable is not { } page)
@@ -38,7 +41,7 @@ internal static class Quarantine
             return;
         }
 
-        // Whole before it has its name: an empty mark condemns the store.
+        // Write the marker before it gets its name, since an empty marker would condemn the store.
         string unfinished = Path.Combine(directory, StoreMark + ".new");
         using (IDiskFile mark = disk.Open(unfinished, DiskFileMode.OpenOrCreate))
         {
@@ -51,8 +54,10 @@ internal static class Quarantine
         disk.FlushDirectory(directory);
     }
 
-    /// <summary>Whether the store was found damaged while the node ran, and is so still.</summary>
-    /// <exception cref="DeviceFailedException">The device reads nothing of the store: nobody can tell.</exception>
+    /// <summary>Whether the running node found the store corrupt, and it still is.</summary>
+    /// <exception cref="DeviceFailedException">
+    /// The device can read no part of the store, so its state is unknown.
+    /// </exception>
     public static bool IsStoreMarked(Disk disk, string directory)
     {
         string mark = Path.Combine(directory, StoreMark);
@@ -62,7 +67,8 @@ internal static class Quarantine
         }
 
         string store = NodeFiles.StorePath(directory);
-        if (ReadPage(disk, mark) is not { } unreadable || !disk.FileExists(store) || !StoreFileCheck.IsReadable(store, disk, unreadable))
+        if (ReadPage(disk, mark) is not { } unreadable || !disk.FileExists(store)
+            || !StoreFileCheck.IsReadable(store, disk, unreadable))
         {
             return true;
         }
@@ -71,8 +77,8 @@ internal static class Quarantine
         return false;
     }
 
-    /// <summary>Sets the store aside.</summary>
-    /// <returns>Where it is now; null if it was gone already.</returns>
+    /// <summary>Quarantines the store.</summary>
+    /// <returns>Its new path; null if it was missing.</returns>
     public static string? TakeStore(Disk disk, string directory, string tag = "")
     {
         string path = NodeFiles.StorePath(directory);
@@ -90,16 +96,22 @@ internal static class Quarantine
         return taken;
     }
 
-    /// <summary>Whether it was decided that the folder begins anew, and that is not done yet.</summary>
-    public static bool IsFolderMarked(Disk disk, string directory) => disk.FileExists(Path.Combine(directory, FolderMark));
+    /// <summary>Whether a reinitialization of the directory was decided and is not finished.</summary>
+    public static bool IsFolderMarked(Disk disk, string directory) =>
+        disk.FileExists(Path.Combine(directory, FolderMark));
 
-    /// <summary>Sets everything aside but a copy of the identity, and makes the folder a new one that asks to take its own old place.</summary>
+    /// <summary>
+    /// Quarantines all files and a copy of the identity, and reinitializes the directory so that it asks to replace its
+    /// former member.
+    /// </summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="directory">The data folder, which the caller has locked.</param>
-    /// <param name="identity">Who the folder is: a member, or one that has begun this already.</param>
-    /// <param name="newBirthId">Makes the new folder's birth id.</param>
-    /// <param name="finding">What is damaged; null when it is only gone on with, and was written down before.</param>
-    /// <param name="tag">Goes before the name of each file.</param>
+    /// <param name="directory">The data directory, which the caller has locked.</param>
+    /// <param name="identity">The directory's identity: a member's, or the new one if this was interrupted.</param>
+    /// <param name="newBirthId">Creates the new birth id.</param>
+    /// <param name="finding">
+    /// The corruption that was found; null when an interrupted run resumes, which has recorded it.
+    /// </param>
+    /// <param name="tag">A prefix for each file name.</param>
     /// <returns>The new identity.</returns>
     public static FolderIdentity TakeFolder(
         Disk disk, string directory, FolderIdentity identity, Func<Guid> newBirthId, string? finding, string tag = "")
@@ -115,7 +127,9 @@ internal static class Quarantine
         {
             IdentityFile.WriteTo(disk, NewPath(disk, folder, tag + "identity"), identity);
             disk.FlushDirectory(folder);
-            identity = new FolderIdentity(identity.Name, newBirthId(), 0, 0) { Replaces = (identity.ClusterId, identity.MemberId) };
+            identity = new FolderIdentity(
+                identity.Name, newBirthId(), 0, 0)
+            { Replaces = (identity.ClusterId, identity.MemberId) };
             IdentityFile.Write(disk, directory, identity);
         }
 
@@ -138,7 +152,7 @@ internal static class Quarantine
     }
 
     /// <summary>
-    /// Sets the files of a removed member aside. They replace those of an earlier removal, so that scaling in and out
+    /// Quarantines the files of a removed member. They replace those of an earlier removal, so that scaling in and out
     /// does not fill the disk.
     /// </summary>
     /// <returns>The new identity.</returns>
@@ -154,14 +168,16 @@ internal static class Quarantine
         return TakeFolder(disk, directory, identity, newBirthId, finding: null, RemovedTag);
     }
 
-    /// <summary>What was found damaged when the folder was last set aside, and where its files are now.</summary>
+    /// <summary>The corruption that caused the last quarantine of the directory, and where its files are now.</summary>
     public static string ReadFinding(Disk disk, string directory)
     {
         string folder = Path.Combine(directory, DirectoryName);
         string where = $"All files of the directory are in '{folder}'; harmony store salvage recovers what is readable "
             + "of a store.";
         string? newest = !disk.DirectoryExists(folder) ? null
-            : disk.ListFiles(folder).Where(name => name.EndsWith("-" + FindingName, StringComparison.Ordinal)).MaxBy(Number);
+            : disk.ListFiles(folder)
+                .Where(name => name.EndsWith("-" + FindingName, StringComparison.Ordinal))
+                .MaxBy(Number);
         if (newest is null)
         {
             return where;
@@ -173,16 +189,22 @@ internal static class Quarantine
         return $"{Encoding.UTF8.GetString(bytes, 0, read)} {where}";
     }
 
-    private static int Number(string name) => int.TryParse(name[..name.IndexOf('-')], NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : 0;
+    private static int Number(string name) =>
+        int.TryParse(name[..name.IndexOf('-')], NumberStyles.None, CultureInfo.InvariantCulture, out int number)
+            ? number
+            : 0;
 
     private static PageId? ReadPage(Disk disk, string mark)
     {
         using IDiskFile file = disk.Open(mark, DiskFileMode.ReadOnly);
         Span<byte> digits = stackalloc byte[20];
-        return ulong.TryParse(digits[..file.Read(0, digits)], CultureInfo.InvariantCulture, out ulong page) ? new PageId(page) : null;
+        return ulong.TryParse(digits[..file.Read(0, digits)], CultureInfo.InvariantCulture, out ulong page)
+            ? new PageId(page)
+            : null;
     }
 
-    // For an operator, and for this node should it have to stop in the end. Flushed before the mark, so that it is whole once the folder begins anew.
+    // For the operator, and for this node's message if it must stop in the end. Flushed before the marker, so that it
+    // is complete once the directory is reinitialized.
     private static void WriteFinding(Disk disk, string folder, string finding)
     {
         using (IDiskFile file = disk.Open(NewPath(disk, folder, FindingName), DiskFileMode.OpenOrCreate))

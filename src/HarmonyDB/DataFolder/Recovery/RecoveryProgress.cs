@@ -1,6 +1,9 @@
 namespace HarmonyDB.DataFolder;
 
-/// <summary>Tells an operator how far the opening of a large log is, and then its replay into the store: a line a second, from the first second on.</summary>
+/// <summary>
+/// Logs the progress of opening a large log and of replaying it into the store: one line a second, after the first
+/// second.
+/// </summary>
 internal sealed class RecoveryProgress
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -10,7 +13,7 @@ internal sealed class RecoveryProgress
     private readonly long _startedAt;
     private long _toldAt;
 
-    /// <summary>Creates it; time runs from now.</summary>
+    /// <summary>Starts measuring now.</summary>
     /// <param name="tell">Takes the lines.</param>
     /// <param name="time">Source of timestamps.</param>
     public RecoveryProgress(Action<string> tell, TimeProvider time)
@@ -33,8 +36,8 @@ internal sealed class RecoveryProgress
 
     /// <summary>Entries up to this one are in the store.</summary>
     /// <param name="applied">The last one.</param>
-    /// <param name="first">The first one that was not, at the start.</param>
-    /// <param name="last">The last one that the log had at the start.</param>
+    /// <param name="first">The first entry that was unapplied at the start.</param>
+    /// <param name="last">The last entry of the log at the start.</param>
     public void ReportApplied(ulong applied, ulong first, ulong last)
     {
         TimeSpan elapsed = _time.GetElapsedTime(_startedAt);
@@ -48,7 +51,9 @@ internal sealed class RecoveryProgress
         else if (_time.GetElapsedTime(_toldAt) >= Interval)
         {
             _toldAt = _time.GetTimestamp();
-            _tell($"Applying the log to the store: entry {applied} of {last}, {100 * (applied - first + 1) / (last - first + 1)} %.");
+            _tell(
+                $"Applying the log to the store: entry {applied} of {last}, "
+                + $"{100 * (applied - first + 1) / (last - first + 1)} %.");
         }
     }
 }

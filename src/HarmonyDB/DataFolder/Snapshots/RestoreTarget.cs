@@ -68,8 +68,7 @@ internal sealed class RestoreTarget : IDisposable
     {
         try
         {
-            // Not through the disk, which refuses everything after a failed flush. The mark goes after what it stands
-            // for.
+            // Not through the disk, which rejects everything after a failed flush. The marker is deleted last.
             Delete(_isMarked ? ["identity", .. ContentNames, MarkName] : []);
             _lock?.Dispose();
             Delete(_isMarked ? [LockName] : []);

@@ -3,8 +3,9 @@ using System.Security.Cryptography;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The end of a snapshot file. The file is a backup of the store, zeros up to a multiple of 512 bytes, and the SHA-256 of all before it: by these etcd's tools tell a snapshot that is
-/// whole, as its length is then 32 more than such a multiple.
+/// The end of a snapshot file. The file is a backup of the store, zeros up to a multiple of 512 bytes, and the SHA-256
+/// of all preceding bytes. etcd's tools recognize a complete snapshot by its length, which is 32 more than such a
+/// multiple.
 /// </summary>
 /// <remarks>Part of the format of snapshot files. For one thread.</remarks>
 internal sealed class SnapshotTrailer : IDisposable
@@ -12,23 +13,23 @@ internal sealed class SnapshotTrailer : IDisposable
     /// <summary>Length of the hash.</summary>
     public const int HashBytes = SHA256.HashSizeInBytes;
 
-    /// <summary>What the length of the file without the hash is a multiple of.</summary>
+    /// <summary>The file's length without the hash is a multiple of this.</summary>
     public const int BlockBytes = 512;
 
-    /// <summary>The shortest that it can be.</summary>
+    /// <summary>The minimum length of the trailer.</summary>
     public const int BytesMin = HashBytes;
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private long _lengthBytes;
 
-    /// <summary>Takes what is in the file before it.</summary>
+    /// <summary>Hashes the file content that precedes the trailer.</summary>
     public void Append(ReadOnlySpan<byte> data)
     {
         _hash.AppendData(data);
         _lengthBytes += data.Length;
     }
 
-    /// <summary>Makes the end of the file.</summary>
+    /// <summary>Returns the trailer.</summary>
     public byte[] Finish()
     {
         int padding = (int)((BlockBytes - (_lengthBytes % BlockBytes)) % BlockBytes);

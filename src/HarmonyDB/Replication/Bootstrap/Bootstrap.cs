@@ -3,12 +3,14 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// How a cluster comes into being, and how a node finds out that it is not wanted. Only the first listed member, blank, and told by every
-/// other listed member that it is blank too, creates the cluster; any member of it hands the configuration to blank folders it names.
+/// Bootstraps a cluster of listed members, and detects that the cluster rejects this node. Only the first listed member
+/// creates the cluster, and only if it is uninitialized and every other listed member reports the same. Any member then
+/// sends the configuration to the uninitialized directories that it lists.
 /// </summary>
 /// <remarks>
-/// Two nodes with different lists may both create one, but each names the birth ids of a majority of voters to have a quorum, and
-/// a folder joins one cluster for good: at most one of them ever elects a leader. Pure: no clock, no I/O.
+/// Two nodes with different lists may both create a cluster. But a quorum needs the directories (birth ids) of a
+/// majority of the voters, and a directory joins one cluster permanently, so at most one of the two ever elects a
+/// leader. Pure: no clock, no I/O.
 /// </remarks>
 internal sealed class Bootstrap
 {
@@ -21,11 +23,11 @@ internal sealed class Bootstrap
     private readonly ProbeResponses _responses = new();
     private TimeSpan _nextGreeting;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the bootstrap state of one node.</summary>
     /// <param name="members">The configured list; birth, cluster and member ids in it are ignored.</param>
-    /// <param name="interval">How often a blank node greets.</param>
-    /// <param name="settings">This node's share of what all should have alike.</param>
-    /// <param name="joins">Whether this node joins a cluster that exists, and has no part in the birth of one.</param>
+    /// <param name="interval">How often an uninitialized node sends Hello messages.</param>
+    /// <param name="settings">Compares the settings that should be equal on all nodes.</param>
+    /// <param name="joins">Whether this node only joins an existing cluster, and takes no part in a bootstrap.</param>
     public Bootstrap(IReadOnlyList<NodeIdentity> members, TimeSpan interval, SettingsComparison settings, bool joins)
     {
         _settings = settings;
@@ -40,7 +42,8 @@ internal sealed class Bootstrap
     public BootstrapReminder Reminder { get; }
 
     /// <summary>
-    /// Greetings that are due: while blank, or without a configuration, to all others on the list; after that to the members that have not answered yet, or not since a leader was lost.
+    /// The Hello messages that are due. A node that is uninitialized or has no configuration sends them to all other
+    /// listed nodes. A member sends them to the members that have not responded yet, or not since the leader was lost.
     /// </summary>
     public IEnumerable<SendEffect> Due(NodeIdentity self, ClusterConfiguration? configuration, TimeSpan now)
     {
@@ -65,16 +68,16 @@ internal sealed class Bootstrap
         }
     }
 
-    /// <summary>When the next greeting is due; the end of time when nobody is left to greet.</summary>
+    /// <summary>When the next Hello message is due; the maximum time if there is no peer left to probe.</summary>
     public TimeSpan NextDue(NodeIdentity self, ClusterConfiguration? configuration) =>
         self.IsBlank || AnyIsSilent(self, configuration) ? _nextGreeting : TimeSpan.MaxValue;
 
-    /// <summary>The folder belongs to a cluster now: what was said against it while it was blank means nothing any more.</summary>
+    /// <summary>The directory has joined a cluster. Discards the rejections that it got while uninitialized.</summary>
     public void Joined() => _responses.ForgetRejections();
 
     /// <summary>
-    /// No leader is heard any more, which may be because this member was removed: all are asked again, for a learner would not find out by asking for votes. Not at
-    /// once, so that an election that takes no longer than usual costs no greetings.
+    /// The leader is lost, possibly because this member was removed. Probes all members again, since a learner requests
+    /// no votes and would not find out otherwise. The probes are delayed, so that a normal election causes none.
     /// </summary>
     public void LeaderLost(TimeSpan now)
     {
@@ -97,17 +100,18 @@ internal sealed class Bootstrap
             + $"[{string.Join(", ", _listed)}]; make them equal";
 
     /// <summary>
-    /// Takes an answer in. Refusals of a majority of those who can answer are a verdict: one misled peer must not stop a healthy node. Whoever names a leader that refuses counts as well.
+    /// Processes a response. The node stops only if a majority of the peers that can respond reject it: one
+    /// misconfigured peer must not stop a healthy node. A peer that names a rejecting leader counts as rejecting too.
     /// </summary>
-    /// <param name="answer">What a peer said.</param>
-    /// <param name="self">Who this node is.</param>
+    /// <param name="answer">The peer's response.</param>
+    /// <param name="self">This node's identity.</param>
     /// <param name="configuration">The configuration in force, if this node has one.</param>
     public BootstrapVerdict Take(HelloResponse answer, NodeIdentity self, ClusterConfiguration? configuration)
     {
         NodeIdentity peer = answer.Sender;
         if (answer.Refusal.Length > 0 && (answer.GreetedBirthId != self.BirthId || answer.GreetedMemberId != self.MemberId))
         {
-            // It is late, and about the folder that was here before, or from when this one was blank.
+            // A stale response, about the previous directory or from when this one was uninitialized.
             return BootstrapVerdict.Ignored;
         }
 
@@ -125,7 +129,7 @@ internal sealed class Bootstrap
 
         if (answer.Refusal.Length > 0 && peer.IsBlank && (_joins || !self.IsBlank || self.Replaces != default))
         {
-            // Only members say who is none; lists have to be equal only where a cluster is to be born.
+            // Only a member can reject a node as a non-member. The lists must be equal only for a bootstrap.
             return BootstrapVerdict.Ignored;
         }
 
@@ -148,14 +152,15 @@ internal sealed class Bootstrap
 
         if (peer.IsBlank && peer.Replaces == default)
         {
-            // One whose files were damaged is blank too, but was a member: a cluster born with it would forget the one that it was of.
+            // A node with corrupt files is uninitialized too, but was a member. Bootstrapping with it would discard its
+            // former cluster.
             _blank[peer.Name] = peer;
         }
 
         return new BootstrapVerdict(answer.Configuration?.Find(self.BirthId) is not null, warning, null);
     }
 
-    // Of those of Others, without making a list of them: this is asked after every event.
+    // Checks the same peers as Others without allocating a list, since this runs after every event.
     private bool AnyIsSilent(NodeIdentity self, ClusterConfiguration? configuration)
     {
         for (int i = 0; i < _members.Count; i++)
@@ -178,7 +183,8 @@ internal sealed class Bootstrap
         return false;
     }
 
-    // The list is the address book of the first contact, also for one that has the folder of another cluster; the configuration knows who came later.
+    // The configured list gives the addresses for first contact, even if the directory belongs to another cluster. The
+    // configuration adds the members that joined later.
     private IEnumerable<(string Name, string Address)> Others(NodeIdentity self, ClusterConfiguration? configuration) =>
         _members.Where(m => m.Name != self.Name).Select(m => (m.Name, m.RaftAddress))
             .Union((configuration?.Members ?? []).Where(m => m.BirthId != self.BirthId && m.IsBound).Select(m => (m.Name, m.RaftAddress)));
