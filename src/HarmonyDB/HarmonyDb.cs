@@ -20,7 +20,9 @@ namespace HarmonyDB;
 /// A HarmonyDB node inside an ActorSystem, as an Akka extension. <c>HarmonyDb.Get(system)</c> starts it with the
 /// system's <c>harmony</c> settings. It stops with the system, through coordinated shutdown, or after a fatal failure.
 /// </summary>
-/// <remarks>Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.</remarks>
+/// <remarks>
+/// Every member may be called from any thread. Reads run on the caller's thread, straight from the memory-mapped store.
+/// </remarks>
 public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
@@ -105,15 +107,20 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         });
 
     /// <summary>The node of an ActorSystem; the first call starts it.</summary>
-    /// <remarks>An ActorSystem remembers a failure: further calls throw it again, whatever was corrected meanwhile. The next attempt needs a new ActorSystem.</remarks>
+    /// <remarks>
+    /// An ActorSystem remembers a failure: further calls throw it again, whatever was corrected meanwhile. The next
+    /// attempt needs a new ActorSystem.
+    /// </remarks>
     /// <param name="system">The ActorSystem.</param>
     /// <param name="loggers">
-    /// Where a node that this call starts logs; null, the default, for the ActorSystem's own log. Not disposed by the node, and used until the ActorSystem has terminated.
+    /// Where a node that this call starts logs; null, the default, for the ActorSystem's own log. Not disposed by the
+    /// node, and used until the ActorSystem has terminated.
     /// </param>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
     /// <exception cref="DataFolderException">The data directory is another node's, or corrupt.</exception>
     /// <exception cref="Storage.Files.FileLockedException">Another process has the data directory.</exception>
-    public static HarmonyDb Get(ActorSystem system, ILoggerFactory? loggers = null) => new HarmonyDbProvider(loggers).Apply(system);
+    public static HarmonyDb Get(ActorSystem system, ILoggerFactory? loggers = null) =>
+        new HarmonyDbProvider(loggers).Apply(system);
 
     /// <summary>
     /// The node of a named database, whose settings are under <c>harmony.databases.NAME</c>; the first call starts it.
@@ -185,7 +192,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     public Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return NodeActivities.TraceAsync("Range", (Node: this, request, cancellationToken), static call => call.Node.ReadAsync(call.request, call.cancellationToken));
+        return NodeActivities.TraceAsync("Range", (Node: this, request, cancellationToken), static call =>
+            call.Node.ReadAsync(call.request, call.cancellationToken));
     }
 
     /// <inheritdoc/>
@@ -249,7 +257,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     }
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<WatchResponse> WatchAsync(
+        WatchRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         ThrowIfStopped();
@@ -273,20 +282,27 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     public async Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
-        return await NodeActivities.TraceAsync("LeaseKeepAlive", (Leases: _leases, id, cancellationToken), static call => call.Leases.KeepAliveAsync(call.id, call.cancellationToken)).ConfigureAwait(false);
+        return await NodeActivities.TraceAsync(
+            "LeaseKeepAlive",
+            (Leases: _leases, id, cancellationToken),
+            static call => call.Leases.KeepAliveAsync(call.id, call.cancellationToken)).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
-    public async Task<TimeToLiveResult> TimeToLiveAsync(TimeToLiveRequest request, CancellationToken cancellationToken = default)
+    public async Task<TimeToLiveResult> TimeToLiveAsync(
+        TimeToLiveRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         ThrowIfStopped();
         return await NodeActivities.TraceAsync(
-            "LeaseTimeToLive", (Leases: _leases, request, cancellationToken), static call => call.Leases.TimeToLiveAsync(call.request, call.cancellationToken)).ConfigureAwait(false);
+            "LeaseTimeToLive",
+            (Leases: _leases, request, cancellationToken),
+            static call => call.Leases.TimeToLiveAsync(call.request, call.cancellationToken)).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
-    public Task<LeasesResult> LeasesAsync(CancellationToken cancellationToken = default) => _leases.ListAsync(cancellationToken);
+    public Task<LeasesResult> LeasesAsync(CancellationToken cancellationToken = default) =>
+        _leases.ListAsync(cancellationToken);
 
     /// <inheritdoc/>
     public Task<NodeStatus> StatusAsync(CancellationToken cancellationToken = default)
@@ -302,7 +318,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     }
 
     /// <inheritdoc/>
-    public Task<AlarmsResult> AlarmsAsync(CancellationToken cancellationToken = default) => _alarms.ListAsync(cancellationToken);
+    public Task<AlarmsResult> AlarmsAsync(CancellationToken cancellationToken = default) =>
+        _alarms.ListAsync(cancellationToken);
 
     /// <inheritdoc/>
     public Task<AlarmsResult> RaiseAlarmAsync(Alarm alarm, CancellationToken cancellationToken = default)
@@ -319,7 +336,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     }
 
     /// <inheritdoc/>
-    public Task<MemberChangeResult> AddMemberAsync(AddMemberRequest request, CancellationToken cancellationToken = default)
+    public Task<MemberChangeResult> AddMemberAsync(
+        AddMemberRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         return ChangeAsync(new AddMember(request.RaftAddress, request.IsLearner), cancellationToken);
@@ -330,7 +348,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         ChangeAsync(new PromoteMember(new MemberId(memberId)), cancellationToken);
 
     /// <inheritdoc/>
-    public Task<MemberChangeResult> ReplaceMemberAsync(ulong memberId, ulong successorId, CancellationToken cancellationToken = default) =>
+    public Task<MemberChangeResult> ReplaceMemberAsync(
+        ulong memberId, ulong successorId, CancellationToken cancellationToken = default) =>
         ChangeAsync(new ReplaceMember(new MemberId(memberId), new MemberId(successorId)), cancellationToken);
 
     /// <inheritdoc/>
@@ -338,7 +357,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         ChangeAsync(new RemoveMember(new MemberId(memberId)), cancellationToken);
 
     /// <inheritdoc/>
-    public Task<MemberChangeResult> UpdateMemberAsync(ulong memberId, string raftAddress, CancellationToken cancellationToken = default) =>
+    public Task<MemberChangeResult> UpdateMemberAsync(
+        ulong memberId, string raftAddress, CancellationToken cancellationToken = default) =>
         ChangeAsync(new UpdateMember(new MemberId(memberId), raftAddress), cancellationToken);
 
     /// <inheritdoc/>
@@ -383,7 +403,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     }
 
     /// <inheritdoc/>
-    public async Task<KeyspaceHashResult> HashKeyspaceAsync(long revision, CancellationToken cancellationToken = default)
+    public async Task<KeyspaceHashResult> HashKeyspaceAsync(
+        long revision, CancellationToken cancellationToken = default)
     {
         ThrowIfStopped();
         return await _maintenance.HashKeyspaceAsync(revision, cancellationToken).ConfigureAwait(false);
@@ -419,7 +440,9 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
     {
         ThrowIfStopped();
         return await NodeActivities.TraceAsync(
-            "MemberChange", (Members: _members, change, cancellationToken), static call => call.Members.ChangeAsync(call.change, call.cancellationToken)).ConfigureAwait(false);
+            "MemberChange",
+            (Members: _members, change, cancellationToken),
+            static call => call.Members.ChangeAsync(call.change, call.cancellationToken)).ConfigureAwait(false);
     }
 
     private async Task<RangeResult> ReadAsync(RangeRequest request, CancellationToken cancellationToken)
@@ -427,18 +450,20 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         ThrowIfStopped();
         if (request.Key.IsEmpty)
         {
-            throw new InvalidRequestException(InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
+            throw new InvalidRequestException(
+                InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
         }
 
         if (request.Limit < 0)
         {
-            throw new InvalidRequestException(InvalidRequestReason.Malformed, $"The limit is {request.Limit}; it must be 0, for none, or more.");
+            throw new InvalidRequestException(
+                InvalidRequestReason.Malformed, $"The limit is {request.Limit}; it must be 0, for none, or more.");
         }
 
         Task confirmed = _node.ConfirmReadAsync(request.Consistency, _options.Timeout, cancellationToken);
         if (!confirmed.IsCompleted)
         {
-            // The caller's memory is its own again when it has its task.
+            // The caller may reuse its memory as soon as it has the task.
             request = request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() };
         }
 
@@ -449,7 +474,8 @@ public sealed class HarmonyDb : IExtension, IHarmonyDb, IMemberDatabase
         return result;
     }
 
-    private async Task<CommandResult> ReadAsync(TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken)
+    private async Task<CommandResult> ReadAsync(
+        TxnCommand txn, AnswerShare? share, ReadConsistency consistency, CancellationToken cancellationToken)
     {
         await _node.ConfirmReadAsync(consistency, _options.Timeout, cancellationToken).ConfigureAwait(false);
         _guard?.CheckRead(txn);

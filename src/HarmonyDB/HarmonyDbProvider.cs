@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HarmonyDB;
 
-/// <summary>Makes the extension; Akka.NET asks for it.</summary>
+/// <summary>The provider through which Akka.NET creates the extension.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HarmonyDbProvider : ExtensionIdProvider<HarmonyDb>
 {

@@ -107,6 +107,7 @@ internal sealed partial class TlsConnectionLimit
     /// <summary>Tells that a client was refused, in Kestrel's words.</summary>
     [LoggerMessage(
         EventId = 6, EventName = "ConnectionRejected", Level = LogLevel.Warning,
-        Message = "Connection id \"{ConnectionId}\" rejected because the maximum number of concurrent connections has been reached.")]
+        Message = "Connection id \"{ConnectionId}\" rejected because the maximum number of concurrent connections "
+            + "has been reached.")]
     internal static partial void LogRejected(ILogger logger, string connectionId);
 }

@@ -78,7 +78,8 @@ internal ref struct BatchEncoder
     private void Complete(int bodyBytes, RecordType type, byte kind)
     {
         var size = (int)LogRecord.SizeOf(bodyBytes);
-        LastChecksum = LogRecord.Complete(_destination.Slice(_written, size), bodyBytes, type, kind, LastChecksum, _seed, Offset);
+        LastChecksum = LogRecord.Complete(
+            _destination.Slice(_written, size), bodyBytes, type, kind, LastChecksum, _seed, Offset);
         _written += size;
         Offset += size;
     }

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Storage.Log;
 
-/// <summary>What a log refuses to append, whoever asks: a vote taken back, a committed entry replaced, entries that do not connect.</summary>
+/// <summary>
+/// What a log refuses to append, whoever asks: a vote taken back, a committed entry replaced, entries that do not
+/// connect.
+/// </summary>
 internal static class BatchRules
 {
     /// <summary>Refuses a hard state that would take back the vote of a term (R24).</summary>
@@ -9,7 +12,9 @@ internal static class BatchRules
     /// <exception cref="InvalidOperationException">It would.</exception>
     public static void ThrowIfInvalid(LogHardState recorded, LogHardState? next)
     {
-        if (next is { } state && (state.Term < recorded.Term || (state.Term == recorded.Term && recorded.Vote != 0 && state.Vote != recorded.Vote)))
+        if (next is { } state
+            && (state.Term < recorded.Term
+                || (state.Term == recorded.Term && recorded.Vote != 0 && state.Vote != recorded.Vote)))
         {
             throw new InvalidOperationException($"A vote cannot be revoked: {recorded} is recorded, and {state} was "
                 + "requested.");
@@ -21,9 +26,12 @@ internal static class BatchRules
     /// <param name="hardState">The hard state in force.</param>
     /// <param name="options">The limits.</param>
     /// <param name="entries">What is to be appended.</param>
-    /// <exception cref="ArgumentException">Gaps, falling terms, a payload over the limit, or entries that do not connect to the log.</exception>
+    /// <exception cref="ArgumentException">
+    /// Gaps, falling terms, a payload over the limit, or entries that do not connect to the log.
+    /// </exception>
     /// <exception cref="InvalidOperationException">A committed entry would be replaced.</exception>
-    public static void ThrowIfInvalid(EntryIndex index, LogHardState hardState, LogOptions options, IReadOnlyList<LogEntry> entries)
+    public static void ThrowIfInvalid(
+        EntryIndex index, LogHardState hardState, LogOptions options, IReadOnlyList<LogEntry> entries)
     {
         if (entries.Count == 0)
         {
@@ -34,12 +42,15 @@ internal static class BatchRules
         if (first <= index.BaseIndex || first > index.LastIndex + 1)
         {
             throw new ArgumentException(
-                $"Entry {first} does not connect to the log, which has entries {index.BaseIndex + 1} to {index.LastIndex}.", nameof(entries));
+                $"Entry {first} does not connect to the log, which has entries {index.BaseIndex + 1} to "
+                    + $"{index.LastIndex}.",
+                nameof(entries));
         }
 
         if (first <= Math.Min(hardState.Commit, index.LastIndex))
         {
-            throw new InvalidOperationException($"Entry {first} is committed (commit index {hardState.Commit}) and cannot be replaced.");
+            throw new InvalidOperationException(
+                $"Entry {first} is committed (commit index {hardState.Commit}) and cannot be replaced.");
         }
 
         var term = index.TermAt(first - 1);
@@ -48,12 +59,18 @@ internal static class BatchRules
             var entry = entries[i];
             if (entry.Index != first + (ulong)i || entry.Term < term)
             {
-                throw new ArgumentException($"Entry {entry.Index} of term {entry.Term} cannot follow entry {first + (ulong)i - 1} of term {term}.", nameof(entries));
+                throw new ArgumentException(
+                    $"Entry {entry.Index} of term {entry.Term} cannot follow entry "
+                        + $"{first + (ulong)i - 1} of term {term}.",
+                    nameof(entries));
             }
 
             if (entry.Payload.Length > options.MaximumEntryBytes)
             {
-                throw new ArgumentException($"Entry {entry.Index} has {entry.Payload.Length} bytes; at most {options.MaximumEntryBytes} are allowed.", nameof(entries));
+                throw new ArgumentException(
+                    $"Entry {entry.Index} has {entry.Payload.Length} bytes; "
+                        + $"at most {options.MaximumEntryBytes} are allowed.",
+                    nameof(entries));
             }
 
             term = entry.Term;

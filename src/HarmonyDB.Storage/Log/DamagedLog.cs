@@ -49,8 +49,10 @@ public static class DamagedLog
         }
     }
 
-    // A record's checksum counts in its segment and its place: what is left of another file, or copied into a value, is none.
-    private static bool TryFindEntry(SegmentReader reader, Segment segment, byte kind, ref long offset, out LogEntry entry)
+    // A record's checksum counts in its segment and its place: what is left of another file, or copied into a value, is
+    // none.
+    private static bool TryFindEntry(
+        SegmentReader reader, Segment segment, byte kind, ref long offset, out LogEntry entry)
     {
         entry = default;
         try

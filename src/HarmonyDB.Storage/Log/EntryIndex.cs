@@ -1,6 +1,9 @@
 namespace HarmonyDB.Storage.Log;
 
-/// <summary>Which entries the log has, of which terms, and in which segments: the same bookkeeping for replaying as for appending.</summary>
+/// <summary>
+/// Which entries the log has, of which terms, and in which segments: the same bookkeeping for replaying as for
+/// appending.
+/// </summary>
 internal sealed class EntryIndex
 {
     private readonly List<(ulong FirstIndex, ulong Term)> _terms = [];
@@ -42,7 +45,8 @@ internal sealed class EntryIndex
     {
         if (lastIndexKept < BaseIndex)
         {
-            // Segments before were removed after this cut was flushed, so the header of the first one left names an entry that the cut removed.
+            // Segments before were removed after this cut was flushed, so the header of the first one left names an
+            // entry that the cut removed.
             Reset(lastIndexKept, termOfLastKept);
         }
 

@@ -36,7 +36,8 @@ internal sealed class EntryReader
             while (runLast + 1 < Math.Min(toExclusive, segmentEnd))
             {
                 var (offset, bytes) = segment.Locate(runLast + 1);
-                if (offset + bytes - start > Math.Min(ReadBytes, maximumBytes + LogRecord.HeadBytes + LogRecord.EntryBodyBytes))
+                if (offset + bytes - start > Math.Min(
+                    ReadBytes, maximumBytes + LogRecord.HeadBytes + LogRecord.EntryBodyBytes))
                 {
                     break;
                 }
@@ -71,7 +72,8 @@ internal sealed class EntryReader
             || record.Type != RecordType.Entry
             || record.Index != index)
         {
-            throw new LogDamagedException(segment.File.Path, offset, $"entry {index} was here and does not match its checksum any more");
+            throw new LogDamagedException(
+                segment.File.Path, offset, $"entry {index} was here and does not match its checksum any more");
         }
 
         return new LogEntry(index, record.Term, record.Kind, record.Payload.ToArray());
@@ -87,7 +89,8 @@ internal sealed class EntryReader
         var count = SegmentFile.Read(segment.File, offset, _buffer.AsSpan(0, bytes));
         if (count != bytes)
         {
-            throw new LogDamagedException(segment.File.Path, offset + count, "the file was shortened while it was open");
+            throw new LogDamagedException(
+                segment.File.Path, offset + count, "the file was shortened while it was open");
         }
 
         return _buffer.AsSpan(0, bytes);

@@ -12,7 +12,10 @@ public sealed record LogOptions
     /// </summary>
     public required UInt128 OwnerId { get; init; }
 
-    /// <summary>Size a segment file is allocated with, in bytes (8 KiB to 1 GiB, 64 MiB by default). A batch that is larger gets a segment of its own size.</summary>
+    /// <summary>
+    /// Size a segment file is allocated with, in bytes (8 KiB to 1 GiB, 64 MiB by default). A batch that is larger gets
+    /// a segment of its own size.
+    /// </summary>
     public int SegmentBytes { get; init; } = 64 << 20;
 
     /// <summary>

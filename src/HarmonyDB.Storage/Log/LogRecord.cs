@@ -19,8 +19,9 @@ internal enum RecordType : byte
 }
 
 /// <summary>
-/// A record as it lies in a segment (docs/format.md, "The log"). Its checksum is seeded by owner, segment and offset, so a record is valid
-/// only where it was written; it covers the checksum of the record before it, so a record belongs to one history only.
+/// A record as it lies in a segment (docs/format.md, "The log"). Its checksum is seeded by owner, segment and offset,
+/// so a record is valid only where it was written; it covers the checksum of the record before it, so a record belongs
+/// to one history only.
 /// </summary>
 internal readonly ref struct LogRecord
 {
@@ -55,7 +56,8 @@ internal readonly ref struct LogRecord
 
     public uint Previous => BinaryPrimitives.ReadUInt32LittleEndian(_bytes[PreviousOffset..]);
 
-    public ReadOnlySpan<byte> Body => _bytes.Slice(HeadBytes, (int)BinaryPrimitives.ReadUInt32LittleEndian(_bytes[LengthOffset..]));
+    public ReadOnlySpan<byte> Body =>
+        _bytes.Slice(HeadBytes, (int)BinaryPrimitives.ReadUInt32LittleEndian(_bytes[LengthOffset..]));
 
     public LogPosition DurablePosition => new(Number(1), (long)Number(2));
 
@@ -73,7 +75,10 @@ internal readonly ref struct LogRecord
         return HeadBytes + ((bodyBytes + AlignmentBytes - 1) & -AlignmentBytes);
     }
 
-    /// <summary>The size that a record head claims, or 0 when it cannot be the head of a record no larger than allowed (W11: before anything is allocated for it).</summary>
+    /// <summary>
+    /// The size that a record head claims, or 0 when it cannot be the head of a record no larger than allowed (W11:
+    /// before anything is allocated for it).
+    /// </summary>
     public static int ClaimedSize(ReadOnlySpan<byte> head, long maximumBodyBytes)
     {
         var bodyBytes = BinaryPrimitives.ReadUInt32LittleEndian(head[LengthOffset..]);
@@ -97,7 +102,8 @@ internal readonly ref struct LogRecord
 
     /// <summary>Writes the head of a record whose body is already in place.</summary>
     /// <returns>The record's checksum.</returns>
-    public static uint Complete(Span<byte> bytes, int bodyBytes, RecordType type, byte kind, uint previous, uint seed, long offset)
+    public static uint Complete(
+        Span<byte> bytes, int bodyBytes, RecordType type, byte kind, uint previous, uint seed, long offset)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[LengthOffset..], (uint)bodyBytes);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[PreviousOffset..], previous);

@@ -12,7 +12,10 @@ public sealed record LogRecovery
     /// <summary>Number of valid records read, of any type.</summary>
     public required long Records { get; init; }
 
-    /// <summary>Number of bytes of a torn tail that were cut: written but never flushed before the last crash. 0 after a clean stop.</summary>
+    /// <summary>
+    /// Number of bytes of a torn tail that were cut: written but never flushed before the last crash. 0 after a clean
+    /// stop.
+    /// </summary>
     public required long CutBytes { get; init; }
 
     /// <summary>Path of the segment that had a torn tail, or null.</summary>
@@ -21,6 +24,8 @@ public sealed record LogRecovery
     /// <summary>Offset of the first byte cut.</summary>
     public required long CutOffset { get; init; }
 
-    /// <summary>Number of files removed: left over from creating, resetting or shortening the log when it was interrupted.</summary>
+    /// <summary>
+    /// Number of files removed: left over from creating, resetting or shortening the log when it was interrupted.
+    /// </summary>
     public required int RemovedFiles { get; init; }
 }

@@ -3,8 +3,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// Reads a log back when it is opened. First <see cref="Read"/>, which changes nothing and refuses damage; then <see cref="Repair"/>,
-/// which removes leftovers and cuts a torn tail. A crash in between, or in the middle of the repair, leaves the same to be done again (W16).
+/// Reads a log back when it is opened. First <see cref="Read"/>, which changes nothing and refuses damage; then
+/// <see cref="Repair"/>, which removes leftovers and cuts a torn tail. A crash in between, or in the middle of the
+/// repair, leaves the same to be done again (W16).
 /// </summary>
 internal sealed class LogReplay : IDisposable
 {
@@ -31,7 +32,9 @@ internal sealed class LogReplay : IDisposable
 
     /// <summary>Reads all segments.</summary>
     /// <param name="progress">Told after each: bytes verified, and of how many.</param>
-    /// <exception cref="LogDamagedException">Something that had been flushed is missing, changed, or cannot be read.</exception>
+    /// <exception cref="LogDamagedException">
+    /// Something that had been flushed is missing, changed, or cannot be read.
+    /// </exception>
     /// <exception cref="NotSupportedException">A segment has a format version that this code does not know.</exception>
     public void Read(Action<long, long>? progress = null)
     {
@@ -54,7 +57,9 @@ internal sealed class LogReplay : IDisposable
         }
     }
 
-    /// <summary>Removes what interrupted work left behind, and makes sure that everything read is on the device.</summary>
+    /// <summary>
+    /// Removes what interrupted work left behind, and makes sure that everything read is on the device.
+    /// </summary>
     public LogRecovery Repair()
     {
         foreach (var path in _leftovers)
@@ -145,7 +150,8 @@ internal sealed class LogReplay : IDisposable
 
             if (file.LengthBytes < header.LengthBytes)
             {
-                throw new LogDamagedException(path, file.LengthBytes, $"the file was shortened from {header.LengthBytes} bytes");
+                throw new LogDamagedException(
+                    path, file.LengthBytes, $"the file was shortened from {header.LengthBytes} bytes");
             }
 
             return new Segment(file, header, checksum);
@@ -161,7 +167,8 @@ internal sealed class LogReplay : IDisposable
     {
         if (next is not null && next.Header.PreviousEnd.Segment != segment.Header.Sequence)
         {
-            throw new LogDamagedException(next.File.Path, 0, $"the segment before it, number {next.Header.PreviousEnd.Segment:x16}, is missing");
+            throw new LogDamagedException(
+                next.File.Path, 0, $"the segment before it, number {next.Header.PreviousEnd.Segment:x16}, is missing");
         }
 
         var limit = next?.Header.PreviousEnd.Offset ?? segment.Header.LengthBytes;
@@ -187,7 +194,8 @@ internal sealed class LogReplay : IDisposable
                 $"no valid record begins here, but the segment continues to byte {limit}");
         }
 
-        if (next.Header.FirstIndex != Index.LastIndex + 1 || next.Header.PreviousTerm != Index.LastTerm || next.Header.HardState != HardState)
+        if (next.Header.FirstIndex != Index.LastIndex + 1 || next.Header.PreviousTerm != Index.LastTerm
+            || next.Header.HardState != HardState)
         {
             throw new LogDamagedException(next.File.Path, 0, "its header does not continue the segment before it");
         }
@@ -210,13 +218,17 @@ internal sealed class LogReplay : IDisposable
                 Index.Add(segment, record.Index, record.Term, segment.End, record.Bytes);
                 break;
             default:
-                throw new LogDamagedException(segment.File.Path, segment.End, $"record {record.Type} of index {record.Index} does not follow index {Index.LastIndex}");
+                throw new LogDamagedException(
+                    segment.File.Path,
+                    segment.End,
+                    $"record {record.Type} of index {record.Index} does not follow index {Index.LastIndex}");
         }
     }
 
     /// <summary>
-    /// Decides what the bytes behind the last valid record are. Every batch names the position that was flushed before it was written: if
-    /// a batch that lies behind says that this place was flushed, it is damage (W4). If none does, the place was never acknowledged: a torn tail.
+    /// Decides what the bytes behind the last valid record are. Every batch names the position that was flushed before
+    /// it was written: if a batch that lies behind says that this place was flushed, it is damage (W4). If none does,
+    /// the place was never acknowledged: a torn tail.
     /// </summary>
     private void FindTail(Segment segment, SegmentReader reader, long limit)
     {
@@ -243,7 +255,8 @@ internal sealed class LogReplay : IDisposable
                     throw new LogDamagedException(
                         segment.File.Path,
                         segment.End,
-                        $"no valid record begins here, and the one at byte {chunk + i} says that everything before byte {record.DurablePosition.Offset} had been flushed");
+                        $"no valid record begins here, and the one at byte {chunk + i} says that everything before "
+                            + $"byte {record.DurablePosition.Offset} had been flushed");
                 }
             }
         }
@@ -253,8 +266,8 @@ internal sealed class LogReplay : IDisposable
     {
         segment.Clear(_tailEnd);
 
-        // What no mark vouches for may be in the cache only, and dropped there by a flush that failed before the restart (W8). Writing the
-        // same bytes again makes the flush below count.
+        // What no mark vouches for may be in the cache only, and dropped there by a flush that failed before the
+        // restart (W8). Writing the same bytes again makes the flush below count.
         var start = _durable.Segment == segment.Header.Sequence ? _durable.Offset : SegmentHeader.Bytes;
         using var reader = new SegmentReader(segment, segment.End);
         for (var offset = start; offset < segment.End; offset += ScanBytes)

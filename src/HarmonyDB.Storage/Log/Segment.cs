@@ -56,7 +56,9 @@ internal sealed class Segment : IDisposable
 
     public void TruncateSuffix(ulong lastIndexKept)
     {
-        var kept = lastIndexKept < FirstEntry ? 0 : (int)Math.Min((ulong)_entries.Count, lastIndexKept - FirstEntry + 1);
+        var kept = lastIndexKept < FirstEntry
+            ? 0
+            : (int)Math.Min((ulong)_entries.Count, lastIndexKept - FirstEntry + 1);
         _entries.RemoveRange(kept, _entries.Count - kept);
     }
 
@@ -66,7 +68,10 @@ internal sealed class Segment : IDisposable
         return ((long)(entry >> 32), (int)(uint)entry);
     }
 
-    /// <summary>Cuts what may lie behind the end: zeroes it, so that no later record can make it part of the log again (W6). Not flushed.</summary>
+    /// <summary>
+    /// Cuts what may lie behind the end: zeroes it, so that no later record can make it part of the log again (W6). Not
+    /// flushed.
+    /// </summary>
     public void Clear(long end)
     {
         var zeros = new byte[Math.Min(1 << 20, Math.Max(0, end - End))];

@@ -21,11 +21,15 @@ internal static class SegmentFile
             : throw new LogDamagedException(file.Path, unreadableAt, "the device cannot read it");
     }
 
-    /// <summary>Creates an empty segment. When it returns, the file with all its space, its header and its name are durable (W9).</summary>
+    /// <summary>
+    /// Creates an empty segment. When it returns, the file with all its space, its header and its name are durable
+    /// (W9).
+    /// </summary>
     public static Segment Create(Disk disk, string directory, SegmentHeader header)
     {
         var path = Path.Combine(directory, header.FileName);
-        return Finish(disk, directory, header, Path.ChangeExtension(path, SegmentHeader.UnfinishedSuffix), file => AllocateAnew(file, header.LengthBytes));
+        return Finish(disk, directory, header, Path.ChangeExtension(path, SegmentHeader.UnfinishedSuffix), file =>
+            AllocateAnew(file, header.LengthBytes));
     }
 
     /// <summary>The same from a file that <see cref="CreateSpare"/> made, of the length that the header says.</summary>
@@ -34,7 +38,9 @@ internal static class SegmentFile
         return Finish(disk, directory, header, SparePath(directory), _ => { });
     }
 
-    /// <summary>Makes a file with space for a segment, and nothing in it. The space is durable, the name is not.</summary>
+    /// <summary>
+    /// Makes a file with space for a segment, and nothing in it. The space is durable, the name is not.
+    /// </summary>
     public static void CreateSpare(Disk disk, string directory, long lengthBytes)
     {
         var path = SparePath(directory);
@@ -51,7 +57,8 @@ internal static class SegmentFile
         }
     }
 
-    private static Segment Finish(Disk disk, string directory, SegmentHeader header, string unfinishedPath, Action<IDiskFile> prepare)
+    private static Segment Finish(
+        Disk disk, string directory, SegmentHeader header, string unfinishedPath, Action<IDiskFile> prepare)
     {
         var path = Path.Combine(directory, header.FileName);
         try

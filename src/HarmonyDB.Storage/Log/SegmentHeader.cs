@@ -4,12 +4,14 @@ using System.Globalization;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// The first block of a segment file. It is complete and flushed before the file gets its name, so a file with a segment's name and a
-/// header that does not check is damage, never an interrupted creation (W10).
+/// The first block of a segment file. It is complete and flushed before the file gets its name, so a file with a
+/// segment's name and a header that does not check is damage, never an interrupted creation (W10).
 /// </summary>
 internal sealed record SegmentHeader
 {
-    /// <summary>Size of the header; records begin here, on a sector of their own whatever the device's sector is.</summary>
+    /// <summary>
+    /// Size of the header; records begin here, on a sector of their own whatever the device's sector is.
+    /// </summary>
     public const int Bytes = 4096;
 
     public const uint FormatVersion = 1;
@@ -32,7 +34,9 @@ internal sealed record SegmentHeader
     /// <summary>Term of the entry before that, 0 when there is none.</summary>
     public required ulong PreviousTerm { get; init; }
 
-    /// <summary>The hard state when the segment was created, so that earlier segments can go without taking a vote along.</summary>
+    /// <summary>
+    /// The hard state when the segment was created, so that earlier segments can go without taking a vote along.
+    /// </summary>
     public required LogHardState HardState { get; init; }
 
     /// <summary>Where the segment before ends, all of it flushed; zero when there is none that counts.</summary>
@@ -72,8 +76,12 @@ internal sealed record SegmentHeader
         return name.Length == NumberDigits + 1 + NumberDigits + suffix.Length
             && name[NumberDigits] == '-'
             && name.EndsWith(suffix, StringComparison.Ordinal)
-            && ulong.TryParse(name.AsSpan(0, NumberDigits), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out sequence)
-            && ulong.TryParse(name.AsSpan(NumberDigits + 1, NumberDigits), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out firstIndex);
+            && ulong.TryParse(
+                name.AsSpan(0, NumberDigits), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture,
+                out sequence)
+            && ulong.TryParse(
+                name.AsSpan(NumberDigits + 1, NumberDigits), NumberStyles.AllowHexSpecifier,
+                CultureInfo.InvariantCulture, out firstIndex);
     }
 
     /// <summary>Writes the header into a block.</summary>
@@ -103,7 +111,9 @@ internal sealed record SegmentHeader
 
     /// <summary>Reads and checks a header.</summary>
     /// <returns>The header and its checksum, or what is wrong with it.</returns>
-    /// <exception cref="NotSupportedException">It is whole, but of a format version that this code does not know.</exception>
+    /// <exception cref="NotSupportedException">
+    /// It is whole, but of a format version that this code does not know.
+    /// </exception>
     public static (SegmentHeader? Header, uint Checksum, string? Finding) Parse(ReadOnlySpan<byte> block)
     {
         if (block.Length < Bytes)
@@ -112,7 +122,8 @@ internal sealed record SegmentHeader
         }
 
         var checksum = BinaryPrimitives.ReadUInt32LittleEndian(block[ChecksumOffset..]);
-        if (BinaryPrimitives.ReadUInt64LittleEndian(block) != Magic || checksum != Crc32C.Compute(block[..ChecksumOffset]))
+        if (BinaryPrimitives.ReadUInt64LittleEndian(block) != Magic
+            || checksum != Crc32C.Compute(block[..ChecksumOffset]))
         {
             return (null, 0, "the header does not match its checksum");
         }
@@ -121,7 +132,8 @@ internal sealed record SegmentHeader
         var version = BinaryPrimitives.ReadUInt32LittleEndian(block[8..]);
         if (version != FormatVersion)
         {
-            throw new NotSupportedException($"The log has format version {version}; this program reads version {FormatVersion}.");
+            throw new NotSupportedException(
+                $"The log has format version {version}; this program reads version {FormatVersion}.");
         }
 
         var header = new SegmentHeader
@@ -135,7 +147,9 @@ internal sealed record SegmentHeader
                 BinaryPrimitives.ReadUInt64LittleEndian(block[56..]),
                 BinaryPrimitives.ReadUInt64LittleEndian(block[64..]),
                 BinaryPrimitives.ReadUInt64LittleEndian(block[72..])),
-            PreviousEnd = new LogPosition(BinaryPrimitives.ReadUInt64LittleEndian(block[80..]), BinaryPrimitives.ReadInt64LittleEndian(block[88..])),
+            PreviousEnd = new LogPosition(
+                BinaryPrimitives.ReadUInt64LittleEndian(block[80..]),
+                BinaryPrimitives.ReadInt64LittleEndian(block[88..])),
             PreviousChecksum = BinaryPrimitives.ReadUInt32LittleEndian(block[96..]),
             MaximumBodyBytes = BinaryPrimitives.ReadUInt32LittleEndian(block[100..]),
             LengthBytes = BinaryPrimitives.ReadInt64LittleEndian(block[104..]),

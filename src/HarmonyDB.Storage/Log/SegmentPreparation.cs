@@ -3,11 +3,13 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// Makes the file of the segment after the current one: allocated, flushed, without a header, under a name that the opening of a log removes. So the log needs only to
-/// write the header and give it its name when the time comes. <see cref="SegmentedLog.PrepareNextSegment"/> gives it out.
+/// Makes the file of the segment after the current one: allocated, flushed, without a header, under a name that the
+/// opening of a log removes. So the log needs only to write the header and give it its name when the time comes.
+/// <see cref="SegmentedLog.PrepareNextSegment"/> gives it out.
 /// </summary>
 /// <remarks>
-/// <see cref="Run"/> may be called on any thread while the log is used on its own. The log waits for one that is at work when it needs the segment, and before it is closed.
+/// <see cref="Run"/> may be called on any thread while the log is used on its own. The log waits for one that is at
+/// work when it needs the segment, and before it is closed.
 /// </remarks>
 public sealed class SegmentPreparation
 {
@@ -28,7 +30,8 @@ public sealed class SegmentPreparation
     internal long LengthBytes { get; }
 
     /// <summary>
-    /// Makes the file; nothing if the log has gone on without it. A full disk, or a process with too many open files, is no failure: the log finds out itself when it needs the segment.
+    /// Makes the file; nothing if the log has gone on without it. A full disk, or a process with too many open files,
+    /// is no failure: the log finds out itself when it needs the segment.
     /// </summary>
     /// <exception cref="DeviceFailedException">The device failed; the disk is latched, and with it the log.</exception>
     public void Run()

@@ -3,7 +3,10 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Log;
 
-/// <summary>Reads a segment from front to back through one buffer, which never grows beyond the largest record the segment may hold.</summary>
+/// <summary>
+/// Reads a segment from front to back through one buffer, which never grows beyond the largest record the segment may
+/// hold.
+/// </summary>
 internal sealed class SegmentReader : IDisposable
 {
     // Two chunks of a tail scan and the record head that may begin at the end of the second.
@@ -27,7 +30,9 @@ internal sealed class SegmentReader : IDisposable
         _blocksToSkip = blocksToSkip;
     }
 
-    /// <summary>Bytes from an offset; fewer than asked only where the segment ends. Valid until the next call.</summary>
+    /// <summary>
+    /// Bytes from an offset; fewer than asked only where the segment ends. Valid until the next call.
+    /// </summary>
     public ReadOnlySpan<byte> Peek(long offset, int count)
     {
         count = (int)Math.Clamp(_limit - offset, 0, count);
@@ -47,7 +52,10 @@ internal sealed class SegmentReader : IDisposable
         return _window.AsSpan(start, Math.Min(count, _windowLength - start));
     }
 
-    /// <summary>Reads the record at an offset if there is a whole and valid one. Whether it follows from the one before is left to the caller.</summary>
+    /// <summary>
+    /// Reads the record at an offset if there is a whole and valid one. Whether it follows from the one before is left
+    /// to the caller.
+    /// </summary>
     public bool TryRead(long offset, out LogRecord record)
     {
         record = default;

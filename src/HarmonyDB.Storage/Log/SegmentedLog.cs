@@ -4,12 +4,14 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// The replicated log of one member on disk: entries and hard state in append-only segment files. docs/format.md has every byte.
+/// The replicated log of one member on disk: entries and hard state in append-only segment files. docs/format.md has
+/// every byte.
 /// </summary>
 /// <remarks>
-/// For one thread at a time. What was appended is readable at once and durable after <see cref="Flush"/>. After any failure but a full
-/// disk the log takes no more work and has to be opened again; entries can still be read. Entries that a flush acknowledged are never
-/// lost by a crash; if the device loses them, opening says so with <see cref="LogDamagedException"/>.
+/// For one thread at a time. What was appended is readable at once and durable after <see cref="Flush"/>. After any
+/// failure but a full disk the log takes no more work and has to be opened again; entries can still be read. Entries
+/// that a flush acknowledged are never lost by a crash; if the device loses them, opening says so with
+/// <see cref="LogDamagedException"/>.
 /// </remarks>
 public sealed class SegmentedLog : IDisposable
 {
@@ -64,7 +66,9 @@ public sealed class SegmentedLog : IDisposable
     /// <summary>Entries up to this one survive power loss.</summary>
     public ulong DurableIndex { get; private set; }
 
-    /// <summary>The entries with which a new term begins, oldest first; the first one is <see cref="FirstIndex"/>. A copy.</summary>
+    /// <summary>
+    /// The entries with which a new term begins, oldest first; the first one is <see cref="FirstIndex"/>. A copy.
+    /// </summary>
     public IReadOnlyList<(ulong FirstIndex, ulong Term)> TermBoundaries => _index.TermBoundaries;
 
     /// <summary>Length of all segment files, in bytes.</summary>
@@ -72,14 +76,26 @@ public sealed class SegmentedLog : IDisposable
 
     private Segment Active => _index.Segments[^1];
 
-    /// <summary>Opens the log in a directory; creates both when missing. Reads every segment; cuts a torn tail and reports it in <see cref="Recovery"/>.</summary>
+    /// <summary>
+    /// Opens the log in a directory; creates both when missing. Reads every segment; cuts a torn tail and reports it in
+    /// <see cref="Recovery"/>.
+    /// </summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="directory">Full path of the directory. Files in it that are not segments are left alone (W12). The caller holds a lock on it.</param>
+    /// <param name="directory">
+    /// Full path of the directory. Files in it that are not segments are left alone (W12). The caller holds a lock on
+    /// it.
+    /// </param>
     /// <param name="options">Settings.</param>
-    /// <exception cref="LogDamagedException">Something that had been flushed is missing, changed, or cannot be read. Nothing was changed on disk.</exception>
-    /// <exception cref="NotSupportedException">The log has a format version that this code does not know. Nothing was changed on disk.</exception>
+    /// <exception cref="LogDamagedException">
+    /// Something that had been flushed is missing, changed, or cannot be read. Nothing was changed on disk.
+    /// </exception>
+    /// <exception cref="NotSupportedException">
+    /// The log has a format version that this code does not know. Nothing was changed on disk.
+    /// </exception>
     /// <exception cref="DiskFullException">There is no space to create or repair the log.</exception>
-    /// <exception cref="DeviceFailedException">The device failed and the disk is latched, or it reads nothing of a segment and nothing was changed.</exception>
+    /// <exception cref="DeviceFailedException">
+    /// The device failed and the disk is latched, or it reads nothing of a segment and nothing was changed.
+    /// </exception>
     public static SegmentedLog Open(Disk disk, string directory, LogOptions options)
     {
         ArgumentNullException.ThrowIfNull(disk);
@@ -106,18 +122,30 @@ public sealed class SegmentedLog : IDisposable
 
     /// <summary>The term of an entry.</summary>
     /// <param name="index">At most <see cref="LastIndex"/>.</param>
-    /// <returns>Its term; at <see cref="FirstIndex"/> - 1 the term remembered from before the log was shortened or reset; 0 below that, and at index 0.</returns>
+    /// <returns>
+    /// Its term; at <see cref="FirstIndex"/> - 1 the term remembered from before the log was shortened or reset; 0
+    /// below that, and at index 0.
+    /// </returns>
     public ulong TermAt(ulong index)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(index, LastIndex);
         return _index.TermAt(index);
     }
 
-    /// <summary>Appends a batch with one write. Durable after <see cref="Flush"/>, and then in whole; a crash before it leaves a first part of it, hard state first.</summary>
+    /// <summary>
+    /// Appends a batch with one write. Durable after <see cref="Flush"/>, and then in whole; a crash before it leaves a
+    /// first part of it, hard state first.
+    /// </summary>
     /// <param name="hardState">The new hard state, or null when it did not change.</param>
-    /// <param name="entries">Entries without gaps. If the first one is not <see cref="LastIndex"/> + 1, it and all after it are replaced.</param>
-    /// <exception cref="ArgumentException">The entries have gaps, falling terms, a payload too large, or do not connect to the log.</exception>
-    /// <exception cref="InvalidOperationException">The batch would replace a committed entry, or change the vote of a term (R24).</exception>
+    /// <param name="entries">
+    /// Entries without gaps. If the first one is not <see cref="LastIndex"/> + 1, it and all after it are replaced.
+    /// </param>
+    /// <exception cref="ArgumentException">
+    /// The entries have gaps, falling terms, a payload too large, or do not connect to the log.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">
+    /// The batch would replace a committed entry, or change the vote of a term (R24).
+    /// </exception>
     /// <exception cref="DiskFullException">
     /// No space is left; nothing of the batch counts, and the log can continue.
     /// </exception>
@@ -134,8 +162,14 @@ public sealed class SegmentedLog : IDisposable
         }
     }
 
-    /// <summary>Makes everything appended survive power loss. Costs one system call, or none when nothing was appended since the last one.</summary>
-    /// <exception cref="DeviceFailedException">The flush failed: nothing appended since the last one may be acknowledged, and the log takes no more work (N1, W8).</exception>
+    /// <summary>
+    /// Makes everything appended survive power loss. Costs one system call, or none when nothing was appended since the
+    /// last one.
+    /// </summary>
+    /// <exception cref="DeviceFailedException">
+    /// The flush failed: nothing appended since the last one may be acknowledged, and the log takes no more work (N1,
+    /// W8).
+    /// </exception>
     public void Flush()
     {
         ThrowIfUnusable();
@@ -175,8 +209,8 @@ public sealed class SegmentedLog : IDisposable
     }
 
     /// <summary>
-    /// What makes the file of the next segment ahead of time, so that the append which needs it does not wait for its blocks. Without it the segment is made when
-    /// it is needed, which costs that one append some milliseconds.
+    /// What makes the file of the next segment ahead of time, so that the append which needs it does not wait for its
+    /// blocks. Without it the segment is made when it is needed, which costs that one append some milliseconds.
     /// </summary>
     /// <returns>
     /// The work, to be run on any thread while this log continues; null while the current segment is less than half
@@ -197,8 +231,12 @@ public sealed class SegmentedLog : IDisposable
     /// <param name="toIndexExclusive">The one after the last one wanted; may be beyond the end.</param>
     /// <param name="maximumBytes">Stops before the payloads exceed this, but gives at least one entry.</param>
     /// <param name="into">Where to add them. The payloads are the receiver's.</param>
-    /// <returns>How many were added: 0 when <paramref name="fromIndex"/> is no longer, or not yet, in the log.</returns>
-    /// <exception cref="LogDamagedException">An entry does not match its checksum any more, or cannot be read; the log takes no more work.</exception>
+    /// <returns>
+    /// How many were added: 0 when <paramref name="fromIndex"/> is no longer, or not yet, in the log.
+    /// </returns>
+    /// <exception cref="LogDamagedException">
+    /// An entry does not match its checksum any more, or cannot be read; the log takes no more work.
+    /// </exception>
     /// <exception cref="DeviceFailedException">The device reads nothing of the segment, for some seconds.</exception>
     public int Read(ulong fromIndex, ulong toIndexExclusive, long maximumBytes, ICollection<LogEntry> into)
     {
@@ -222,10 +260,18 @@ public sealed class SegmentedLog : IDisposable
         }
     }
 
-    /// <summary>Deletes segments of which no entry is needed any more, and the directory entries durably. The hard state stays.</summary>
-    /// <param name="firstIndexToKeep">Entries from here on stay, and those before it that share a segment with them.</param>
-    /// <param name="retainBytes">The log is not made smaller than this: older segments stay although nothing needs them.</param>
-    /// <param name="maximumSegments">Most segments to delete. Each takes a flush of the directory, and time in which nothing is appended.</param>
+    /// <summary>
+    /// Deletes segments of which no entry is needed any more, and the directory entries durably. The hard state stays.
+    /// </summary>
+    /// <param name="firstIndexToKeep">
+    /// Entries from here on stay, and those before it that share a segment with them.
+    /// </param>
+    /// <param name="retainBytes">
+    /// The log is not made smaller than this: older segments stay although nothing needs them.
+    /// </param>
+    /// <param name="maximumSegments">
+    /// Most segments to delete. Each takes a flush of the directory, and time in which nothing is appended.
+    /// </param>
     /// <returns>How many were deleted.</returns>
     /// <exception cref="DiskFullException">
     /// The file system needs space to delete and has none; what is left is still part of the log, which can continue.
@@ -242,7 +288,8 @@ public sealed class SegmentedLog : IDisposable
         while (deleted < maximumSegments && _index.Segments.Count > 1 && _index.Segments[0].IsBefore(firstIndexToKeep)
             && (bytes -= _index.Segments[0].Header.LengthBytes) >= retainBytes)
         {
-            // A later segment may replace entries of this one by a record that is not flushed yet; the crash must not bring them back.
+            // A later segment may replace entries of this one by a record that is not flushed yet; the crash must not
+            // bring them back.
             Flush();
             var segment = _index.Segments[0];
             try
@@ -252,7 +299,8 @@ public sealed class SegmentedLog : IDisposable
                     _void.Delete();
                 }
 
-                // One by one, so that no crash leaves a gap between segments, which would look like damage. While it is not deleted it is part of the log.
+                // One by one, so that no crash leaves a gap between segments, which would look like damage. While it is
+                // not deleted it is part of the log.
                 _disk.Delete(segment.File.Path);
                 _disk.FlushDirectory(_directory);
             }
@@ -287,7 +335,8 @@ public sealed class SegmentedLog : IDisposable
         var old = _index.Segments.ToArray();
         try
         {
-            var header = CreateHeader(Active.Header.Sequence + 1, SegmentHeader.Bytes, previous: null, isReset: true) with
+            var header = CreateHeader(
+                Active.Header.Sequence + 1, SegmentHeader.Bytes, previous: null, isReset: true) with
             {
                 FirstIndex = index + 1,
                 PreviousTerm = term,
@@ -295,7 +344,8 @@ public sealed class SegmentedLog : IDisposable
             };
             var segment = CreateSegment(header);
 
-            // From here on the new segment alone is the log; what is left of the others is removed now or when it is opened.
+            // From here on the new segment alone is the log; what is left of the others is removed now or when it is
+            // opened.
             _index.Segments.Clear();
             _index.Segments.Add(segment);
             _index.Reset(index, term);
@@ -316,7 +366,9 @@ public sealed class SegmentedLog : IDisposable
     /// Flushes the log and marks its end, so that the next opening can distinguish corruption in the last batch from a
     /// torn tail. After a failure it does no more than <see cref="Dispose"/>.
     /// </summary>
-    /// <exception cref="DiskFullException">There is no space for that record; everything appended is durable nevertheless.</exception>
+    /// <exception cref="DiskFullException">
+    /// There is no space for that record; everything appended is durable nevertheless.
+    /// </exception>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Close()
     {
@@ -357,8 +409,9 @@ public sealed class SegmentedLog : IDisposable
     }
 
     /// <summary>
-    /// How far damage in each file is certain to be found when the log is opened: a durable record beyond it says that everything before it had been flushed. For the
-    /// simulator, which damages files and has to know what a node must notice.
+    /// How far damage in each file is certain to be found when the log is opened: a durable record beyond it says that
+    /// everything before it had been flushed. For the simulator, which damages files and has to know what a node must
+    /// notice.
     /// </summary>
     internal IReadOnlyList<(string Path, long Bytes)> ListVouchedRanges() =>
     [
@@ -447,17 +500,20 @@ public sealed class SegmentedLog : IDisposable
         var segment = Active;
         if (segment.LeftoverEnd > segment.End)
         {
-            // A write failed for want of space and may have left whole records here. They must be gone for good before others come before them.
+            // A write failed for want of space and may have left whole records here. They must be gone for good before
+            // others come before them.
             segment.Clear(Math.Min(segment.LeftoverEnd, segment.Header.LengthBytes));
             segment.File.Flush();
             segment.LeftoverEnd = segment.End;
         }
 
-        if (segment.End + batchBytes > segment.Header.LengthBytes || segment.Header.MaximumBodyBytes < _options.MaximumBodyBytes)
+        if (segment.End + batchBytes > segment.Header.LengthBytes
+            || segment.Header.MaximumBodyBytes < _options.MaximumBodyBytes)
         {
             // The next segment's header vouches for all of this one.
             Flush();
-            _index.Segments.Add(CreateSegment(CreateHeader(segment.Header.Sequence + 1, SegmentHeader.Bytes + batchBytes, segment, isReset: false)));
+            _index.Segments.Add(CreateSegment(
+                CreateHeader(segment.Header.Sequence + 1, SegmentHeader.Bytes + batchBytes, segment, isReset: false)));
             _durable = Active.EndPosition;
         }
     }

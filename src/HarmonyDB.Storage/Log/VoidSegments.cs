@@ -3,8 +3,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// The files that a reset of the log made void. They are so only as long as the segment is there that says it: without that one they would be taken for the
-/// beginning of the log. So what could not be deleted at once is remembered, and goes before that segment does.
+/// The files that a reset of the log made void. They are so only as long as the segment is there that says it: without
+/// that one they would be taken for the beginning of the log. So what could not be deleted at once is remembered, and
+/// goes before that segment does.
 /// </summary>
 internal sealed class VoidSegments
 {
@@ -42,7 +43,10 @@ internal sealed class VoidSegments
         }
     }
 
-    /// <summary>Deletes a file that means nothing; false when the file system needs space even for that and has none. The next opening of the log removes it.</summary>
+    /// <summary>
+    /// Deletes a file that means nothing; false when the file system needs space even for that and has none. The next
+    /// opening of the log removes it.
+    /// </summary>
     public bool TryDelete(string path)
     {
         try

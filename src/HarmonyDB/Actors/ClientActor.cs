@@ -71,7 +71,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         int batchBytesMaximum = Math.Min(
             settings.Raft.AppendBytesMaximum, _limits.RequestBytesMaximum + LimitSettings.RequestOverheadBytes);
         _writes = new PendingWrites(new PendingWriteLimits(
-            _limits.PendingRequestsMaximum, _limits.PendingBytesMaximum, _limits.BatchCommandsMaximum, batchBytesMaximum,
+            _limits.PendingRequestsMaximum, _limits.PendingBytesMaximum, _limits.BatchCommandsMaximum,
+            batchBytesMaximum,
             RemotingFrames.MaxResponseBytes(Context.System.Settings.Config, _limits),
             2 * settings.Raft.ElectionTimeoutMaximum))
         {
@@ -165,7 +166,9 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         {
             // Followers forward at once. Waiting for batches in flight could stall, because the leader's response may
             // be lost.
-            while (_writes.AnyWaiting && _clock() >= _handOverFrom && (leader.IsSelf ? _writes.IsWorthBatch : leader.Address is not null)
+            while (_writes.AnyWaiting
+                && _clock() >= _handOverFrom
+                && (leader.IsSelf ? _writes.IsWorthBatch : leader.Address is not null)
                 && _writes.TryTakeBatch(leader, _clock(), out ulong batchId, out ulong after, out byte[] payload))
             {
                 if (leader.IsSelf)
@@ -175,7 +178,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
                 }
                 else
                 {
-                    _peerLocator(leader.Address!).Tell(new ForwardedBatch(_cluster, batchId, payload) { After = after }, Self);
+                    _peerLocator(leader.Address!)
+                        .Tell(new ForwardedBatch(_cluster, batchId, payload) { After = after }, Self);
                 }
             }
 
@@ -265,7 +269,9 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
             return;
         }
 
-        if (!_writes.TryTrack(Sender, forwarded.BatchId, forwarded.Payload.Length, _clock(), _limits.RequestTimeout, leader, out ulong batchId))
+        if (!_writes.TryTrack(
+            Sender, forwarded.BatchId, forwarded.Payload.Length, _clock(), _limits.RequestTimeout, leader,
+            out ulong batchId))
         {
             Sender.Tell(new ForwardedBatchAnswer(forwarded.BatchId, BatchOutcome.Overloaded, []));
             return;
@@ -281,7 +287,8 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private void TakeOwn(ProposeInTerm own)
     {
         if (_leader is { IsSelf: true } leader && leader.Term == own.Term
-            && _writes.TryTrack(Sender, own.BatchId, own.Payload.Length, _clock(), UntilAnswered, leader, out ulong batchId))
+            && _writes.TryTrack(
+                Sender, own.BatchId, own.Payload.Length, _clock(), UntilAnswered, leader, out ulong batchId))
         {
             KeepTime();
             Propose(new ProposeBatch(batchId, own.Payload) { OnlyIn = own.Term });

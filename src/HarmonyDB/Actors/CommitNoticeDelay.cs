@@ -17,7 +17,8 @@ namespace HarmonyDB.Actors;
 /// Receives this object when the delay is over, and then calls <see cref="PeerRoutes.SendHeld"/>.
 /// </param>
 /// <param name="delay">The longest that a notice waits; null for no delay.</param>
-internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSpan? delay) : IRunnable, INoSerializationVerificationNeeded
+internal sealed class CommitNoticeDelay(PeerRoutes peers, IActorRef raft, TimeSpan? delay)
+    : IRunnable, INoSerializationVerificationNeeded
 {
     private LogIndex _lastIndex;
     private LogIndex _commit;

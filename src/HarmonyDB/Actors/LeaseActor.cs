@@ -113,7 +113,8 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     {
         _isGathering = false;
         TimeSpan now = Now;
-        while (_leader is { } leader && (leader.IsSelf || leader.Address is not null) && _pending.Take(now) is { Count: > 0 } questions)
+        while (_leader is { } leader && (leader.IsSelf || leader.Address is not null)
+            && _pending.Take(now) is { Count: > 0 } questions)
         {
             if (!leader.IsSelf)
             {
@@ -132,7 +133,8 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     {
         if (!Leads || questions.ClusterId != _settings.ClusterId())
         {
-            Sender.Tell(new LeaseAnswers([.. questions.Questions.Select(q => new LeaseAnswer(q.Id, LeaseOutcome.NotLeader, 0, default))]));
+            Sender.Tell(new LeaseAnswers(
+                [.. questions.Questions.Select(q => new LeaseAnswer(q.Id, LeaseOutcome.NotLeader, 0, default))]));
             return;
         }
 
@@ -160,7 +162,8 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
             _questions.LeadershipLost();
         }
 
-        bool isNew = _leader?.Term != leader.Term || _leader.Address != leader.Address || _leader.IsSelf != leader.IsSelf;
+        bool isNew = _leader?.Term != leader.Term || _leader.Address != leader.Address
+            || _leader.IsSelf != leader.IsSelf;
         _leader = leader;
         if (isNew && (leader.IsSelf || leader.Address is not null))
         {
@@ -191,7 +194,8 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     // One proof runs at a time. It starts when a request waits, when a lease is due, and once after each election.
     private void Prove()
     {
-        if (Leads && _proving == default && Now >= _proveFrom && (!_lessor.IsPromoted || _questions.NeedsProof || _lessor.IsDue(Now)))
+        if (Leads && _proving == default && Now >= _proveFrom
+            && (!_lessor.IsPromoted || _questions.NeedsProof || _lessor.IsDue(Now)))
         {
             _proving = _leader!.Term;
             _questions.ProofBegun();
@@ -299,7 +303,9 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         if (Leads && _proving == default)
         {
             // Due leases also wait until a failed proof may be retried.
-            TimeSpan due = _lessor.IsPromoted && !_questions.NeedsProof && _lessor.NextDeadline > _proveFrom ? _lessor.NextDeadline : _proveFrom;
+            TimeSpan due = _lessor.IsPromoted && !_questions.NeedsProof && _lessor.NextDeadline > _proveFrom
+                ? _lessor.NextDeadline
+                : _proveFrom;
             next = due < next ? due : next;
         }
 
@@ -307,7 +313,10 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         {
             _tickAt = next;
             TimeSpan delay = next - now;
-            Timers.StartSingleTimer("tick", ClockTick.Instance, delay < TimeSpan.Zero ? TimeSpan.Zero : delay < DelayMaximum ? delay : DelayMaximum);
+            Timers.StartSingleTimer(
+                "tick",
+                ClockTick.Instance,
+                delay < TimeSpan.Zero ? TimeSpan.Zero : delay < DelayMaximum ? delay : DelayMaximum);
         }
     }
 }
@@ -318,7 +327,9 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
 /// <param name="ClusterId">The cluster this node belongs to, 0 before the bootstrap.</param>
 /// <param name="Clock">The monotonic clock.</param>
 /// <param name="PeerLocator">Finds the LeaseActor at a peer's remoting address.</param>
-/// <param name="ReadLeases">Reads all leases of the replicated state, and the index of the last entry applied to it.</param>
+/// <param name="ReadLeases">
+/// Reads all leases of the replicated state, and the index of the last entry applied to it.
+/// </param>
 internal sealed record LeaseActorSettings(
     LessorOptions Lessor,
     LimitSettings Limits,

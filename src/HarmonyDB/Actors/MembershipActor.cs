@@ -42,8 +42,10 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         Receive<SubmitChange>(submit => Add(new Pending(submit, Sender, null, 0, _clock() + submit.Timeout)));
         Receive<SubmitTransfer>(submit => Add(new Pending(submit, Sender, null, 0, _clock() + submit.Timeout)));
         Receive<ForwardedChange>(TakeForwarded);
-        Receive<AnswerChangeEffect>(answer => Complete(answer.ChangeId, new ChangeAnswer(answer.Outcome, answer.Member, answer.Configuration)));
-        Receive<ForwardedChangeAnswer>(answer => Complete(answer.ChangeId, new ChangeAnswer(answer.Outcome, answer.Member, answer.Configuration)));
+        Receive<AnswerChangeEffect>(
+            answer => Complete(answer.ChangeId, new ChangeAnswer(answer.Outcome, answer.Member, answer.Configuration)));
+        Receive<ForwardedChangeAnswer>(
+            answer => Complete(answer.ChangeId, new ChangeAnswer(answer.Outcome, answer.Member, answer.Configuration)));
         Receive<LeaderKnown>(leader =>
         {
             (_leader, _raft) = (leader, Sender);
@@ -57,14 +59,16 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
 
     /// <summary>Props of the actor.</summary>
     public static Props Props(Func<ulong> clusterId, Func<TimeSpan> clock, Func<string, ICanTell> peerLocator) =>
-        Akka.Actor.Props.Create(() => new MembershipActor(clusterId, clock, peerLocator)).WithMailbox(NodeDispatchers.Mailbox);
+        Akka.Actor.Props.Create(() => new MembershipActor(clusterId, clock, peerLocator))
+            .WithMailbox(NodeDispatchers.Mailbox);
 
     /// <inheritdoc/>
     protected override void PostStop()
     {
         foreach (Pending pending in _pending.Values)
         {
-            Answer(pending, new ChangeAnswer(pending.HandedTo is null ? ChangeOutcome.NotTaken : ChangeOutcome.Unknown, default, null));
+            Answer(pending, new ChangeAnswer(
+                pending.HandedTo is null ? ChangeOutcome.NotTaken : ChangeOutcome.Unknown, default, null));
         }
     }
 
@@ -90,14 +94,16 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         }
 
         _log.ChangeForwarded(Sender.Path.Address, forwarded.Change);
-        Add(new Pending(new SubmitChange(forwarded.Change, TimeSpan.Zero), ActorRefs.Nobody, Sender, forwarded.ChangeId, _clock()));
+        Add(new Pending(
+            new SubmitChange(forwarded.Change, TimeSpan.Zero), ActorRefs.Nobody, Sender, forwarded.ChangeId, _clock()));
     }
 
     private void HandOverAll()
     {
         foreach ((ulong id, Pending pending) in _pending.ToArray())
         {
-            if (pending.HandedTo is not null && !pending.HandedTo.IsSelf && pending.HandedTo != _leader && _leader is not { IsSelf: false, Address: null })
+            if (pending.HandedTo is not null && !pending.HandedTo.IsSelf && pending.HandedTo != _leader
+                && _leader is not { IsSelf: false, Address: null })
             {
                 // The leader has changed. The outcome is unknown unless the previous leader still responds.
                 _pending[id] = pending with { Deadline = Earlier(pending.Deadline, _clock() + LateAnswerPatience) };
@@ -146,7 +152,9 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
             return;
         }
 
-        bool again = answer.Outcome is ChangeOutcome.Busy or ChangeOutcome.NotTaken && pending.Origin is null && _clock() < pending.Deadline
+        bool again = answer.Outcome is ChangeOutcome.Busy or ChangeOutcome.NotTaken
+            && pending.Origin is null
+            && _clock() < pending.Deadline
             && !(pending.Request is SubmitTransfer && answer.Outcome == ChangeOutcome.NotTaken);
         if (again)
         {
@@ -168,7 +176,8 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
             if (pending.Origin is null && now >= pending.Deadline)
             {
                 _pending.Remove(id);
-                Answer(pending, new ChangeAnswer(pending.HandedTo is null ? pending.LastOutcome : ChangeOutcome.Unknown, default, null));
+                Answer(pending, new ChangeAnswer(
+                    pending.HandedTo is null ? pending.LastOutcome : ChangeOutcome.Unknown, default, null));
             }
             else
             {
@@ -188,7 +197,8 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
     {
         if (pending.Origin is not null)
         {
-            pending.Origin.Tell(new ForwardedChangeAnswer(pending.OriginId, answer.Outcome, answer.Member, answer.Configuration));
+            pending.Origin.Tell(
+                new ForwardedChangeAnswer(pending.OriginId, answer.Outcome, answer.Member, answer.Configuration));
         }
         else
         {
@@ -196,7 +206,8 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         }
     }
 
-    private sealed record Pending(object Request, IActorRef Requester, IActorRef? Origin, ulong OriginId, TimeSpan Deadline)
+    private sealed record Pending(
+        object Request, IActorRef Requester, IActorRef? Origin, ulong OriginId, TimeSpan Deadline)
     {
         /// <summary>The leader that it was sent to; null while it is unsent.</summary>
         public LeaderKnown? HandedTo { get; init; }

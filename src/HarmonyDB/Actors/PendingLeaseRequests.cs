@@ -36,7 +36,9 @@ internal sealed class PendingLeaseRequests
     {
         if (_pending.Count >= _questionsMaximum)
         {
-            Fail(requester, new TooManyRequestsException($"{_questionsMaximum} requests are waiting on this node already (harmony.limits.max-pending-requests)."));
+            Fail(requester, new TooManyRequestsException(
+                $"{_questionsMaximum} requests are waiting on this node already "
+                + $"(harmony.limits.max-pending-requests)."));
             return;
         }
 
@@ -137,7 +139,8 @@ internal sealed class PendingLeaseRequests
         }
     }
 
-    private static void Fail(IActorRef requester, HarmonyException failure) => requester.Tell(new LeaseReply(default, failure));
+    private static void Fail(IActorRef requester, HarmonyException failure) =>
+        requester.Tell(new LeaseReply(default, failure));
 
     private sealed class Pending(IActorRef requester, long lease, bool renews, TimeSpan deadline)
     {

@@ -52,7 +52,9 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         _meter = new DiskStallMeter(log, DiskPart.Store, stallThreshold, time);
         _replaysFrom = files.Keyspace.AppliedIndex + 1;
         _replaysTo = files.Log.LastIndex;
-        _progress = _replaysTo < _replaysFrom ? null : new RecoveryProgress(text => log.Recovery(LogLevel.Information, text), time);
+        _progress = _replaysTo < _replaysFrom
+            ? null
+            : new RecoveryProgress(text => log.Recovery(LogLevel.Information, text), time);
         _applier = NewApplier();
         _settings = settings;
         Receive<ApplyEffect>(Enqueue);
@@ -111,11 +113,13 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
-    public static Props Props(NodeFiles files, StoreSettings settings, TimeSpan stallThreshold) => Props(files, settings, stallThreshold, TimeProvider.System);
+    public static Props Props(NodeFiles files, StoreSettings settings, TimeSpan stallThreshold) =>
+        Props(files, settings, stallThreshold, TimeProvider.System);
 
     /// <summary>The same, with a clock for its log messages.</summary>
     internal static Props Props(NodeFiles files, StoreSettings settings, TimeSpan stallThreshold, TimeProvider time) =>
-        Akka.Actor.Props.Create(() => new StorageActor(files, settings, stallThreshold, time)).WithDispatcher(NodeDispatchers.Storage);
+        Akka.Actor.Props.Create(() => new StorageActor(files, settings, stallThreshold, time))
+            .WithDispatcher(NodeDispatchers.Storage);
 
     /// <inheritdoc/>
     protected override void PreStart() => StartTimer();
@@ -231,7 +235,8 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
 
     // The interval starts at the last checkpoint, whatever caused it. Two in quick succession would write mostly the
     // same pages.
-    private void StartTimer() => Timers.StartSingleTimer("checkpoint", ClockTick.Instance, _settings.CheckpointInterval);
+    private void StartTimer() =>
+        Timers.StartSingleTimer("checkpoint", ClockTick.Instance, _settings.CheckpointInterval);
 
     // The flush runs on a pool thread while applying continues; the store keeps what the new durable state needs.
     private void Checkpoint()
@@ -246,7 +251,9 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
         _bytesSinceCheckpoint = 0;
         StartTimer();
         _log.Debug("Checkpoint of the store through entry {0}", _files.Keyspace.AppliedIndex);
-        Task.Run(() => _meter.Time("checkpoint of the store", () => store.CheckpointSteadily(_meter.Rest, _settings.CheckpointInterval))).PipeTo(Self, Self, () => CheckpointDone.Instance);
+        Task.Run(() => _meter.Time(
+                "checkpoint of the store", () => store.CheckpointSteadily(_meter.Rest, _settings.CheckpointInterval)))
+            .PipeTo(Self, Self, () => CheckpointDone.Instance);
     }
 
     // Runs here, where no other write transaction is open. Applying waits for one step, which costs a flush.

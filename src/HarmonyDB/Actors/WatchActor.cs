@@ -45,7 +45,8 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
 
     /// <summary>Props with the dispatcher this actor needs.</summary>
     public static Props Props(NodeFiles files, IActorRef storage, TimeSpan progressInterval, WatchLimits limits) =>
-        Akka.Actor.Props.Create(() => new WatchActor(files, storage, progressInterval, limits)).WithDispatcher(NodeDispatchers.Watch);
+        Akka.Actor.Props.Create(() => new WatchActor(files, storage, progressInterval, limits))
+            .WithDispatcher(NodeDispatchers.Watch);
 
     /// <inheritdoc/>
     protected override void PreStart()

@@ -33,7 +33,8 @@ internal sealed class WatchSubscriptionActor : ReceiveActor
 
     /// <summary>Props of the actor.</summary>
     public static Props Props(Func<CancellationToken, IAsyncEnumerable<WatchResponse>> watch, IActorRef subscriber) =>
-        Akka.Actor.Props.Create(() => new WatchSubscriptionActor(watch, subscriber)).WithMailbox(NodeDispatchers.Mailbox);
+        Akka.Actor.Props.Create(() => new WatchSubscriptionActor(watch, subscriber))
+            .WithMailbox(NodeDispatchers.Mailbox);
 
     /// <inheritdoc/>
     protected override void PreStart()

@@ -37,7 +37,7 @@ public sealed record CompactionSettings
             reader.Problems.Add($"{ModePath} is \"{text}\"; it must be off, periodic or revision.");
         }
 
-        // Looked at also while it is off: whoever turns it on must not find out then.
+        // Validated even while compaction is off, so that a mistake does not surface only when it is turned on.
         bool isNumber = long.TryParse(
                 reader.Text(RetentionPath), NumberStyles.None, CultureInfo.InvariantCulture, out long revisions)
             && revisions >= 1;
@@ -75,12 +75,12 @@ public sealed record CompactionSettings
 /// <summary>How automatic compaction chooses the history to discard.</summary>
 public enum CompactionMode
 {
-    /// <summary>Only when it is asked for.</summary>
+    /// <summary>Only on request.</summary>
     Off,
 
-    /// <summary>What is older than a time.</summary>
+    /// <summary>History older than the retention time.</summary>
     Periodic,
 
-    /// <summary>What is more revisions back than a number.</summary>
+    /// <summary>History beyond the retained number of revisions.</summary>
     Revision,
 }

@@ -4,8 +4,8 @@ using System.Text;
 namespace HarmonyDB.Configuration;
 
 /// <summary>
-/// Whether and how the members follow Akka.Cluster: <c>harmony.cluster.members-from-akka-cluster</c> and what belongs
-/// to it.
+/// Whether and how the members follow Akka.Cluster: <c>harmony.cluster.members-from-akka-cluster</c> and related
+/// settings.
 /// </summary>
 public sealed record DiscoverySettings
 {
@@ -16,13 +16,13 @@ public sealed record DiscoverySettings
     /// <summary>Whether they do.</summary>
     public required bool IsOn { get; init; }
 
-    /// <summary>The role of the nodes that are meant.</summary>
+    /// <summary>The role of the nodes that hold data.</summary>
     public required string Role { get; init; }
 
     /// <summary>How many vote, 1 to 7.</summary>
     public required int ExpectedMembers { get; init; }
 
-    /// <summary>How long a member is missed before it is replaced.</summary>
+    /// <summary>How long a member may be absent before it is replaced.</summary>
     public required TimeSpan ReplaceAfter { get; init; }
 
     internal static DiscoverySettings From(SettingsReader reader)
@@ -51,8 +51,7 @@ public sealed record DiscoverySettings
         return settings;
     }
 
-    // Akka.Cluster tells addresses and not names; the name must be what others can make of an address, as Akka.NET
-    // writes it.
+    // Akka.Cluster reports addresses, not names. So the name must be derivable from the address as Akka.NET spells it.
     internal (string Name, IReadOnlyList<MemberSettings> Members) NameByAddress(
         List<string> problems, string name, IReadOnlyList<MemberSettings> members)
     {

@@ -9,7 +9,7 @@ namespace HarmonyDB.Configuration;
 /// <summary>Reads configuration files and knows the defaults.</summary>
 public static class HarmonyConfig
 {
-    /// <summary>Where Akka.Remote has its settings of the network.</summary>
+    /// <summary>The path of Akka.Remote's network settings.</summary>
     internal const string Tcp = "akka.remote.dot-netty.tcp";
 
     /// <summary>The text of <c>hocon/reference.conf</c>: every setting with its default.</summary>
@@ -19,9 +19,9 @@ public static class HarmonyConfig
     public static Config Reference { get; } = Parse(ReferenceText);
 
     /// <summary>
-    /// What an ActorSystem with a HarmonyDB node wants in its <c>akka</c> section: the serializer of what travels
-    /// between nodes. A node registers it itself when it starts; a system created with this as a fallback understands
-    /// peers from the first moment.
+    /// What an ActorSystem with a HarmonyDB node needs in its <c>akka</c> section: the serializer of peer messages. A
+    /// node registers it itself when it starts; a system created with this as a fallback understands peers from the
+    /// first moment.
     /// </summary>
     public static Config Akka { get; } = Parse("""
         akka.actor {
@@ -63,7 +63,9 @@ public static class HarmonyConfig
     /// <see cref="ForRemoting"/>, and remoting that is on and listens at this member's <c>raft-address</c>, or at
     /// <c>harmony.peer.listen</c>. The configuration's own values take precedence.
     /// </summary>
-    /// <param name="config">A <c>harmony</c> section, and an <c>akka</c> section if the defaults do not do.</param>
+    /// <param name="config">
+    /// A <c>harmony</c> section, and an <c>akka</c> section if the defaults do not suffice.
+    /// </param>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
     public static Config ForActorSystem(Config config) =>
         ForRemoting(config).WithFallback(Parse(RemotingDefaults.ForOwnSystem(HarmonySettings.From(config))));
@@ -75,7 +77,7 @@ public static class HarmonyConfig
     /// </summary>
     /// <remarks>
     /// The system keeps Akka.NET's serializers and remote deployment, for actors of your own.
-    /// <c>NodeActorSystem.CreateAsync</c> makes one whose port takes only HarmonyDB's protocol.
+    /// <c>NodeActorSystem.CreateAsync</c> makes one whose port accepts only HarmonyDB's protocol.
     /// </remarks>
     /// <param name="config">As for <see cref="ForActorSystem"/>.</param>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>

@@ -1,9 +1,12 @@
 namespace HarmonyDB.Configuration;
 
-/// <summary><c>harmony.server.tls</c>: what the port for clients shows, and asks for. All files are in PEM.</summary>
+/// <summary>
+/// <c>harmony.server.tls</c>: the client port's certificate, and the client certificates that it requires. All files
+/// are PEM.
+/// </summary>
 public sealed record ServerTlsSettings
 {
-    /// <summary>The node's certificate, and after it those that lead to its CA.</summary>
+    /// <summary>The node's certificate, followed by its intermediates.</summary>
     public required string CertificateFile { get; init; }
 
     /// <summary>Its private key, without a passphrase.</summary>
@@ -17,7 +20,7 @@ public sealed record ServerTlsSettings
     /// </summary>
     public bool ClientCertAuth { get; init; }
 
-    /// <returns>Null when the port is to speak clear text.</returns>
+    /// <returns>Null if the port uses clear text.</returns>
     internal static ServerTlsSettings? From(SettingsReader reader)
     {
         const string Section = "harmony.server.tls";

@@ -23,7 +23,7 @@ public sealed record RaftSettings
     /// <summary>Most bytes of entries in one AppendEntries.</summary>
     public required int AppendBytesMaximum { get; init; }
 
-    /// <summary>Most AppendEntries on the way to one follower.</summary>
+    /// <summary>Most AppendEntries in flight to one follower.</summary>
     public required int InflightAppendsMaximum { get; init; }
 
     /// <summary>Most bytes of them.</summary>
@@ -38,10 +38,10 @@ public sealed record RaftSettings
     /// <summary>Most proposals without a quorum.</summary>
     public required int UncommittedEntriesMaximum { get; init; }
 
-    /// <summary>Most committed log entries that a leader may not have applied yet and still take writes.</summary>
+    /// <summary>Most committed log entries that a leader may not have applied yet and still accept writes.</summary>
     public required int UnappliedEntriesMaximum { get; init; }
 
-    /// <summary>Whether a member asks for pre-votes before it stands for election.</summary>
+    /// <summary>Whether a member asks for pre-votes before it campaigns.</summary>
     public required bool PreVote { get; init; }
 
     /// <summary>
@@ -55,7 +55,7 @@ public sealed record RaftSettings
     /// <summary>By how many percent of elapsed time a member's clock may be wrong.</summary>
     public required int ClockDriftPercent { get; init; }
 
-    /// <summary>Whether the members keep to the rules of leases, so that a leader has one.</summary>
+    /// <summary>Whether the members follow the rules of leases, so that a leader has one.</summary>
     internal bool KeepsLeases => LeaseReads != LeaseReadMode.Off && CheckQuorum;
 
     internal static RaftSettings From(SettingsReader reader)
@@ -168,8 +168,8 @@ public sealed record StoreSettings
 public sealed record LimitSettings
 {
     /// <summary>
-    /// The largest that <see cref="RequestBytesMaximum"/> can be, in bytes. Other members may allow more than this one,
-    /// or have: their entries are taken up to this size.
+    /// The upper bound of <see cref="RequestBytesMaximum"/>, in bytes. Other members may have, or have had, a higher
+    /// limit than this one, so their entries are accepted up to this size.
     /// </summary>
     internal const int RequestBytesLargest = 16 << 20;
 
@@ -237,16 +237,16 @@ public sealed record WatchSettings
 /// <summary><c>harmony.server</c>.</summary>
 public sealed record ServerSettings
 {
-    /// <summary>Where clients are served; null when neither <c>listen</c> nor a client URL names a place.</summary>
+    /// <summary>Where clients are served; null when neither <c>listen</c> nor a client URL gives an address.</summary>
     public required DnsEndPoint? Listen { get; init; }
 
-    /// <summary>All places where clients are served; empty if there is only <see cref="Listen"/>.</summary>
+    /// <summary>All addresses where clients are served; empty if there is only <see cref="Listen"/>.</summary>
     public IReadOnlyList<Uri> ListenUrls { get; init; } = [];
 
     /// <summary>Whether clients are served at 127.0.0.1 as well as at <see cref="Listen"/>.</summary>
     public bool ListensOnLoopback { get; init; }
 
-    /// <summary>Further places that serve only metrics and health checks.</summary>
+    /// <summary>Further addresses that serve only metrics and health checks.</summary>
     public IReadOnlyList<Uri> MetricsUrls { get; init; } = [];
 
     /// <summary>Whether clear text beyond loopback is allowed.</summary>
@@ -264,7 +264,7 @@ public sealed record ServerSettings
     /// <summary>Most connections.</summary>
     public required int ConnectionsMaximum { get; init; }
 
-    /// <summary>Most calls at a time that last, such as watches.</summary>
+    /// <summary>Most concurrent streaming calls, such as watches.</summary>
     public required int StreamsMaximum { get; init; }
 
     /// <summary>Most watches of all streams together.</summary>
@@ -276,7 +276,7 @@ public sealed record ServerSettings
     /// <summary>Most concurrent streams in one connection.</summary>
     public required int StreamsPerConnectionMaximum { get; init; }
 
-    /// <summary>From how many calls that are worked on connections take turns to be read.</summary>
+    /// <summary>The number of concurrent calls from which connections are read in turns (backpressure).</summary>
     public required int UnpacedCallsMaximum { get; init; }
 
     /// <summary>Whether the web console is served.</summary>
@@ -363,7 +363,7 @@ public sealed record ServerSettings
         return settings;
     }
 
-    // Clients are told these URLs.
+    // These URLs are advertised to clients.
     private static void CheckClientUrls(SettingsReader reader, MemberSettings self, bool hasTls, bool hasListen)
     {
         string? UrlWith(string scheme) =>

@@ -7,7 +7,7 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Configuration;
 
-/// <summary>Reads typed settings and gathers every problem, so that an operator sees all of them at once.</summary>
+/// <summary>Reads typed settings and collects every problem, so that an operator sees all of them at once.</summary>
 internal sealed class SettingsReader
 {
     private const int NameBytesMaximum = 64;
@@ -139,7 +139,7 @@ internal sealed class SettingsReader
     /// <summary>A list of URLs for clients.</summary>
     public string[] ClientUrls(string path) => ClientUrls(path, _config.GetValue(path));
 
-    /// <summary>The members of the configured list. What is wrong with one is a problem that names its place.</summary>
+    /// <summary>The members of the configured list. An invalid one is reported with its position.</summary>
     public IReadOnlyList<MemberSettings> Members(string path)
     {
         var members = new List<MemberSettings>();
@@ -191,7 +191,7 @@ internal sealed class SettingsReader
     /// <summary>Whether peers could reach a member at this <c>host:port</c>.</summary>
     internal static bool IsPeerAddress(string text) => PeerAddress.IsReachable(text);
 
-    /// <summary>Whether clients could be told this URL.</summary>
+    /// <summary>Whether this URL can be advertised to clients.</summary>
     internal static bool IsClientUrl(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https";
 

@@ -144,7 +144,7 @@ public sealed class HarmonyLease : Lease
         return problems is [] ? read : throw new ConfigurationProblemException(problems);
     }
 
-    // The session would keep the key alive, so this goes on until the key is gone or the session has ended.
+    // The session would keep the key alive, so this retries until the key is gone or the session has ended.
     private static async Task DeleteAsync(LeaseSession session, TxnRequest delete)
     {
         while (session.CheckAlive())

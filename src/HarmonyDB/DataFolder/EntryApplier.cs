@@ -55,7 +55,9 @@ internal sealed class EntryApplier
     /// <summary>Applies what waits, up to the bound on one transaction, with deferred durability.</summary>
     /// <param name="bytes">Size of what was applied.</param>
     /// <returns>The argument for <see cref="Replica.Applied"/>.</returns>
-    /// <exception cref="HarmonyDB.Storage.Files.DiskFullException">The store cannot grow. Try again when there is space.</exception>
+    /// <exception cref="HarmonyDB.Storage.Files.DiskFullException">
+    /// The store cannot grow. Try again when there is space.
+    /// </exception>
     public List<AppliedEntry> ApplyWaiting(out long bytes)
     {
         var applied = new List<AppliedEntry>(_waiting.Count);

@@ -42,7 +42,8 @@ internal static class IdentityFile
 
         // A later format may have another length, with its checksum elsewhere. A file of this length must match the
         // checksum.
-        bool isOther = bytes.StartsWith(Magic) && format != FormatVersion && file.LengthBytes is >= VersionEnd and not LengthBytes;
+        bool isOther = bytes.StartsWith(Magic) && format != FormatVersion
+            && file.LengthBytes is >= VersionEnd and not LengthBytes;
         if (!isOther && (file.LengthBytes != LengthBytes || count != LengthBytes || !bytes.StartsWith(Magic)
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChecksumOffset..]) != Checksum(bytes[..ChecksumOffset])))
         {
@@ -55,13 +56,16 @@ internal static class IdentityFile
                 $"'{path}' has format {format}; this version reads format {FormatVersion}. "
                 + (format > FormatVersion
                     ? "A newer version wrote it: use that version, or a newer one that reads it."
-                    : "An older version wrote it: use that version, and move the data with harmony store dump and load."));
+                    : "An older version wrote it: use that version, "
+                        + "and move the data with harmony store dump and load."));
         }
 
         // A directory that replaces a corrupt member is uninitialized, and the ids in the file are that member's.
         uint state = BinaryPrimitives.ReadUInt32LittleEndian(bytes[StateOffset..]);
         bool isReplacing = state == StateReplacing;
-        var ids = (ClusterId: BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]), MemberId: BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]));
+        var ids = (
+            ClusterId: BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]),
+            MemberId: BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]));
         int nameLength = BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]);
         return new FolderIdentity(
             Encoding.UTF8.GetString(bytes.Slice(48, Math.Clamp(nameLength, 0, NameBytesMaximum))),
@@ -105,8 +109,10 @@ internal static class IdentityFile
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[8..], FormatVersion);
         BinaryPrimitives.WriteInt32LittleEndian(bytes[12..], Encoding.UTF8.GetByteCount(identity.Name));
         identity.BirthId.TryWriteBytes(bytes.Slice(16, 16), bigEndian: true, out _);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[32..], identity.Replaces != default ? identity.Replaces.ClusterId : identity.ClusterId);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[40..], identity.Replaces != default ? identity.Replaces.MemberId : identity.MemberId);
+        BinaryPrimitives.WriteUInt64LittleEndian(
+            bytes[32..], identity.Replaces != default ? identity.Replaces.ClusterId : identity.ClusterId);
+        BinaryPrimitives.WriteUInt64LittleEndian(
+            bytes[40..], identity.Replaces != default ? identity.Replaces.MemberId : identity.MemberId);
         Encoding.UTF8.GetBytes(identity.Name, bytes.Slice(48, NameBytesMaximum));
         uint state = identity.IsRemoved ? StateRemoved : identity.Replaces != default ? StateReplacing : 0;
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[StateOffset..], state);
@@ -138,7 +144,8 @@ internal static class IdentityFile
 /// <param name="IsRemoved">
 /// Whether the member has learned of its removal. The directory then belongs to no member.
 /// </param>
-internal sealed record FolderIdentity(string Name, Guid BirthId, ulong ClusterId, ulong MemberId, bool IsRemoved = false)
+internal sealed record FolderIdentity(
+    string Name, Guid BirthId, ulong ClusterId, ulong MemberId, bool IsRemoved = false)
 {
     /// <summary>
     /// The member whose corrupt files were quarantined, and that this uninitialized directory asks to replace; zeros if
@@ -147,5 +154,6 @@ internal sealed record FolderIdentity(string Name, Guid BirthId, ulong ClusterId
     public (ulong ClusterId, ulong MemberId) Replaces { get; init; }
 
     /// <summary>The owner id that the log of a directory with this birth id carries.</summary>
-    public static UInt128 LogOwnerOf(Guid birthId) => BinaryPrimitives.ReadUInt128BigEndian(birthId.ToByteArray(bigEndian: true));
+    public static UInt128 LogOwnerOf(Guid birthId) =>
+        BinaryPrimitives.ReadUInt128BigEndian(birthId.ToByteArray(bigEndian: true));
 }

@@ -40,7 +40,9 @@ internal sealed class LogWriter
     /// <summary>Whether the pending appends must be durable before they are reported.</summary>
     public bool MustFlush { get; private set; }
 
-    /// <summary>Writes an append, or keeps it while the disk is full. It counts once <see cref="Flush"/> has reported it.</summary>
+    /// <summary>
+    /// Writes an append, or keeps it while the disk is full. It counts once <see cref="Flush"/> has reported it.
+    /// </summary>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Append(AppendEffect append) => WriteOrWait(append);
 
@@ -104,7 +106,8 @@ internal sealed class LogWriter
     {
         var records = new List<LogEntry>();
         _log.Read(request.From.Value, request.ToExclusive.Value, request.MaximumBytes, records);
-        return records.ConvertAll(r => new Entry(new LogIndex(r.Index), new Term(r.Term), (EntryKind)r.Kind, r.Payload));
+        return records.ConvertAll(
+            r => new Entry(new LogIndex(r.Index), new Term(r.Term), (EntryKind)r.Kind, r.Payload));
     }
 
     /// <summary>
@@ -133,9 +136,13 @@ internal sealed class LogWriter
     {
         try
         {
-            int deleted = _log.TruncatePrefix(truncate.FollowersNeedFrom.Value, truncate.RetainBytes, maximumSegments: 1);
+            int deleted = _log.TruncatePrefix(
+                truncate.FollowersNeedFrom.Value, truncate.RetainBytes, maximumSegments: 1);
             return deleted > 0 ? deleted
-                : _log.TruncatePrefix(truncate.FirstIndexToKeep.Value, Math.Max(truncate.RetainBytes, truncate.FollowersRetainBytes), maximumSegments: 1);
+                : _log.TruncatePrefix(
+                    truncate.FirstIndexToKeep.Value,
+                    Math.Max(truncate.RetainBytes, truncate.FollowersRetainBytes),
+                    maximumSegments: 1);
         }
         catch (DiskFullException)
         {
@@ -200,8 +207,13 @@ internal sealed class LogWriter
 
     private void Write(InstallSnapshotEffect install)
     {
-        LogHardState hardState = install.HardState is { } hard ? new LogHardState(hard.Term.Value, hard.Vote.Value, hard.Commit.Value) : _log.HardState;
-        _log.Reset(install.Index.Value, install.Term.Value, hardState with { Commit = Math.Max(hardState.Commit, install.Index.Value) });
+        LogHardState hardState = install.HardState is { } hard
+            ? new LogHardState(hard.Term.Value, hard.Vote.Value, hard.Commit.Value)
+            : _log.HardState;
+        _log.Reset(
+            install.Index.Value,
+            install.Term.Value,
+            hardState with { Commit = Math.Max(hardState.Commit, install.Index.Value) });
         _installedIndex = install.Index.Value;
         _lastAppend = install.Number;
         MustFlush = true;

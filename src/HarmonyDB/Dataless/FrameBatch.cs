@@ -8,7 +8,7 @@ internal static class FrameBatch
     /// <summary>The most bytes in one piece of a response, so that no message delays others for long.</summary>
     public const int MaxPieceBytes = 64 << 10;
 
-    /// <summary>How many pieces of one call may be on their way or unread.</summary>
+    /// <summary>How many pieces of one call may be in flight or unread.</summary>
     public const int Window = 8;
 
     /// <summary>The most calls on one channel. Most of them are watches and live queries.</summary>

@@ -3,12 +3,12 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Dataless;
 
-/// <summary>The operations that a member serves to nodes without data. Their names are for ever.</summary>
+/// <summary>The operations that a member serves to nodes without data. Their names never change.</summary>
 internal static class RemoteMethods
 {
     private const int MaxChunkBytes = 256 << 10;
 
-    // An idle watch learns how far it is, so that it does not resume from a revision that is compacted by then.
+    // An idle watch gets progress notices, so that it does not resume from a revision that is compacted by then.
     private static readonly TimeSpan WatchProgressInterval = TimeSpan.FromSeconds(15);
 
     private static readonly Dictionary<string, RemoteMethod> ByName = new(StringComparer.Ordinal);
@@ -161,7 +161,7 @@ internal static class RemoteMethods
     /// <summary>A request or response without content.</summary>
     internal readonly record struct Nothing;
 
-    /// <summary>A member, and the learner that takes its place.</summary>
+    /// <summary>A member, and the learner that replaces it.</summary>
     internal sealed record Replacement(ulong Id, ulong Successor);
 
     /// <summary>A member, and its new peer address.</summary>

@@ -5,8 +5,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// Reads a committed entry, strictly: what a node would not propose is refused. <c>CommandLimits</c> says what may be
-/// proposed.
+/// Decodes a committed entry strictly: it rejects anything that no node would propose. <c>CommandLimits</c> defines
+/// what may be proposed.
 /// </summary>
 internal static class CommandBatchDecoder
 {
@@ -16,7 +16,9 @@ internal static class CommandBatchDecoder
     /// <param name="index">Its index in the log, for the exception.</param>
     /// <param name="payload">Its data. Not kept.</param>
     /// <param name="clusterVersion">The cluster version that the entry is applied at.</param>
-    /// <exception cref="KeyspaceCorruptException">The entry cannot be read in full by this version, or has a command that no node would propose.</exception>
+    /// <exception cref="KeyspaceCorruptException">
+    /// The entry cannot be read in full by this version, or has a command that no node would propose.
+    /// </exception>
     public static CommandBatch Decode(
         ulong index, ReadOnlySpan<byte> payload, int clusterVersion = ClusterVersion.Newest)
     {
@@ -30,7 +32,7 @@ internal static class CommandBatchDecoder
             throw new KeyspaceCorruptException($"Log entry {index} is not a batch of commands.", e);
         }
 
-        // Fields that this version does not know were dropped above. To apply the rest would be to apply something else than the other nodes did.
+        // Unknown fields were dropped above. Applying the rest would diverge from the nodes that understand them.
         if (batch.CalculateSize() != payload.Length)
         {
             throw new KeyspaceCorruptException(
@@ -65,7 +67,9 @@ internal static class CommandBatchDecoder
         switch (command.OperationCase)
         {
             case Command.OperationOneofCase.Put:
-                return command.Put.Key.Length is 0 or > KeyspaceLayout.KeyBytesMax ? $"with a key of {command.Put.Key.Length} bytes" : Problem(TxnRules.Problem(command.Put));
+                return command.Put.Key.Length is 0 or > KeyspaceLayout.KeyBytesMax
+                    ? $"with a key of {command.Put.Key.Length} bytes"
+                    : Problem(TxnRules.Problem(command.Put));
             case Command.OperationOneofCase.DeleteRange:
                 return command.DeleteRange.Key.IsEmpty ? "with a key of 0 bytes" : null;
             case Command.OperationOneofCase.Txn:
@@ -83,7 +87,9 @@ internal static class CommandBatchDecoder
             case Command.OperationOneofCase.LeaseRevoke:
                 return command.LeaseRevoke.Id == 0 ? "that revokes no lease" : null;
             case Command.OperationOneofCase.LeaseCheckpoint:
-                return command.LeaseCheckpoint.Leases.Any(l => l.Id == 0 || l.Remaining < 0) ? "with an impossible checkpoint" : null;
+                return command.LeaseCheckpoint.Leases.Any(l => l.Id == 0 || l.Remaining < 0)
+                    ? "with an impossible checkpoint"
+                    : null;
             case Command.OperationOneofCase.SessionRegister or Command.OperationOneofCase.SessionExpire:
             case Command.OperationOneofCase.HashCheck or Command.OperationOneofCase.HashReport:
                 return null;

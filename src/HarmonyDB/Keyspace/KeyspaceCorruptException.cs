@@ -1,8 +1,8 @@
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// A committed entry, or a record of the store, does not say what it must. The node cannot go on applying: skipping it would make
-/// this node's state differ from its peers' without anyone noticing.
+/// A committed entry or a record of the store is invalid. The node cannot continue to apply entries: skipping it would
+/// make this node's state silently diverge from its peers'.
 /// </summary>
 internal sealed class KeyspaceCorruptException : Exception
 {

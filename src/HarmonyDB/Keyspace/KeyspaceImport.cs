@@ -24,7 +24,7 @@ internal sealed class KeyspaceImport : IDisposable
     private long _uncommittedBytes;
 
     /// <summary>Begins the first transaction.</summary>
-    /// <param name="store">An empty store; stays its owner's.</param>
+    /// <param name="store">An empty store; the caller still owns it.</param>
     /// <param name="compactedRevision">The revision that the history was compacted at; 0 for none.</param>
     public KeyspaceImport(Store store, long compactedRevision)
     {

@@ -6,19 +6,25 @@ namespace HarmonyDB.Keyspace;
 /// <summary>Reads of the keyspace in a snapshot of the store, on the caller's thread.</summary>
 internal static class KeyspaceReader
 {
-    /// <summary>What the keyspace says of itself in a snapshot: its revision, which revisions can be read, the hash of its content.</summary>
-    /// <exception cref="KeyspaceCorruptException">The state record is missing, damaged, or of another format.</exception>
+    /// <summary>
+    /// The keyspace's state in a snapshot: its revision, the readable revisions, and the hash of its content.
+    /// </summary>
+    /// <exception cref="KeyspaceCorruptException">
+    /// The state record is missing, corrupt, or of another format.
+    /// </exception>
     public static KeyspaceState State(ReadTransaction transaction)
     {
-        if (transaction.TryOpenTree(KeyspaceLayout.SystemTree, out var system) && system.TryGet(KeyspaceLayout.StateKey, out var stored))
+        if (transaction.TryOpenTree(KeyspaceLayout.SystemTree, out var system)
+            && system.TryGet(KeyspaceLayout.StateKey, out var stored))
         {
             return StateRecord.Read(stored);
         }
 
-        // Every batch writes the record, so only a store without a single batch is without one.
+        // Every batch writes the record, so only a store that has never applied one lacks it.
         return transaction.Mark == 0
             ? KeyspaceState.Initial
-            : throw new KeyspaceCorruptException($"Entries up to {transaction.Mark} are applied, but the keyspace has no state record.");
+            : throw new KeyspaceCorruptException(
+                $"Entries up to {transaction.Mark} are applied, but the keyspace has no state record.");
     }
 
     /// <summary>The revision that a snapshot reflects.</summary>
@@ -29,7 +35,9 @@ internal static class KeyspaceReader
     /// <inheritdoc cref="State" path="/exception"/>
     public static StateHash Hash(ReadTransaction transaction) => State(transaction).Hash;
 
-    /// <summary>The hash of the content, made anew by reading all of it; equal to <see cref="Hash"/> unless something is wrong.</summary>
+    /// <summary>
+    /// The hash of the content, recomputed by reading all of it; equal to <see cref="Hash"/> unless something is wrong.
+    /// </summary>
     /// <param name="transaction">The snapshot.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
     public static StateHash ComputeHash(ReadTransaction transaction, CancellationToken cancellationToken = default)
@@ -56,18 +64,24 @@ internal static class KeyspaceReader
         return hash;
     }
 
-    /// <summary>The newest configuration that a snapshot reflects: the index of its log entry and the entry's payload; index 0 when there was none yet.</summary>
-    /// <exception cref="KeyspaceCorruptException">The record is damaged.</exception>
+    /// <summary>
+    /// The newest configuration that a snapshot reflects: the index of its log entry and the entry's payload; index 0
+    /// when there was none yet.
+    /// </summary>
+    /// <exception cref="KeyspaceCorruptException">The record is corrupt.</exception>
     public static (ulong Index, byte[] Payload) Configuration(ReadTransaction transaction) =>
-        transaction.TryOpenTree(KeyspaceLayout.SystemTree, out var system) && system.TryGet(KeyspaceLayout.ConfigurationKey, out var stored)
+        transaction.TryOpenTree(KeyspaceLayout.SystemTree, out var system)
+        && system.TryGet(KeyspaceLayout.ConfigurationKey, out var stored)
             ? ConfigurationRecord.Read(stored)
             : (0, []);
 
     /// <summary>Finds the latest version of a key without copying or allocating.</summary>
     /// <param name="transaction">The snapshot.</param>
     /// <param name="key">The key; not empty.</param>
-    /// <param name="record">What is stored; its value lies in the store's memory and is valid until the transaction is disposed.</param>
-    /// <returns>Whether the key is there.</returns>
+    /// <param name="record">
+    /// The stored version. Its value is in the store's memory, and is valid until the transaction is disposed.
+    /// </param>
+    /// <returns>Whether the key exists.</returns>
     public static bool TryGet(ReadTransaction transaction, ReadOnlySpan<byte> key, out KeyRecord record)
     {
         if (transaction.TryOpenTree(KeyspaceLayout.LatestTree, out var latest) && latest.TryGet(key, out var stored))
@@ -80,29 +94,35 @@ internal static class KeyspaceReader
         return false;
     }
 
-    /// <summary>Answers a read by etcd's rules; the answer is a copy and outlives the snapshot.</summary>
+    /// <summary>Serves a read by etcd's rules. The result is a copy and outlives the snapshot.</summary>
     /// <param name="transaction">The snapshot.</param>
     /// <param name="request">What to read; with an empty key only a range has keys.</param>
-    /// <param name="origin">The header of the answer; its revision is replaced by the snapshot's.</param>
+    /// <param name="origin">The header of the response; its revision is replaced by the snapshot's.</param>
     /// <param name="counter">Remembers counts from one page to the next; null to count each time.</param>
     /// <exception cref="CompactedRevisionException">It asks for a revision that is compacted.</exception>
-    /// <exception cref="FutureRevisionException">It asks for a revision that is still to come.</exception>
-    /// <exception cref="KeyspaceCorruptException">A record that was met is damaged.</exception>
+    /// <exception cref="FutureRevisionException">It asks for a future revision.</exception>
+    /// <exception cref="KeyspaceCorruptException">A record that it read is corrupt.</exception>
     public static RangeResult Range(
         ReadTransaction transaction, RangeRequest request, ResponseHeader origin, RangeCounter? counter = null) =>
         RangeReader.Range(new KeyspaceView(transaction, State(transaction)), request, origin, counter);
 
     /// <inheritdoc cref="RangeReader.Page"/>
-    public static ScanPage Page(ReadTransaction transaction, ScanRequest request, ReadOnlySpan<byte> start, ResponseHeader origin) =>
+    public static ScanPage Page(
+        ReadTransaction transaction, ScanRequest request, ReadOnlySpan<byte> start, ResponseHeader origin) =>
         RangeReader.Page(new KeyspaceView(transaction, State(transaction)), request, start, origin);
 
-    /// <summary>Begins to read the history: every put and delete from a revision on, in the order in which they happened.</summary>
-    /// <param name="transaction">The snapshot. It keeps space from being used again for as long as it is open.</param>
-    /// <param name="fromRevision">The first revision whose events are wanted. One still to come gives none.</param>
+    /// <summary>
+    /// Begins to read the history: every put and delete from a revision on, in the order in which they happened.
+    /// </summary>
+    /// <param name="transaction">The snapshot. While it is open, its pages cannot be reused.</param>
+    /// <param name="fromRevision">The first revision whose events are wanted. A future revision yields none.</param>
     /// <returns>A cursor before the first event. It copies nothing; dispose it before the snapshot.</returns>
     /// <exception cref="CompactedRevisionException">Events of this revision are compacted.</exception>
-    /// <exception cref="KeyspaceCorruptException">The state record is missing, damaged, or of another format.</exception>
-    public static EventCursor ReadEvents(ReadTransaction transaction, long fromRevision) => ReadEvents(transaction, new HistoryKey(fromRevision, 0));
+    /// <exception cref="KeyspaceCorruptException">
+    /// The state record is missing, corrupt, or of another format.
+    /// </exception>
+    public static EventCursor ReadEvents(ReadTransaction transaction, long fromRevision) =>
+        ReadEvents(transaction, new HistoryKey(fromRevision, 0));
 
     /// <summary>Begins to read the history inside a revision.</summary>
     /// <inheritdoc cref="ReadEvents(ReadTransaction, long)"/>

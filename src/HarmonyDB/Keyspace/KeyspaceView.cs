@@ -2,7 +2,7 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>What reads of the keyspace need: in a snapshot, or in a write transaction as far as it has come.</summary>
+/// <summary>The trees that keyspace reads need, in a snapshot or in the current state of a write transaction.</summary>
 internal readonly struct KeyspaceView
 {
     /// <summary>Reads a snapshot.</summary>
@@ -34,11 +34,11 @@ internal readonly struct KeyspaceView
     /// <summary>The events.</summary>
     public TreeView Events { get; }
 
-    /// <summary>The keys that are not there any more.</summary>
+    /// <summary>The deleted keys.</summary>
     public TreeView Deleted { get; }
 
     /// <summary>Finds an event.</summary>
-    /// <exception cref="KeyspaceCorruptException">It is not there, or damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">It is missing or corrupt.</exception>
     public EventRecord Event(HistoryKey at)
     {
         Span<byte> key = stackalloc byte[HistoryKey.Bytes];
@@ -51,8 +51,8 @@ internal readonly struct KeyspaceView
     /// <summary>Finds the version of a key at a revision that can be read.</summary>
     /// <param name="key">The key.</param>
     /// <param name="revision">The revision.</param>
-    /// <param name="record">The version; its value lies in the store's memory.</param>
-    /// <returns>Whether the key was there then.</returns>
+    /// <param name="record">The version; its value is in the store's memory.</param>
+    /// <returns>Whether the key existed at that revision.</returns>
     public bool TryGet(scoped ReadOnlySpan<byte> key, long revision, out KeyRecord record)
     {
         if (Latest.TryGet(key, out var stored))
@@ -61,13 +61,14 @@ internal readonly struct KeyspaceView
         }
 
         record = default;
-        return revision < State.Revision && Deleted.TryGet(key, out stored) && TryGetDeleted(stored, revision, out record);
+        return revision < State.Revision && Deleted.TryGet(key, out stored)
+            && TryGetDeleted(stored, revision, out record);
     }
 
-    /// <summary>Finds the version at a revision of a key that is there.</summary>
-    /// <param name="stored">What the tree of latest versions has of it.</param>
+    /// <summary>Finds an existing key's version at a revision.</summary>
+    /// <param name="stored">Its entry in the tree of latest versions.</param>
     /// <param name="revision">The revision.</param>
-    /// <param name="record">The version; its value lies in the store's memory.</param>
+    /// <param name="record">The version; its value is in the store's memory.</param>
     /// <inheritdoc cref="TryGet" path="/returns"/>
     public bool TryGetLatest(ReadOnlySpan<byte> stored, long revision, out KeyRecord record)
     {
@@ -77,10 +78,10 @@ internal readonly struct KeyspaceView
         return record.ModRevision <= revision || TryGetBefore(record.ModifiedAt, pointers, revision, out record);
     }
 
-    /// <summary>Finds the version at a revision of a key that is not there any more.</summary>
-    /// <param name="stored">What the tree of deleted keys has of it.</param>
+    /// <summary>Finds a deleted key's version at a revision.</summary>
+    /// <param name="stored">Its entry in the tree of deleted keys.</param>
     /// <param name="revision">The revision.</param>
-    /// <param name="record">The version; its value lies in the store's memory.</param>
+    /// <param name="record">The version; its value is in the store's memory.</param>
     /// <inheritdoc cref="TryGet" path="/returns"/>
     public bool TryGetDeleted(ReadOnlySpan<byte> stored, long revision, out KeyRecord record)
     {
@@ -89,7 +90,8 @@ internal readonly struct KeyspaceView
         return delete.At.Revision > revision && TryGetBefore(delete.At, delete.Pointers, revision, out record);
     }
 
-    // What happened after a revision that can be read is in the history, and so is the version that was there then. What is older may be gone: nothing here looks at it.
+    // The history holds every change after a readable revision, and the version that was current at it. Older events
+    // may be gone, and are never visited.
     private bool TryGetBefore(HistoryKey at, SkipPointers pointers, long revision, out KeyRecord record)
     {
         var change = Event(pointers.OldestAfter(at, revision));

@@ -6,7 +6,10 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>The commands, carried out in a store transaction. Knows nothing of the log; the revision counts on from where it was given.</summary>
+/// <summary>
+/// Executes commands in a store transaction. It knows nothing of the log, and continues from the revision that it is
+/// given.
+/// </summary>
 internal sealed class KeyspaceWriter
 {
     private readonly TreeWriter _latest;
@@ -41,10 +44,10 @@ internal sealed class KeyspaceWriter
     /// <summary>The event streams; null until a command needs them.</summary>
     public EventStreamWriter? Streams { get; set; }
 
-    /// <summary>What there is room for in the answer to the command.</summary>
+    /// <summary>The memory budget of the current command's result.</summary>
     public ResultBudget Answer { get; } = new();
 
-    /// <summary>What the keyspace says of itself as it is now.</summary>
+    /// <summary>The keyspace's current state.</summary>
     public KeyspaceState State => new(
         Revision,
         new StateHash(unchecked(
@@ -59,14 +62,14 @@ internal sealed class KeyspaceWriter
     /// <inheritdoc cref="KeyspaceState.ClusterVersion"/>
     public int ClusterVersion { get; private set; }
 
-    /// <summary>The sessions and the answers that they may ask for again.</summary>
+    /// <summary>The sessions and their cached results.</summary>
     public SessionWriter Sessions => _sessions;
 
     /// <summary>Added to new session ids, because a restored cluster uses the old one's log indexes again.</summary>
     public ulong SessionIdOffset =>
         ClusterVersion >= Messages.ClusterVersion.V3 ? (ulong)new RestoreMarks(new TreeView(_system)).Floor : 0;
 
-    /// <summary>What was done to leases so far, in order.</summary>
+    /// <summary>The lease changes so far, in order.</summary>
     public List<LeaseChange> LeaseChanges => _leases.Changes;
 
     /// <summary>The revision of the last command that wrote something and has ended.</summary>
@@ -75,7 +78,9 @@ internal sealed class KeyspaceWriter
     /// <summary>Skips revisions, between two commands.</summary>
     public void RaiseRevision(long count) => Revision = checked(Revision + count);
 
-    /// <summary>Ends a command. All that it changed has one revision; a command that changed nothing spends none.</summary>
+    /// <summary>
+    /// Ends a command. All that it changed has one revision; a command that changed nothing spends none.
+    /// </summary>
     public void EndCommand()
     {
         Revision += _changes > 0 ? 1 : 0;
@@ -83,7 +88,8 @@ internal sealed class KeyspaceWriter
     }
 
     /// <summary>The keyspace as it is now, with what the command has changed so far; until the next change.</summary>
-    public KeyspaceView View => new(_latest, _history.Events, _history.Deleted, State with { Revision = Revision + (_changes > 0 ? 1 : 0) });
+    public KeyspaceView View =>
+        new(_latest, _history.Events, _history.Deleted, State with { Revision = Revision + (_changes > 0 ? 1 : 0) });
 
     /// <summary>Why a put is rejected.</summary>
     public CommandRefusal Refusal(PutCommand put)
@@ -97,9 +103,9 @@ internal sealed class KeyspaceWriter
             : CommandRefusal.NotRefused;
     }
 
-    /// <summary>Carries out a put that nothing is against (<see cref="Refusal"/>).</summary>
+    /// <summary>Executes a put that has no <see cref="Refusal"/>.</summary>
     /// <param name="put">The put.</param>
-    /// <param name="previous">Receives what was there before; null when it was not asked for.</param>
+    /// <param name="previous">Receives the previous version; null if it was not requested.</param>
     public void Put(PutCommand put, RepeatedField<StoredKeyValue>? previous)
     {
         var value = put.Value.Span;
@@ -114,11 +120,13 @@ internal sealed class KeyspaceWriter
         Put(put.Key.Span, value, lease, previous);
     }
 
-    /// <summary>Stores a value. A change even when the value is what was there.</summary>
+    /// <summary>Stores a value. This is a change even if the value is the same.</summary>
     /// <param name="key">Not empty, and not changed by this command before.</param>
     /// <param name="value">May be empty.</param>
-    /// <param name="lease">The lease to attach the key to, instead of the one it has; 0 for none. It must be there (<see cref="HasLease"/>).</param>
-    /// <param name="previous">Receives what was there before; null when it was not asked for.</param>
+    /// <param name="lease">
+    /// The lease to attach the key to, instead of the one it has; 0 for none. It must exist (<see cref="HasLease"/>).
+    /// </param>
+    /// <param name="previous">Receives the previous version; null if it was not requested.</param>
     public void Put(
         ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, RepeatedField<StoredKeyValue>? previous) =>
         Put(NextChange(), key, value, lease, previous, imported: null);
@@ -186,7 +194,8 @@ internal sealed class KeyspaceWriter
         var buffer = ArrayPool<byte>.Shared.Rent(EventRecord.StoredBytesMax(key.Length, record.StoredBytesMax));
         try
         {
-            // The event ends with what the tree of latest versions gets, byte for byte: it is put together once. Nothing is changed before that, so what was read is still there.
+            // The event ends with exactly the bytes that the tree of latest versions gets, so they are built once.
+            // Nothing is changed before that, so the memory that was read is still valid.
             var head = EventRecord.WriteHead(buffer, at, isDelete: false, key, predecessor);
             var length = head + predecessor.Pointers.WriteNext(buffer.AsSpan(head), at, predecessor.At);
             var written = record.Write(buffer.AsSpan(length));
@@ -212,7 +221,9 @@ internal sealed class KeyspaceWriter
         _leases.Move(key, leaseBefore, lease);
     }
 
-    /// <summary>Lets the revisions before this one go: from now on they cannot be read. What they leave is taken away by <see cref="Sweep"/>.</summary>
+    /// <summary>
+    /// Compacts the revisions before this one, which then cannot be read. <see cref="Sweep"/> removes their events.
+    /// </summary>
     /// <param name="revision">The oldest revision that can still be read.</param>
     public CommandRefusal Compact(long revision)
     {
@@ -233,7 +244,7 @@ internal sealed class KeyspaceWriter
     /// <inheritdoc cref="HistoryWriter.Sweep"/>
     public void Sweep(int eventsMax) => _history.Sweep(eventsMax);
 
-    /// <summary>Whether keys can be attached to this lease: it is there, or is none.</summary>
+    /// <summary>Whether keys can be attached to this lease: it exists, or the id is 0.</summary>
     public bool HasLease(long lease) => lease == 0 || _leases.Exists(lease);
 
     /// <summary>Creates a lease. Spends no revision.</summary>
@@ -244,7 +255,8 @@ internal sealed class KeyspaceWriter
     public bool TryGrantLease(long lease, long timeToLive, ulong index) => _leases.TryGrant(lease, timeToLive, index);
 
     /// <summary>Notes how many seconds are left of a lease; 0 for all of them. Spends no revision.</summary>
-    public void CheckpointLease(long lease, long remaining, ulong grantedAt) => _leases.Checkpoint(lease, remaining, grantedAt);
+    public void CheckpointLease(long lease, long remaining, ulong grantedAt) =>
+        _leases.Checkpoint(lease, remaining, grantedAt);
 
     /// <summary>Ends a lease and deletes every key attached to it, in key order.</summary>
     /// <param name="lease">Its id.</param>
@@ -273,7 +285,7 @@ internal sealed class KeyspaceWriter
 
     /// <summary>Deletes every key of a range.</summary>
     /// <param name="range">The keys.</param>
-    /// <param name="previous">Receives what was deleted, in key order; null when it was not asked for.</param>
+    /// <param name="previous">Receives what was deleted, in key order; null when it was not requested.</param>
     /// <returns>Number of keys deleted.</returns>
     public long DeleteRange(RangeBounds range, RepeatedField<StoredKeyValue>? previous) =>
         range.IsSingleKey ? DeleteKey(range.Start, previous) : DeleteKeys(range, previous);
@@ -329,7 +341,7 @@ internal sealed class KeyspaceWriter
         using var cursor = _latest.OpenCursor();
         for (var found = cursor.SeekCeiling(range.Start); found && range.IsBeforeEnd(cursor.Key); found = cursor.Next())
         {
-            // The cursor goes on from its key after the key is deleted, so nothing has to be gathered first.
+            // The cursor continues after its key is deleted, so the keys need not be collected first.
             Delete(NextChange(), cursor.Key, cursor.Value, previous);
             deleted++;
         }

@@ -4,12 +4,16 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// Reads a log entry that has nothing but puts of a key and a value, of a session or not, as most have, where it lies: a <see cref="CommandBatch"/> makes half a dozen objects of each, on every member.
+/// Reads in place a log entry that holds only plain puts, with or without a session, as most entries do. A
+/// <see cref="CommandBatch"/> would allocate half a dozen objects for each put, on every member.
 /// </summary>
-/// <remarks>It accepts only what the parser would, encoded as protobuf encodes it, and leaves everything else to <see cref="CommandBatchDecoder"/>.</remarks>
+/// <remarks>
+/// It accepts only what the parser would, encoded as protobuf encodes it, and leaves everything else to
+/// <see cref="CommandBatchDecoder"/>.
+/// </remarks>
 internal static class PutFastPath
 {
-    // Field numbers of commands.proto, each with the wire type of a length and as many bytes.
+    // Field numbers of commands.proto, each with the length-delimited wire type.
     private const byte Commands = (1 << 3) | 2;
     private const byte Put = (1 << 3) | 2;
     private const byte Session = (8 << 3) | 2;
@@ -18,7 +22,7 @@ internal static class PutFastPath
     private const byte Key = (1 << 3) | 2;
     private const byte Value = (2 << 3) | 2;
 
-    // The same with the wire type of a number.
+    // The same with the varint wire type.
     private const byte SessionId = 1 << 3;
     private const byte Sequence = 2 << 3;
     private const byte AnsweredThrough = 3 << 3;
@@ -45,7 +49,7 @@ internal static class PutFastPath
     /// <summary>Takes the next put.</summary>
     /// <param name="entry">What is left of the entry.</param>
     /// <param name="put">The put, in the entry.</param>
-    /// <returns>False if there is something else; the entry is as far as it was read then.</returns>
+    /// <returns>False if something else comes next. The entry is then left where the read stopped.</returns>
     public static bool TryTake(scoped ref ReadOnlySpan<byte> entry, out PlainPut put)
     {
         put = default;
@@ -79,11 +83,15 @@ internal static class PutFastPath
 
     private static bool TryReadSession(ReadOnlySpan<byte> fields, out SessionSequence session)
     {
-        session = new SessionSequence(TakeNumber(ref fields, SessionId), TakeNumber(ref fields, Sequence), TakeNumber(ref fields, AnsweredThrough));
+        session = new SessionSequence(
+            TakeNumber(ref fields, SessionId),
+            TakeNumber(ref fields, Sequence),
+            TakeNumber(ref fields, AnsweredThrough));
         return fields.IsEmpty && session.IsPossible;
     }
 
-    // 0, which is not encoded, if something else comes next, or the number is longer than it must be. Nothing is taken then.
+    // Returns 0, which is never encoded, if another field comes next or the varint is overlong. Nothing is consumed
+    // then.
     private static ulong TakeNumber(scoped ref ReadOnlySpan<byte> rest, byte tag)
     {
         if (rest.IsEmpty || rest[0] != tag)
@@ -105,7 +113,8 @@ internal static class PutFastPath
         return 0;
     }
 
-    // A length of one or two bytes, no longer than it must be. Empty fields are not encoded, so they are not taken either.
+    // The length must be a minimal varint of one or two bytes. Empty fields are never encoded, so they are not accepted
+    // either.
     private static bool TryTakeField(scoped ref ReadOnlySpan<byte> rest, byte tag, out ReadOnlySpan<byte> field)
     {
         field = default;
@@ -127,10 +136,10 @@ internal static class PutFastPath
     }
 }
 
-/// <summary>A put as it lies in a log entry.</summary>
+/// <summary>A put, read in place from a log entry.</summary>
 /// <param name="key">Not empty.</param>
 /// <param name="value">Not empty.</param>
-/// <param name="session">Which request of which session it is; the default for none.</param>
+/// <param name="session">Its session and sequence; the default for none.</param>
 internal readonly ref struct PlainPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, SessionSequence session)
 {
     /// <summary>The key.</summary>
@@ -139,7 +148,7 @@ internal readonly ref struct PlainPut(ReadOnlySpan<byte> key, ReadOnlySpan<byte>
     /// <summary>The value.</summary>
     public ReadOnlySpan<byte> Value { get; } = value;
 
-    /// <summary>Which request of which session it is; the default for none.</summary>
+    /// <summary>Its session and sequence; the default for none.</summary>
     public SessionSequence Session { get; } = session;
 
     /// <summary>Whether a network client sent it, so that its permission is checked.</summary>

@@ -4,7 +4,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// Bounds what the answer to a command takes in memory while the command is applied. Past the bound the command is carried out as before, and its answer says only that it was.
+/// Bounds the memory of a command's result during apply. Beyond the bound the command still executes, and its result
+/// reports only that it did.
 /// </summary>
 internal sealed class ResultBudget
 {
@@ -15,17 +16,18 @@ internal sealed class ResultBudget
     private long _bytes;
     private bool _isLeftOut;
 
-    /// <summary>What the answer takes, in bytes; 0 when it is left out.</summary>
+    /// <summary>The result's size in bytes; 0 if it is omitted.</summary>
     public long Bytes => _isLeftOut ? 0 : _bytes;
 
-    /// <summary>An answer as it is when what the command replaced or read is left out.</summary>
-    public static CommandResult LeaveOut(CommandResult answer) => new() { Revision = answer.Revision, Deleted = answer.Deleted, PreviousLeftOut = true };
+    /// <summary>A result without the values that the command replaced or read.</summary>
+    public static CommandResult LeaveOut(CommandResult answer) =>
+        new() { Revision = answer.Revision, Deleted = answer.Deleted, PreviousLeftOut = true };
 
     /// <summary>The next command begins.</summary>
-    /// <param name="bytesMaximum">Most bytes of its answer; with 0 it has nothing that was replaced or read.</param>
+    /// <param name="bytesMaximum">The result's maximum size. With 0 it holds no replaced or read values.</param>
     public void Begin(long bytesMaximum) => (_bytesMaximum, _bytes, _isLeftOut) = (bytesMaximum, 0, false);
 
-    /// <summary>Whether there is room for one more key or operation; without it the whole answer is left out.</summary>
+    /// <summary>Whether one more key or operation fits. If not, the whole result is omitted.</summary>
     /// <param name="dataBytes">What is copied for it.</param>
     public bool TryTake(int dataBytes)
     {
@@ -34,9 +36,9 @@ internal sealed class ResultBudget
         return !_isLeftOut;
     }
 
-    /// <summary>Reads keys for the answer, if there is room for them.</summary>
-    /// <param name="read">Reads them, and takes what they need of its share before it copies them.</param>
-    /// <returns>Null without room: the whole answer is left out.</returns>
+    /// <summary>Reads keys for the result, if they fit.</summary>
+    /// <param name="read">Reads them, and charges their size to its share before it copies them.</param>
+    /// <returns>Null if they do not fit; the whole result is then omitted.</returns>
     public RangeResult? Read(Func<AnswerShare, RangeResult> read)
     {
         if (_isLeftOut || _bytes >= _bytesMaximum)
@@ -59,7 +61,7 @@ internal sealed class ResultBudget
         }
     }
 
-    /// <summary>The answer as it may be kept.</summary>
-    /// <param name="answer">What applying the command gave.</param>
+    /// <summary>The result, reduced if it exceeded the budget.</summary>
+    /// <param name="answer">The command's full result.</param>
     public CommandResult Fit(CommandResult answer) => _isLeftOut ? LeaveOut(answer) : answer;
 }

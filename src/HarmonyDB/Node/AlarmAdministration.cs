@@ -5,13 +5,15 @@ using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Alarms as a caller sees them: the replicated ones, and what this node knows of itself and may not have got into the log.</summary>
+/// <summary>
+/// Alarms as a caller sees them: the replicated ones, and this node's own, which may not be in the log yet.
+/// </summary>
 internal sealed class AlarmAdministration
 {
     private readonly LocalNode _node;
     private readonly RequestOptions _options;
 
-    /// <summary>Creates it for a node.</summary>
+    /// <summary>Creates the alarm API of a node.</summary>
     /// <param name="node">The node.</param>
     /// <param name="options">How its requests are submitted.</param>
     public AlarmAdministration(LocalNode node, RequestOptions options)
@@ -20,14 +22,17 @@ internal sealed class AlarmAdministration
         _options = options;
     }
 
-    /// <summary>What a node knows without asking anyone.</summary>
+    /// <summary>The alarms that a node knows locally.</summary>
     public static IReadOnlyList<Alarm> KnownTo(NodeIncarnation incarnation, ReplicaView view)
     {
         IEnumerable<Alarm> alarms = incarnation.Files.Keyspace.Alarms.All.Select(a => new Alarm(a.Member, a.Kind));
         return [.. alarms.Concat(Own(incarnation, view)).Distinct()];
     }
 
-    /// <summary>All alarms. A node that has one of its own to tell does not wait for a leader, which it may keep from being elected.</summary>
+    /// <summary>
+    /// All alarms. A node that has an alarm of its own does not wait for a leader, since its problem may prevent an
+    /// election.
+    /// </summary>
     public async Task<AlarmsResult> ListAsync(CancellationToken cancellationToken)
     {
         _node.ThrowIfStopped();
@@ -41,7 +46,7 @@ internal sealed class AlarmAdministration
         return new AlarmsResult(_node.Header(incarnation.Files.Keyspace.Revision), KnownTo(incarnation, _node.View));
     }
 
-    /// <summary>Raises an alarm, or takes it back.</summary>
+    /// <summary>Raises an alarm, or clears it.</summary>
     public async Task<AlarmsResult> ChangeAsync(Alarm alarm, bool isOver, CancellationToken cancellationToken)
     {
         if (!Enum.IsDefined(alarm.Kind))
@@ -49,7 +54,10 @@ internal sealed class AlarmAdministration
             throw new InvalidRequestException(InvalidRequestReason.Malformed, $"{alarm.Kind} is no alarm.");
         }
 
-        var command = new Command { Alarm = new AlarmCommand { MemberId = alarm.MemberId, Kind = (int)alarm.Kind, IsOver = isOver } };
+        var command = new Command
+        {
+            Alarm = new AlarmCommand { MemberId = alarm.MemberId, Kind = (int)alarm.Kind, IsOver = isOver },
+        };
         CommandResult result = await _node.Gateway.WriteAsync(command, _options, cancellationToken)
             .ConfigureAwait(false);
         return new AlarmsResult(_node.Header(result.Revision), isOver && result.Deleted == 0 ? [] : [alarm]);

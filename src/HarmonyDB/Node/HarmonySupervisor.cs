@@ -5,9 +5,10 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// Starts the parts of a node and stops it, never the host process, when one failed for good. No part is restarted in place: a Raft actor with
-/// fresh memory could vote twice, a log actor could answer for what it did not flush (A17). A node whose state alone is wrong begins anew: all parts stop, the data folder is closed
-/// and opened again, and others are made, as if the process had been started again.
+/// Starts a node's actors, and stops the node, never the host process, when one of them fails. No actor is restarted in
+/// place: a Raft actor with fresh memory could vote twice, and a log actor could acknowledge what it did not flush
+/// (A17). If only the node's state has diverged, it is rebuilt: all actors stop, the data directory is reopened, and
+/// new actors start, as after a restart of the process.
 /// </summary>
 internal sealed class HarmonySupervisor : ReceiveActor
 {
@@ -17,10 +18,12 @@ internal sealed class HarmonySupervisor : ReceiveActor
     private Exception? _failure;
     private bool _failed;
 
-    // Its parts stop before it does: what one of them fails with while its supervisor is being stopped, Akka.NET tells nobody.
+    // The children stop before the supervisor does, since Akka.NET does not report a child's failure while its
+    // supervisor is stopping.
     private bool _isStopping;
 
-    // What was wrong with the state while the node begins anew; else null. No failure of the node: it may be asked to stop meanwhile, and has stopped in good order then.
+    // The cause of the rebuild in progress; otherwise null. It is not a failure of the node: a stop during the rebuild
+    // is graceful.
     private PartFailed? _anewFor;
     private bool _isReopening;
 
@@ -43,7 +46,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
             }
             else if (!_isReopening && !Context.GetChildren().Any())
             {
-                // The news of those who stopped at the same time is in the mailbox by now, before that of the next parts.
+                // The Terminated messages of all old children are queued by now, ahead of those of the next children.
                 _isReopening = true;
                 Rebuild();
             }
@@ -73,7 +76,11 @@ internal sealed class HarmonySupervisor : ReceiveActor
             Housekeeping = Context.ActorOf(_parts.Housekeeping(parts.Client), "housekeeping"),
         };
         IActorRef raft = Context.ActorOf(_parts.Raft(parts), "raft");
-        foreach (IActorRef part in new[] { parts.Log, parts.Storage, parts.Snapshots, parts.Client, parts.Members, parts.Leases, parts.Housekeeping, raft })
+        foreach (IActorRef part in new[]
+        {
+            parts.Log, parts.Storage, parts.Snapshots, parts.Client, parts.Members, parts.Leases, parts.Housekeeping,
+            raft,
+        })
         {
             Context.Watch(part);
         }
@@ -94,7 +101,8 @@ internal sealed class HarmonySupervisor : ReceiveActor
         return Directive.Stop;
     });
 
-    // All children have stopped by now: nobody uses the files any more. One that failed while it was asked to stop has failed all the same.
+    // All children have stopped, so the files are no longer in use. A failure during a requested stop still counts as a
+    // failure.
     /// <inheritdoc/>
     protected override void PostStop() => _parts.Stopped(_failure is not null && !_failed
         ? new NodeStopReason($"A child actor failed while the node was stopping: {_failure.Message}", true, _failure)
@@ -121,7 +129,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
         StopAllParts();
     }
 
-    // One that failed while it was stopped may have failed for what another store does not remedy.
+    // A child that failed while it was stopping may have a problem that a new store does not fix.
     private void Rebuild()
     {
         if (_failure is not null)
@@ -178,7 +186,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
     }
 }
 
-/// <summary>How to make the parts of a node, and whom to tell when it has stopped.</summary>
+/// <summary>How to create a node's actors, and the callback for when it has stopped.</summary>
 internal sealed record NodeParts(
     Func<Props> Log,
     Func<Props> Storage,
@@ -192,15 +200,18 @@ internal sealed record NodeParts(
     Action<PartRefs, IActorRef> Started,
     Action<NodeStopReason> Stopped) : INoSerializationVerificationNeeded
 {
-    /// <summary>Called before the parts are stopped for a failure: what one is busy with for long is to be given up.</summary>
+    /// <summary>Called before the actors are stopped for a failure, to cancel their long-running work.</summary>
     public Action Stopping { get; init; } = static () => { };
 
     /// <summary>
-    /// Asked before the parts are stopped for a failure: why the node cannot begin anew, as more sentences for its reason to stop; null when it can, and will.
+    /// Called before the actors are stopped for a failure. Returns why the node cannot rebuild, as sentences to add to
+    /// its stop reason; null if it can and will.
     /// </summary>
     public Func<Exception, string?> RebuildBlocker { get; init; } = _ => "";
 
-    /// <summary>Closes the data folder and opens it again, once all parts have stopped; gives how to make the next ones.</summary>
+    /// <summary>
+    /// Reopens the data directory once all actors have stopped, and returns how to create the next ones.
+    /// </summary>
     public Func<Exception, Task<NodeParts>> Rebuild { get; init; } = Task.FromException<NodeParts>;
 
     /// <summary>Makes ClusterMembershipActor, given RaftActor; null if the members are listed.</summary>

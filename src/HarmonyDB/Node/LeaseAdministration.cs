@@ -7,7 +7,7 @@ using HarmonyDB.Requests;
 
 namespace HarmonyDB.Node;
 
-/// <summary>Renews leases and asks about them. Granting and revoking are writes.</summary>
+/// <summary>Renews and inspects leases. Granting and revoking are writes.</summary>
 internal sealed class LeaseAdministration
 {
     private static readonly TimeSpan AnswerSlack = TimeSpan.FromSeconds(2);
@@ -16,7 +16,7 @@ internal sealed class LeaseAdministration
     private readonly RequestOptions _options;
     private readonly ReadGuard? _guard;
 
-    /// <summary>Creates it for a node.</summary>
+    /// <summary>Creates the lease API of a node.</summary>
     /// <param name="node">The node.</param>
     /// <param name="options">How its requests are submitted.</param>
     /// <param name="guard">Checks permissions; null for trusted code.</param>
@@ -30,20 +30,20 @@ internal sealed class LeaseAdministration
     /// <summary>Renews a lease.</summary>
     public async Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken)
     {
-        // Taken before, as in etcd: at a revision that ended the lease it must not seem to go on.
+        // Read the header first, as etcd does: the lease must not appear alive at a revision that revoked it.
         ResponseHeader header = Here();
         LeaseAnswer answer = await AskAsync(id, renews: true, cancellationToken).ConfigureAwait(false);
         return new LeaseResult(header, id, TimeSpan.FromSeconds(answer.TimeToLive));
     }
 
-    /// <summary>What is left of a lease.</summary>
+    /// <summary>A lease's remaining time.</summary>
     public async Task<TimeToLiveResult> TimeToLiveAsync(TimeToLiveRequest request, CancellationToken cancellationToken)
     {
         LeaseAnswer answer = await AskAsync(request.Id, renews: false, cancellationToken).ConfigureAwait(false);
         IReadOnlyList<ReadOnlyMemory<byte>> keys = [];
         if (request.Keys)
         {
-            // The keys are in this node's store, once it is as new as the leader's answer: they need not travel.
+            // The keys are read locally, once this node's store is as new as the leader's response.
             await _node.ConfirmReadAsync(ReadConsistency.Linearizable, _options.Timeout, cancellationToken)
                 .ConfigureAwait(false);
             keys = _node.Read(read =>
@@ -87,7 +87,8 @@ internal sealed class LeaseAdministration
         try
         {
             reply = await actors.Parts.Leases
-                .Ask<LeaseReply>(new AskLease(id, renews, _options.Timeout), _options.Timeout + AnswerSlack, either.Token)
+                .Ask<LeaseReply>(
+                    new AskLease(id, renews, _options.Timeout), _options.Timeout + AnswerSlack, either.Token)
                 .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)

@@ -141,7 +141,7 @@ internal sealed class LocalNode
         }
     }
 
-    /// <exception cref="NodeStoppedException">It has stopped for good.</exception>
+    /// <exception cref="NodeStoppedException">It has stopped permanently.</exception>
     public void ThrowIfStopped()
     {
         if (Completion.IsCompletedSuccessfully)

@@ -7,8 +7,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// Changes of members and of leadership as a caller asks for them: checks what can be checked here, and turns outcomes
-/// into results and exceptions.
+/// The API for membership changes and leadership transfers. It runs the local checks, and turns outcomes into results
+/// and exceptions.
 /// </summary>
 internal sealed class MemberAdministration
 {
@@ -17,7 +17,7 @@ internal sealed class MemberAdministration
     private readonly LocalNode _node;
     private readonly TimeSpan _timeout;
 
-    /// <summary>Creates it for a node.</summary>
+    /// <summary>Creates the membership API of a node.</summary>
     /// <param name="node">The node.</param>
     /// <param name="timeout">How long a request may take.</param>
     public MemberAdministration(LocalNode node, TimeSpan timeout)
@@ -64,9 +64,11 @@ internal sealed class MemberAdministration
                 InvalidRequestReason.Malformed, $"This node cannot have peers. {problem}");
         }
 
-        // The files of the life that was asked: the next one's may not be open yet, and the change has happened.
+        // Use the files of the incarnation that got the request. The next one's may not be open yet, and the change has
+        // happened.
         NodeIncarnation incarnation = _node.Incarnation;
-        ChangeAnswer answer = await AskAsync(incarnation, timeout => new SubmitChange(change, timeout), cancellationToken)
+        ChangeAnswer answer = await AskAsync(
+            incarnation, timeout => new SubmitChange(change, timeout), cancellationToken)
             .ConfigureAwait(false);
         return answer.Outcome == ChangeOutcome.Done
             ? new MemberChangeResult(
@@ -108,7 +110,7 @@ internal sealed class MemberAdministration
         await ChangeAsync(new TransferLeadership(new MemberId(memberId)), cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Hands leadership over.</summary>
+    /// <summary>Transfers leadership.</summary>
     public async Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken)
     {
         if (_node.View is { IsLeader: true, Configuration: { } configuration }
@@ -173,7 +175,8 @@ internal sealed class MemberAdministration
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.Ended);
         try
         {
-            return await actors.Parts.Members.Ask<ChangeAnswer>(question(_timeout), _timeout + AnswerSlack, either.Token)
+            return await actors.Parts.Members.Ask<ChangeAnswer>(
+                question(_timeout), _timeout + AnswerSlack, either.Token)
                 .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)

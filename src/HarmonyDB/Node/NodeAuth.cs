@@ -113,9 +113,8 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
         AuthCommand command, Caller? caller, CancellationToken cancellationToken)
     {
         var options = new RequestOptions(node.Settings.Limits.RequestTimeout, UsesSession: false);
-        CommandResult result = await node.Gateway
-            .WriteAsync(new Command { Auth = command, Caller = caller }, options, cancellationToken).ConfigureAwait(
-                false);
+        CommandResult result = await node.Gateway.WriteAsync(
+            new Command { Auth = command, Caller = caller }, options, cancellationToken).ConfigureAwait(false);
         return (node.Header(result.Revision), result.LoginIndex);
     }
 

@@ -7,10 +7,9 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// What a node is at, as instruments that are looked at only when somebody asks: they cost nothing otherwise. Each has
-/// the node's name as a tag.
+/// A node's state as observable instruments, which cost nothing until they are read. Each has the node's name as a tag.
 /// </summary>
-/// <remarks>Safe for use from any thread. Once it is disposed nothing is told any more.</remarks>
+/// <remarks>Thread-safe. It reports nothing after it is disposed.</remarks>
 internal sealed class NodeGauges : IDisposable
 {
     private readonly Meter _meter;
@@ -19,7 +18,7 @@ internal sealed class NodeGauges : IDisposable
 
     /// <summary>Creates the instruments of a node.</summary>
     /// <param name="name">The node's name.</param>
-    /// <param name="view">What its replica shows.</param>
+    /// <param name="view">Its replica's view.</param>
     /// <param name="files">Its store; null while none is open.</param>
     /// <param name="failedWrites">How many of its writes have failed.</param>
     /// <param name="metrics">Has the database's tag.</param>
@@ -73,7 +72,7 @@ internal sealed class NodeGauges : IDisposable
             "By", "The part of the store's file that holds live pages.");
     }
 
-    /// <summary>The replica shows something else than before.</summary>
+    /// <summary>The replica's view has changed.</summary>
     public void Changed(ReplicaView before, ReplicaView now)
     {
         if (now.Leader != before.Leader && !now.Leader.IsNone)
@@ -108,7 +107,7 @@ internal sealed class NodeGauges : IDisposable
         }
         catch (ObjectDisposedException)
         {
-            // The node has stopped between the question and this: there is no file of ours any more.
+            // The node stopped during the observation, so its file is closed.
             return 0;
         }
     }

@@ -9,8 +9,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// A node from one opening of its data folder to the next: its files and its actors, once they are there, and when it has ended. Most nodes have one. Safe for use from any
-/// thread.
+/// A node from one opening of its data directory to the next: its files, its actors once they exist, and its end. Most
+/// nodes have only one. Thread-safe.
 /// </summary>
 internal sealed class NodeIncarnation
 {
@@ -23,7 +23,7 @@ internal sealed class NodeIncarnation
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _endOfScans;
 
-    // For what tells watchers, until it is there; also the lock for both.
+    // Messages for WatchActor until it exists. Also the lock for both.
     private readonly Queue<object> _untold = new();
     private IActorRef? _watch;
     private NodeFiles? _files;
@@ -39,19 +39,26 @@ internal sealed class NodeIncarnation
         _waiting = new AdmissionLimit(maxWaiting);
     }
 
-    /// <summary>The entry that must be applied before callers may read; known once the data folder is open.</summary>
+    /// <summary>
+    /// The entry that must be applied before callers may read; known once the data directory is open.
+    /// </summary>
     public ulong ServesFrom { get; private set; }
 
-    /// <summary>Cancelled when it has ended: what its actors have not answered by then never reached them.</summary>
+    /// <summary>Cancelled when it has ended. Requests without a response by then never reached its actors.</summary>
     public CancellationToken Ended => _ended.Token;
 
-    /// <summary>Cancelled when its state was found wrong, which is before it ends: what is being read of it is worth nothing.</summary>
+    /// <summary>
+    /// Cancelled when its state was found corrupt, which is before it ends. Reads in progress are then invalid.
+    /// </summary>
     public CancellationToken FoundCorrupt => _foundCorrupt.Token;
 
-    /// <summary>Cancelled when its actors are to stop, which is before they have: long work of theirs is given up.</summary>
+    /// <summary>Cancelled before its actors stop, to abort their long-running work.</summary>
     public CancellationToken Stopping => _stopping.Token;
 
-    /// <summary>Cancelled when reading all that it holds is to end: its state was found wrong, or its folder will be closed, and the next node writes to the same file.</summary>
+    /// <summary>
+    /// Cancelled when full scans must end: its state was found corrupt, or its directory is about to close and the next
+    /// node will write to the same file.
+    /// </summary>
     public CancellationToken EndOfScans => _endOfScans.Token;
 
     /// <summary>The counts of ranges that are being paged through. A rebuilt store starts without any.</summary>
@@ -60,20 +67,27 @@ internal sealed class NodeIncarnation
     /// <summary>Its actors, once they are made.</summary>
     public Task<NodeActors> Actors => _actors.Task;
 
-    /// <summary>Whether another life comes after this one, so that callers may ask again.</summary>
+    /// <summary>Whether another incarnation follows this one, so that callers may retry.</summary>
     public bool HasSuccessor => Volatile.Read(ref _hasSuccessor);
 
-    /// <summary>The open data folder; null while it is not open.</summary>
+    /// <summary>The open data directory; null while it is not open.</summary>
     public NodeFiles? OpenFiles => Volatile.Read(ref _files);
 
-    /// <summary>The open data folder.</summary>
+    /// <summary>The open data directory.</summary>
     /// <exception cref="RequestTimeoutException">It is not open yet.</exception>
     public NodeFiles Files => OpenFiles ?? throw WriteOutcomes.NotServing();
 
-    /// <summary>Whether its state was found wrong, or is made anew for that and has not come as far as callers could see before.</summary>
-    public bool HasCorruptState => _foundCorrupt.IsCancellationRequested || OpenFiles is not { } files || (ServesFrom > 0 && files.Keyspace.AppliedIndex < ServesFrom);
+    /// <summary>
+    /// Whether its state was found corrupt, or is being rebuilt and has not reached the index that callers could see
+    /// before.
+    /// </summary>
+    public bool HasCorruptState =>
+        _foundCorrupt.IsCancellationRequested || OpenFiles is not { } files
+        || (ServesFrom > 0 && files.Keyspace.AppliedIndex < ServesFrom);
 
-    /// <summary>Whether its store has yet to get all that there is, from the log or the other members: an answer would be that nothing is there.</summary>
+    /// <summary>
+    /// Whether its store has yet to catch up from the log or the other members. A read would wrongly find no data.
+    /// </summary>
     public bool LacksData => Volatile.Read(ref _lacksData);
 
     /// <summary>Whether it has yet to compare its cluster id with other nodes'.</summary>
@@ -117,17 +131,20 @@ internal sealed class NodeIncarnation
         }
     }
 
-    /// <summary>Its state was found wrong: callers get nothing of it any more.</summary>
+    /// <summary>Its state was found corrupt, so it stops serving callers.</summary>
     public void StopServing() => _foundCorrupt.Cancel();
 
     /// <summary>Its actors are asked to stop next.</summary>
     public void Stop() => _stopping.Cancel();
 
-    /// <summary>The data folder is open.</summary>
-    /// <param name="files">The folder.</param>
+    /// <summary>The data directory is open.</summary>
+    /// <param name="files">The directory.</param>
     /// <param name="lacksData">Whether callers may read only after <see cref="CaughtUp"/>.</param>
     /// <param name="isHeld">Whether callers may read only after <see cref="Release"/>.</param>
-    /// <param name="servesFrom">The entry that must be applied before callers may read: what they could see in an earlier life must not be gone. 0 in the first.</param>
+    /// <param name="servesFrom">
+    /// The entry that must be applied before callers may read, so that nothing they saw in an earlier incarnation is
+    /// missing. 0 in the first.
+    /// </param>
     public void Opened(NodeFiles files, bool lacksData, bool isHeld = false, ulong servesFrom = 0)
     {
         _isHeld = isHeld;
@@ -136,10 +153,12 @@ internal sealed class NodeIncarnation
         Volatile.Write(ref _files, files);
     }
 
-    /// <summary>Its folder was taken into a cluster that has data already: callers may read only after <see cref="CaughtUp"/>.</summary>
+    /// <summary>
+    /// Its directory has joined a cluster that already has data. Callers may read only after <see cref="CaughtUp"/>.
+    /// </summary>
     public void HasJoined() => Volatile.Write(ref _lacksData, true);
 
-    /// <summary>All that was committed when it asked is applied.</summary>
+    /// <summary>Everything that was committed when it requested a read index is applied.</summary>
     public void CaughtUp()
     {
         if (OpenFiles is { } files)
@@ -166,7 +185,7 @@ internal sealed class NodeIncarnation
         _actors.TrySetResult(actors);
     }
 
-    /// <summary>It ends because its state is wrong, and another one comes after it.</summary>
+    /// <summary>It ends because its state is corrupt, and another incarnation follows.</summary>
     public void Succeed()
     {
         Volatile.Write(ref _hasSuccessor, true);
@@ -174,12 +193,12 @@ internal sealed class NodeIncarnation
     }
 
     /// <summary>It has ended.</summary>
-    /// <param name="reason">What those are told who wait for its actors.</param>
+    /// <param name="reason">The exception for callers that wait for its actors.</param>
     public void End(HarmonyException reason)
     {
         if (_actors.TrySetException(reason))
         {
-            // Nobody need have waited.
+            // Observe the exception, since there may be no waiter.
             _ = _actors.Task.Exception;
         }
 
@@ -195,8 +214,8 @@ internal sealed class NodeIncarnation
     /// <summary>Waits for the actors.</summary>
     /// <param name="timeout">How long.</param>
     /// <param name="cancellationToken">Gives up waiting.</param>
-    /// <exception cref="TooManyRequestsException">Too much is waiting for them.</exception>
-    /// <exception cref="RequestTimeoutException">They were not there in time.</exception>
+    /// <exception cref="TooManyRequestsException">Too many callers are waiting.</exception>
+    /// <exception cref="RequestTimeoutException">They did not start in time.</exception>
     /// <exception cref="NodeStoppedException">The node has stopped.</exception>
     public async ValueTask<NodeActors> ActorsAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -225,7 +244,9 @@ internal sealed class NodeIncarnation
         }
     }
 
-    /// <summary>Tells what tells watchers; what is said before it is there it is told first, so that all stays in order.</summary>
+    /// <summary>
+    /// Sends a message to WatchActor. Messages from before it exists are queued and sent first, to keep the order.
+    /// </summary>
     public void TellWatch(object message)
     {
         if (Volatile.Read(ref _watch) is { } watch)
@@ -247,8 +268,8 @@ internal sealed class NodeIncarnation
         }
     }
 
-    /// <summary>A snapshot of the store, for whoever disposes it soon.</summary>
-    /// <exception cref="RequestTimeoutException">Nothing is served yet, or any more before the next life.</exception>
+    /// <summary>A snapshot of the store. The caller must dispose it soon.</summary>
+    /// <exception cref="RequestTimeoutException">The incarnation is not serving yet, or no longer.</exception>
     /// <exception cref="NodeStoppedException">The node has stopped.</exception>
     public ReadTransaction BeginRead()
     {
@@ -272,10 +293,11 @@ internal sealed class NodeIncarnation
         }
     }
 
-    /// <summary>What to tell a caller who came upon its end.</summary>
-    public HarmonyException IsOver(Exception? cause = null) => HasSuccessor || (_foundCorrupt.IsCancellationRequested && !_ended.IsCancellationRequested)
-        ? WriteOutcomes.NotServing()
-        : new NodeStoppedException("The node has stopped.", cause);
+    /// <summary>The exception for a caller that finds the incarnation ended.</summary>
+    public HarmonyException IsOver(Exception? cause = null) =>
+        HasSuccessor || (_foundCorrupt.IsCancellationRequested && !_ended.IsCancellationRequested)
+            ? WriteOutcomes.NotServing()
+            : new NodeStoppedException("The node has stopped.", cause);
 
     private static RequestTimeoutException Held() => new(
         "This node has not compared its database with the other nodes' yet, and cannot serve requests before. "
@@ -284,5 +306,5 @@ internal sealed class NodeIncarnation
 
 /// <summary>The actors that callers talk to.</summary>
 /// <param name="Parts">Those that RaftActor works with.</param>
-/// <param name="Watch">What tells watchers of events.</param>
+/// <param name="Watch">WatchActor.</param>
 internal sealed record NodeActors(PartRefs Parts, IActorRef Watch);

@@ -146,7 +146,7 @@ internal sealed class NodeLifecycle
         return reopening;
     }
 
-    /// <summary>Closes the data directory, once all actors have stopped for good.</summary>
+    /// <summary>Closes the data directory, once all actors have stopped permanently.</summary>
     public void Stopped(NodeStopReason reason)
     {
         if (_reopening.IsCompleted)

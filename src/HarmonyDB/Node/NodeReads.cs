@@ -7,13 +7,16 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Node;
 
-/// <summary>The reads of a node that copy nothing, or a page at a time. They run on the caller's thread once they may.</summary>
+/// <summary>
+/// The reads of a node that copy nothing, or a page at a time. They run on the caller's thread once the store is recent
+/// enough.
+/// </summary>
 internal sealed class NodeReads
 {
     private readonly LocalNode _node;
     private readonly TimeSpan _timeout;
 
-    /// <summary>Creates it for a node.</summary>
+    /// <summary>Creates the read API of a node.</summary>
     /// <param name="node">The node.</param>
     /// <param name="timeout">How long a read may wait for the leader.</param>
     public NodeReads(LocalNode node, TimeSpan timeout)
@@ -24,21 +27,31 @@ internal sealed class NodeReads
 
     /// <inheritdoc cref="IHarmonyDb.ReadAsync"/>
     public ValueTask<TResult> ReadAsync<TState, TResult>(
-        ReadOnlyMemory<byte> key, TState state, KeyReader<TState, TResult> read, ReadConsistency consistency, CancellationToken cancellationToken)
+        ReadOnlyMemory<byte> key,
+        TState state,
+        KeyReader<TState, TResult> read,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken)
     {
         ThrowIfEmpty(key);
         if (NodeActivities.HasListeners)
         {
             return new ValueTask<TResult>(NodeActivities.TraceAsync(
-                "Range", (Reads: this, key, state, read, consistency, cancellationToken),
-                static call => call.Reads.ReadNowOrConfirmedAsync(call.key, call.state, call.read, call.consistency, call.cancellationToken).AsTask()));
+                "Range",
+                (Reads: this, key, state, read, consistency, cancellationToken),
+                static call => call.Reads.ReadNowOrConfirmedAsync(
+                    call.key, call.state, call.read, call.consistency, call.cancellationToken).AsTask()));
         }
 
         return ReadNowOrConfirmedAsync(key, state, read, consistency, cancellationToken);
     }
 
     private ValueTask<TResult> ReadNowOrConfirmedAsync<TState, TResult>(
-        ReadOnlyMemory<byte> key, TState state, KeyReader<TState, TResult> read, ReadConsistency consistency, CancellationToken cancellationToken) =>
+        ReadOnlyMemory<byte> key,
+        TState state,
+        KeyReader<TState, TResult> read,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken) =>
         _node.MayReadNow(consistency)
             ? new ValueTask<TResult>(Read(key.Span, state, read))
             : ConfirmAndReadAsync(key, state, read, consistency, cancellationToken);
@@ -55,7 +68,8 @@ internal sealed class NodeReads
         ThrowIfEmpty(key);
         var call = new RangeCall<TState>(key, rangeEnd, state, read, consistency, cancellationToken);
         return NodeActivities.HasListeners
-            ? new ValueTask<long>(NodeActivities.TraceAsync("Range", (Reads: this, call), static traced => traced.Reads.ReadNowOrConfirmedAsync(traced.call).AsTask()))
+            ? new ValueTask<long>(NodeActivities.TraceAsync("Range", (Reads: this, call), static traced =>
+                traced.Reads.ReadNowOrConfirmedAsync(traced.call).AsTask()))
             : ReadNowOrConfirmedAsync(call);
     }
 
@@ -63,7 +77,8 @@ internal sealed class NodeReads
         _node.MayReadNow(call.Consistency) ? new ValueTask<long>(Read(call)) : ConfirmAndReadAsync(call);
 
     /// <inheritdoc cref="IHarmonyDb.ScanPagesAsync"/>
-    public async IAsyncEnumerable<ScanPage> ScanAsync(ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<ScanPage> ScanAsync(
+        ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         request.ThrowIfOutOfRange();
         await _node.ConfirmReadAsync(request.Consistency, _timeout, cancellationToken).ConfigureAwait(false);
@@ -76,7 +91,7 @@ internal sealed class NodeReads
             page = _node.Read(snapshot => KeyspaceReader.Page(snapshot, request, from.Span, _node.Header(0)));
             yield return page;
 
-            // This node has applied the revision now: the next pages need ask nobody.
+            // This node has applied the revision, so the next pages need no read index.
             request = request with { Revision = page.Header.Revision };
             start = page.More ? RangeEnd.JustAfter(page.KeyValues[^1].Key.Span) : start;
         }
@@ -118,9 +133,13 @@ internal sealed class NodeReads
     }
 
     private async ValueTask<TResult> ConfirmAndReadAsync<TState, TResult>(
-        ReadOnlyMemory<byte> key, TState state, KeyReader<TState, TResult> read, ReadConsistency consistency, CancellationToken cancellationToken)
+        ReadOnlyMemory<byte> key,
+        TState state,
+        KeyReader<TState, TResult> read,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken)
     {
-        // The caller's memory is its own again when it has its task.
+        // The caller may reuse its memory as soon as it has the task.
         byte[] copy = key.ToArray();
         await _node.ConfirmReadAsync(consistency, _timeout, cancellationToken).ConfigureAwait(false);
         return Read(copy, state, read);
@@ -148,7 +167,8 @@ internal sealed class NodeReads
     {
         if (key.IsEmpty)
         {
-            throw new InvalidRequestException(InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
+            throw new InvalidRequestException(
+                InvalidRequestReason.EmptyKey, "The key is empty; it must have at least 1 byte.");
         }
     }
 
@@ -185,7 +205,7 @@ internal sealed class NodeReads
         NodeIncarnation incarnation = _node.Incarnation;
         using ReadTransaction snapshot = _node.BeginRead(incarnation);
 
-        // What the caller's reader throws is not the store's.
+        // An exception from the caller's reader is not a failure of the store.
         bool isInReader = false;
         try
         {

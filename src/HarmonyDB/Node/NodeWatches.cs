@@ -7,10 +7,13 @@ using HarmonyDB.Watches;
 
 namespace HarmonyDB.Node;
 
-/// <summary>The watches of a node, from their readers' side: what the hub tells, and between whiles what the history has.</summary>
+/// <summary>
+/// A node's watches, from the readers' side: events pushed by the hub, with gaps filled from the history.
+/// </summary>
 /// <remarks>
-/// A watch is at one revision, up to which all is delivered. It joins the hub, learns from which revision on it will be told, and reads what lies between from the
-/// history; if it loses its place it does the same again. So events come once and in order, however slow the reader is. Safe for use from any thread.
+/// A watch has delivered everything up to one revision. It joins the hub, learns the revision from which events are
+/// pushed, and reads the gap from the history. If it is evicted from the hub, it repeats that. So events arrive once
+/// and in order, however slow the reader is. Thread-safe.
 /// </remarks>
 internal sealed class NodeWatches : IDisposable
 {
@@ -23,14 +26,14 @@ internal sealed class NodeWatches : IDisposable
     private readonly WatchLimits _limits;
     private readonly SemaphoreSlim _turns;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the watch API of a node.</summary>
     /// <param name="limits">The bounds.</param>
     /// <param name="read">Reads in a snapshot of the store.</param>
-    /// <param name="header">The header of an answer at a revision.</param>
-    /// <param name="tellHub">Tells the hub a message; the hub answers through the watcher's buffer.</param>
+    /// <param name="header">The header of a response at a revision.</param>
+    /// <param name="tellHub">Sends a message to the hub, which responds through the watcher's buffer.</param>
     /// <param name="incarnation">
-    /// What a watch that begins now lives as long as; throws while nothing is served, as what is told then happened
-    /// before.
+    /// The incarnation that a new watch is bound to. Throws while the node is not serving, since its events would then
+    /// be old ones.
     /// </param>
     public NodeWatches(
         WatchLimits limits,
@@ -55,29 +58,33 @@ internal sealed class NodeWatches : IDisposable
     /// <summary>Waits until a node that has just started may serve.</summary>
     public Func<CancellationToken, Task> WhenReleased { get; init; } = _ => Task.CompletedTask;
 
-    /// <summary>What waits in all buffers.</summary>
+    /// <summary>The budget of all watchers' buffers.</summary>
     public WatchBudget Budget { get; }
 
-    /// <summary>The parts of the history that readers have and did not come back from.</summary>
+    /// <summary>The budget of the history chunks that readers still hold.</summary>
     public WatchBudget PartsBudget { get; }
 
-    // As parts add up the next ones are smaller, down to one event, or one small revision: nobody waits for what others do not read.
-    private long PartBytesMaximum => Math.Clamp(PartsBudget.LeftBytes / _limits.CatchUpReadersMaximum, 1, _limits.CatchUpBytesMaximum);
+    // As the budget fills, chunks shrink to one event or one small revision, so no reader waits for a slower one.
+    private long PartBytesMaximum =>
+        Math.Clamp(PartsBudget.LeftBytes / _limits.CatchUpReadersMaximum, 1, _limits.CatchUpBytesMaximum);
 
     /// <inheritdoc cref="IHarmonyDb.WatchAsync"/>
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken) =>
         WatchAsync(request, new WatchTarget(request), cancellationToken);
 
-    /// <summary>Nothing may be read any more.</summary>
+    /// <summary>Ends all reads.</summary>
     public void Dispose() => _turns.Dispose();
 
-    private async IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, WatchTarget target, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<WatchResponse> WatchAsync(
+        WatchRequest request, WatchTarget target, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await WhenReleased(cancellationToken).ConfigureAwait(false);
         var incarnation = _incarnation();
         using var end = CancellationTokenSource.CreateLinkedTokenSource(
             cancellationToken, incarnation.Ended, incarnation.FoundCorrupt);
-        var watcher = new Watcher(target, request.ProgressNotify, Budget, _limits) { StartRevision = request.StartRevision };
+        var watcher = new Watcher(
+            target, request.ProgressNotify, Budget, _limits)
+        { StartRevision = request.StartRevision };
         void AskProgress() => _tellHub(new AskWatchProgress(watcher));
         if (request.Progress is not null)
         {
@@ -101,7 +108,9 @@ internal sealed class NodeWatches : IDisposable
                         {
                             isCreated = true;
                             position = position == 0 ? notice.Revision + 1 : position;
-                            yield return new WatchResponse(_header(notice.Revision), []) { IsCreated = true, ResumeFrom = position };
+                            yield return new WatchResponse(
+                                _header(notice.Revision), [])
+                            { IsCreated = true, ResumeFrom = position };
                         }
 
                         for (var next = new HistoryKey(position, 0); next.Revision <= notice.Revision;)
@@ -112,13 +121,19 @@ internal sealed class NodeWatches : IDisposable
                             (next, position) = (part.Next, part.Next.Revision);
                             if (part.Events.Count > 0)
                             {
-                                yield return Response(part.Events) with { IsFragment = part.IsFragment, ResumeFrom = position };
+                                yield return Response(part.Events) with
+                                {
+                                    IsFragment = part.IsFragment,
+                                    ResumeFrom = position,
+                                };
                             }
                         }
 
                         break;
                     case WatchNoticeKind.Events:
-                        var events = notice.Events[0].Revision >= position ? notice.Events : [.. notice.Events.Where(e => e.Revision >= position)];
+                        var events = notice.Events[0].Revision >= position
+                            ? notice.Events
+                            : [.. notice.Events.Where(e => e.Revision >= position)];
                         position = Math.Max(position, notice.Revision + 1);
                         if (events.Count > 0)
                         {
@@ -160,7 +175,7 @@ internal sealed class NodeWatches : IDisposable
     private async ValueTask<WatchNotice> NextAsync(
         Watcher watcher, NodeIncarnation incarnation, CancellationToken caller, CancellationToken end)
     {
-        // What waits in the buffer is of the wrong state, too.
+        // The buffered events come from the corrupt state too.
         if (incarnation.FoundCorrupt.IsCancellationRequested)
         {
             throw incarnation.IsOver();
@@ -192,11 +207,12 @@ internal sealed class NodeWatches : IDisposable
                 try
                 {
                     var bytesMaximum = PartBytesMaximum;
-                    return _read(snapshot => WatchHistory.Read(snapshot, target, from, through, _limits, bytesMaximum)).CountIn(PartsBudget);
+                    return _read(snapshot => WatchHistory.Read(snapshot, target, from, through, _limits, bytesMaximum))
+                        .CountIn(PartsBudget);
                 }
                 catch (TooManyRequestsException)
                 {
-                    // Clients have all the readers of the store. They are short, so there will be one.
+                    // Clients hold all of the store's readers. Reads are short, so one will be free soon.
                 }
                 finally
                 {

@@ -86,7 +86,8 @@ internal sealed partial class NodeLog
     /// <summary>Akka.Remote responds through connections that peers have opened.</summary>
     [LoggerMessage(
         EventId = 26, Level = LogLevel.Warning,
-        Message = "akka.remote.use-passive-connections is on: after a restart or a lost connection, one member may not hear another until one of them is restarted. Set it to off on every node.")]
+        Message = "akka.remote.use-passive-connections is on: after a restart or a lost connection, "
+            + "one member may not hear another until one of them is restarted. Set it to off on every node.")]
     public partial void PassiveConnections();
 
     /// <summary>The daily scan of the store found a mismatch, which may be transient.</summary>
@@ -155,7 +156,8 @@ internal sealed partial class NodeLog
     /// </summary>
     [LoggerMessage(
         EventId = 18, Level = LogLevel.Warning,
-        Message = "Slow write: {Operation} took {TotalMilliseconds:F0} ms: {QueueMilliseconds:F0} queue, {FlushMilliseconds:F0} flush, {ReplicateMilliseconds:F0} replicate, "
+        Message = "Slow write: {Operation} took {TotalMilliseconds:F0} ms: {QueueMilliseconds:F0} queue, "
+            + "{FlushMilliseconds:F0} flush, {ReplicateMilliseconds:F0} replicate, "
             + "{ApplyMilliseconds:F0} apply. Key of {KeyBytes} bytes, {Bytes} bytes in all, revision {Revision}, "
             + "{BatchCommands} commands in its batch. Others as slow: {Others}.")]
     public partial void SlowWrite(
@@ -174,7 +176,8 @@ internal sealed partial class NodeLog
     /// <summary>The same for a write that another node leads; that node's log has the stages.</summary>
     [LoggerMessage(
         EventId = 19, Level = LogLevel.Warning,
-        Message = "Slow write: {Operation} took {TotalMilliseconds:F0} ms: {QueueMilliseconds:F0} queue, {LeaderMilliseconds:F0} on the way to the leader and back. "
+        Message = "Slow write: {Operation} took {TotalMilliseconds:F0} ms: {QueueMilliseconds:F0} queue, "
+            + "{LeaderMilliseconds:F0} on the way to the leader and back. "
             + "Key of {KeyBytes} bytes, {Bytes} bytes in all, revision {Revision}, "
             + "{BatchCommands} commands in its batch. Others as slow: {Others}.")]
     public partial void SlowForwardedWrite(
@@ -193,7 +196,8 @@ internal sealed partial class NodeLog
     /// </summary>
     [LoggerMessage(
         EventId = 20, Level = LogLevel.Warning,
-        Message = "Slow read: it waited {TotalMilliseconds:F0} ms: {QueueMilliseconds:F0} queue, {ConfirmMilliseconds:F0} until the leader had confirmed it, "
+        Message = "Slow read: it waited {TotalMilliseconds:F0} ms: {QueueMilliseconds:F0} queue, "
+            + "{ConfirmMilliseconds:F0} until the leader had confirmed it, "
             + "{ApplyMilliseconds:F0} apply. Others as slow: {Others}.")]
     public partial void SlowRead(
         double totalMilliseconds,

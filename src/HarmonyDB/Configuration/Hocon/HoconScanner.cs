@@ -8,7 +8,7 @@ internal sealed class HoconScanner(HoconSource source)
 {
     private const string Reserved = "$\"{}[]:=,#`^?!@*&\\";
 
-    // What a decoder puts in the place of bytes that are not in its encoding.
+    // What a decoder substitutes for bytes that are not in its encoding.
     private const char Undecodable = '\uFFFD';
 
     private readonly string _text = source.Text;

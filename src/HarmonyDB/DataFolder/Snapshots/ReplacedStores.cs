@@ -10,13 +10,16 @@ internal static class ReplacedStores
 {
     private const string Prefix = "store.replaced.";
 
-    /// <summary>Frees the store's name. After a crash from here on, recovery installs the snapshot that waits.</summary>
+    /// <summary>
+    /// Frees the store's name. After a crash from here on, recovery installs the snapshot that waits.
+    /// </summary>
     public static void MoveAside(Disk disk, string directory)
     {
         string store = NodeFiles.StorePath(directory);
         if (disk.ProtectsOpenFiles && disk.FileExists(store))
         {
-            IEnumerable<string> paths = Enumerable.Range(1, int.MaxValue).Select(n => Path.Combine(directory, Prefix + n));
+            IEnumerable<string> paths = Enumerable.Range(1, int.MaxValue)
+                .Select(n => Path.Combine(directory, Prefix + n));
             disk.Rename(store, paths.First(path => !disk.FileExists(path)));
         }
     }
@@ -27,7 +30,8 @@ internal static class ReplacedStores
     public static bool TryDeleteAll(Disk disk, string directory)
     {
         bool isDone = true;
-        foreach (string name in disk.ListFiles(directory).Where(name => name.StartsWith(Prefix, StringComparison.Ordinal)))
+        foreach (string name in disk.ListFiles(directory)
+            .Where(name => name.StartsWith(Prefix, StringComparison.Ordinal)))
         {
             try
             {

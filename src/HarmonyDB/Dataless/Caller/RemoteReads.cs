@@ -30,7 +30,7 @@ internal static class RemoteReads
         }
     }
 
-    /// <summary>Scans a range. After a failure it continues behind the last page, at the same revision.</summary>
+    /// <summary>Scans a range. After a failure it continues after the last page, at the same revision.</summary>
     public static async IAsyncEnumerable<ScanPage> ScanAsync(
         this RemoteCaller caller, ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -57,7 +57,7 @@ internal static class RemoteReads
         }
     }
 
-    /// <summary>Runs a query of the event streams. After a failure it continues behind the last page.</summary>
+    /// <summary>Runs a query of the event streams. After a failure it continues after the last page.</summary>
     public static async IAsyncEnumerable<StreamPage> ReadAsync(
         this RemoteCaller caller, StreamQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -96,7 +96,7 @@ internal static class RemoteReads
             : RemoteMethod.Encode(default(RemoteMethods.Nothing));
     }
 
-    /// <summary>Watches a range. After a failure it continues behind the last event.</summary>
+    /// <summary>Watches a range. After a failure it continues after the last event.</summary>
     public static async IAsyncEnumerable<WatchResponse> WatchAsync(
         this RemoteCaller caller, WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

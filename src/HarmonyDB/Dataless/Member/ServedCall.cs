@@ -16,21 +16,22 @@ internal sealed class ServedCall
     /// <summary>Starts the call on the thread pool.</summary>
     /// <param name="opening">The frame that opens it.</param>
     /// <param name="database">The member's database.</param>
-    /// <param name="emit">Takes its frames, in order. The last one ends the call.</param>
-    public void Start(ClientFrame opening, IMemberDatabase database, Action<MemberFrame> emit) => _ = Task.Run(async () =>
-    {
-        var end = new MemberFrame { Call = opening.Call, EndsCall = true };
-        try
+    /// <param name="emit">Receives its frames, in order. The last one ends the call.</param>
+    public void Start(ClientFrame opening, IMemberDatabase database, Action<MemberFrame> emit) =>
+        _ = Task.Run(async () =>
         {
-            await RunAsync(opening, database, emit).ConfigureAwait(false);
-        }
-        catch (Exception failure)
-        {
-            end.Failure = RemoteFailures.ToWire(failure);
-        }
+            var end = new MemberFrame { Call = opening.Call, EndsCall = true };
+            try
+            {
+                await RunAsync(opening, database, emit).ConfigureAwait(false);
+            }
+            catch (Exception failure)
+            {
+                end.Failure = RemoteFailures.ToWire(failure);
+            }
 
-        emit(end);
-    });
+            emit(end);
+        });
 
     /// <summary>Handles a later frame of the caller.</summary>
     public void Receive(ClientFrame frame)

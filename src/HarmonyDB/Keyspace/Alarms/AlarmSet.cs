@@ -6,15 +6,20 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// The alarms that are raised, and what they forbid: etcd's rules. One that somebody raised binds all members; one that a member raised of itself is there to be seen, as that member
-/// refuses by itself what it cannot do, and the others can go on. Immutable.
+/// The active alarms and what they forbid, by etcd's rules. An alarm raised on request binds all members. One that a
+/// member raised about itself is informational: that member rejects what it cannot do, and the others continue.
+/// Immutable.
 /// </summary>
 internal sealed class AlarmSet
 {
-    /// <summary>Most alarms: one more is refused. A constant, so that it is the same on every node.</summary>
+    /// <summary>
+    /// The maximum number of alarms; further ones are rejected. A constant, so that it is the same on every node.
+    /// </summary>
     public const int AlarmsMax = 256;
 
-    /// <summary>Length of an alarm's key in <see cref="Tree"/>: the member's id, 8 bytes, big-endian, and the kind.</summary>
+    /// <summary>
+    /// Length of an alarm's key in <see cref="Tree"/>: the member's id, 8 bytes, big-endian, and the kind.
+    /// </summary>
     public const int KeyBytes = sizeof(ulong) + 1;
 
     /// <summary>Sets <see cref="Tree"/> apart in the <see cref="StateHash"/>.</summary>
@@ -23,7 +28,7 @@ internal sealed class AlarmSet
     private readonly bool _isNoSpace;
     private readonly bool _isCorrupt;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates a set of alarms.</summary>
     /// <param name="alarms">The alarms, each once.</param>
     public AlarmSet(IReadOnlyList<StoredAlarm> alarms)
     {
@@ -35,11 +40,11 @@ internal sealed class AlarmSet
     /// <summary>Tree of the alarms: key to one byte, <see cref="AlarmSources"/>.</summary>
     public static ReadOnlySpan<byte> Tree => "alarms"u8;
 
-    /// <summary>All of them.</summary>
+    /// <summary>All alarms.</summary>
     public IReadOnlyList<StoredAlarm> All { get; }
 
-    /// <summary>Reads those of a snapshot.</summary>
-    /// <exception cref="KeyspaceCorruptException">A record is damaged.</exception>
+    /// <summary>Reads the alarms of a snapshot.</summary>
+    /// <exception cref="KeyspaceCorruptException">A record is corrupt.</exception>
     public static AlarmSet Read(ReadTransaction transaction)
     {
         var found = new List<StoredAlarm>();
@@ -49,15 +54,19 @@ internal sealed class AlarmSet
             for (var isAt = cursor.SeekCeiling([]); isAt; isAt = cursor.Next())
             {
                 found.Add(cursor.Key.Length == KeyBytes && cursor.Value.Length == 1
-                    ? new StoredAlarm(BinaryPrimitives.ReadUInt64BigEndian(cursor.Key), (AlarmKind)cursor.Key[^1], (AlarmSources)cursor.Value[0])
-                    : throw new KeyspaceCorruptException($"An alarm has a key of {cursor.Key.Length} and a value of {cursor.Value.Length} bytes."));
+                    ? new StoredAlarm(
+                        BinaryPrimitives.ReadUInt64BigEndian(cursor.Key),
+                        (AlarmKind)cursor.Key[^1],
+                        (AlarmSources)cursor.Value[0])
+                    : throw new KeyspaceCorruptException(
+                        $"An alarm has a key of {cursor.Key.Length} and a value of {cursor.Value.Length} bytes."));
             }
         }
 
         return new AlarmSet(found);
     }
 
-    /// <summary>By whom an alarm is raised.</summary>
+    /// <summary>The sources that have raised an alarm.</summary>
     public AlarmSources SourcesOf(ulong member, AlarmKind kind)
     {
         for (var i = 0; i < All.Count; i++)
@@ -72,8 +81,8 @@ internal sealed class AlarmSet
     }
 
     /// <summary>
-    /// Why a command must not be carried out. Without space there is nothing new: no put, no transaction that could put, no lease. With corrupt data nothing is changed, and only what a
-    /// compaction has begun goes on. Reads never come here.
+    /// Why a command must be rejected. NOSPACE forbids new data: puts, transactions that could put, and lease grants.
+    /// CORRUPT forbids all changes, except the rest of a compaction that has begun. Reads never come here.
     /// </summary>
     public CommandRefusal Refusal(Command command)
     {
@@ -90,19 +99,19 @@ internal sealed class AlarmSet
 /// <summary>An alarm of a member.</summary>
 /// <param name="Member">The member it is about.</param>
 /// <param name="Kind">What is wrong with it.</param>
-/// <param name="By">Who raised it.</param>
+/// <param name="By">Its sources.</param>
 internal readonly record struct StoredAlarm(ulong Member, AlarmKind Kind, AlarmSources By);
 
-/// <summary>Who raised an alarm. Part of the file format.</summary>
+/// <summary>The sources of an alarm. Part of the file format.</summary>
 [Flags]
 internal enum AlarmSources : byte
 {
-    /// <summary>Nobody: it is not there.</summary>
+    /// <summary>The alarm is not raised.</summary>
     None = 0,
 
-    /// <summary>The member, of itself; it takes it back by itself.</summary>
+    /// <summary>The member itself, which also clears it.</summary>
     Member = 1,
 
-    /// <summary>Somebody who asked for it.</summary>
+    /// <summary>A client's request.</summary>
     Request = 2,
 }

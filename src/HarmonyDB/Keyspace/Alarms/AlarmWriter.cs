@@ -11,7 +11,7 @@ internal sealed class AlarmWriter
     private readonly WriteTransaction _transaction;
     private StateHash _hash;
 
-    /// <summary>Creates it for a transaction, which stays its owner's.</summary>
+    /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
     /// <param name="transaction">The transaction.</param>
     /// <param name="alarms">The alarms before it.</param>
     public AlarmWriter(WriteTransaction transaction, AlarmSet alarms)
@@ -23,12 +23,14 @@ internal sealed class AlarmWriter
     /// <summary>The alarms as they are now.</summary>
     public AlarmSet Alarms { get; private set; }
 
-    /// <summary>What was done so far adds this to the hash of the content, modulo 2^64.</summary>
+    /// <summary>What the changes so far add to the state hash, modulo 2^64.</summary>
     public ulong HashDifference => _hash.Value;
 
-    /// <summary>Raises an alarm, or takes one back. Spends no revision.</summary>
-    /// <param name="command">Which, and who says so: whoever asks for an alarm to go takes it back whole, a member only what it said itself.</param>
-    /// <param name="result">Receives a refusal, or 1 as what was deleted if an alarm is gone.</param>
+    /// <summary>Raises an alarm, or clears it. Spends no revision.</summary>
+    /// <param name="command">
+    /// The alarm and its source. A client's request clears the alarm completely; a member clears only its own part.
+    /// </param>
+    /// <param name="result">Receives a rejection, or a deleted count of 1 if an alarm was removed.</param>
     public void Apply(AlarmCommand command, CommandResult result)
     {
         var kind = (AlarmKind)command.Kind;
@@ -49,7 +51,9 @@ internal sealed class AlarmWriter
         result.Deleted = after == AlarmSources.None ? 1 : 0;
         Write(command.MemberId, kind, before, after);
         var others = Alarms.All.Where(a => a.Member != command.MemberId || a.Kind != kind);
-        Alarms = new AlarmSet(after == AlarmSources.None ? [.. others] : [.. others.Append(new StoredAlarm(command.MemberId, kind, after)).OrderBy(a => (a.Member, a.Kind))]);
+        Alarms = new AlarmSet(after == AlarmSources.None
+            ? [.. others]
+            : [.. others.Append(new StoredAlarm(command.MemberId, kind, after)).OrderBy(a => (a.Member, a.Kind))]);
     }
 
     private void Write(ulong member, AlarmKind kind, AlarmSources before, AlarmSources after)

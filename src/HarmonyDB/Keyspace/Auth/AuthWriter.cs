@@ -7,7 +7,7 @@ using AuthAction = HarmonyDB.Messages.AuthCommand.Types.Action;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>Users and roles in a store transaction. Batches that change none never open their tree.</summary>
-/// <param name="transaction">The transaction, which stays its owner's.</param>
+/// <param name="transaction">The transaction, which the caller still owns.</param>
 /// <param name="state">The state before it.</param>
 internal sealed class AuthWriter(WriteTransaction transaction, AuthState state)
 {

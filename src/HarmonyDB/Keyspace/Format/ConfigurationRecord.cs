@@ -4,8 +4,9 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// The newest applied configuration of the cluster: bytes 0-7 the index of its log entry, little-endian, then the entry's payload, which is opaque
-/// here. It is written in the commit that applies the entry, so that the log may be shortened behind it and a copy of the store says who its members are.
+/// The newest applied configuration of the cluster: bytes 0-7 the index of its log entry, little-endian, then the
+/// entry's payload, which is opaque here. It is written in the commit that applies the entry, so that the log may be
+/// truncated past it and a copy of the store knows its members.
 /// </summary>
 internal static class ConfigurationRecord
 {
@@ -18,10 +19,11 @@ internal static class ConfigurationRecord
         ulong index = stored.Length > IndexBytes ? BinaryPrimitives.ReadUInt64LittleEndian(stored) : 0;
         return index > 0
             ? (index, stored[IndexBytes..].ToArray())
-            : throw new KeyspaceCorruptException($"The keyspace's configuration record has {stored.Length} bytes and names entry {index}.");
+            : throw new KeyspaceCorruptException(
+                $"The keyspace's configuration record has {stored.Length} bytes and names entry {index}.");
     }
 
-    /// <summary>Makes the bytes of a record.</summary>
+    /// <summary>Encodes a record.</summary>
     /// <param name="index">Index of the configuration's log entry.</param>
     /// <param name="payload">The entry's payload.</param>
     public static byte[] Write(ulong index, ReadOnlySpan<byte> payload)
@@ -37,8 +39,10 @@ internal static class ConfigurationRecord
     public static int ClusterVersionOf(ReadOnlySpan<byte> payload)
     {
         int version = ClusterConfiguration.VersionOf(payload);
-        return version <= ClusterVersion.Newest ? version : throw new KeyspaceCorruptException(
-            $"The cluster is at version {version}, and this node supports only version {ClusterVersion.Newest}. "
-            + "Start it with a newer release of HarmonyDB.");
+        return version <= ClusterVersion.Newest
+            ? version
+            : throw new KeyspaceCorruptException(
+                $"The cluster is at version {version}, and this node supports only version {ClusterVersion.Newest}. "
+                + "Start it with a newer release of HarmonyDB.");
     }
 }

@@ -1,11 +1,11 @@
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// A version of a key as the store has it: four numbers of variable length, then the value to the end. The numbers are
-/// create revision, changes of revision since (mod minus create), version and lease. A version that is not the first change of its command
-/// has two numbers before them: 1, which is no create revision, and its sub-revision.
+/// The stored form of a key's version: four varints, then the value up to the end. The varints are the create revision,
+/// the mod revision minus the create revision, the version and the lease. A version that is not its command's first
+/// change has two more varints in front: 1, which is never a create revision, and its sub-revision.
 /// </summary>
-/// <remarks>Made over the store's memory without a copy: valid until the transaction it was read in ends.</remarks>
+/// <remarks>A zero-copy view of the store's memory, valid until its transaction ends.</remarks>
 internal readonly ref struct KeyRecord
 {
     /// <summary>The most bytes that the numbers before the value can take.</summary>
@@ -13,8 +13,9 @@ internal readonly ref struct KeyRecord
 
     private const ulong SubRevisionMark = KeyspaceLayout.FirstRevision;
 
-    /// <summary>Makes a record to be written.</summary>
-    public KeyRecord(long createRevision, long modRevision, long version, long lease, ReadOnlySpan<byte> value, uint subRevision = 0)
+    /// <summary>Creates a record to be written.</summary>
+    public KeyRecord(
+        long createRevision, long modRevision, long version, long lease, ReadOnlySpan<byte> value, uint subRevision = 0)
     {
         CreateRevision = createRevision;
         ModRevision = modRevision;
@@ -24,7 +25,7 @@ internal readonly ref struct KeyRecord
         Value = value;
     }
 
-    /// <summary>Revision at which the key came into being.</summary>
+    /// <summary>The revision at which the key was created.</summary>
     public long CreateRevision { get; }
 
     /// <summary>Revision of its last change.</summary>
@@ -33,10 +34,10 @@ internal readonly ref struct KeyRecord
     /// <summary>Number of changes that the command of its last change made before it.</summary>
     public uint SubRevision { get; }
 
-    /// <summary>When its last change was.</summary>
+    /// <summary>The position of its last change.</summary>
     public HistoryKey ModifiedAt => new(ModRevision, SubRevision);
 
-    /// <summary>Number of changes since it came into being.</summary>
+    /// <summary>The number of changes since it was created.</summary>
     public long Version { get; }
 
     /// <summary>The lease it is attached to, 0 for none.</summary>
@@ -45,12 +46,15 @@ internal readonly ref struct KeyRecord
     /// <summary>The value; may be empty, which is not the same as no key (B35).</summary>
     public ReadOnlySpan<byte> Value { get; }
 
-    /// <summary>Reads what the tree of latest versions has of a key: the <see cref="SkipPointers"/> of its last change, then the record.</summary>
-    /// <exception cref="KeyspaceCorruptException">It is cut short, or its numbers cannot be.</exception>
+    /// <summary>
+    /// Reads a key's entry in the tree of latest versions: the <see cref="SkipPointers"/> of its last change, then the
+    /// record.
+    /// </summary>
+    /// <exception cref="KeyspaceCorruptException">It is truncated, or its numbers are invalid.</exception>
     public static KeyRecord ReadLatest(ReadOnlySpan<byte> stored) => Read(SkipPointers.PassOver(stored));
 
     /// <summary>Reads a stored record.</summary>
-    /// <exception cref="KeyspaceCorruptException">It is cut short, or its numbers cannot be.</exception>
+    /// <exception cref="KeyspaceCorruptException">It is truncated, or its numbers are invalid.</exception>
     public static KeyRecord Read(ReadOnlySpan<byte> stored)
     {
         var rest = stored;
@@ -66,8 +70,8 @@ internal readonly ref struct KeyRecord
         var sinceCreation = (long)Varint.Read(ref rest);
         var version = (long)Varint.Read(ref rest);
         var lease = (long)Varint.Read(ref rest);
-        if (createRevision <= KeyspaceLayout.FirstRevision || sinceCreation < 0 || sinceCreation > long.MaxValue - createRevision || version < 1
-            || subRevision > uint.MaxValue)
+        if (createRevision <= KeyspaceLayout.FirstRevision || sinceCreation < 0
+            || sinceCreation > long.MaxValue - createRevision || version < 1 || subRevision > uint.MaxValue)
         {
             throw new KeyspaceCorruptException(
                 $"A stored key is invalid: create revision {createRevision}, {sinceCreation} revisions since, version "
@@ -77,7 +81,7 @@ internal readonly ref struct KeyRecord
         return new KeyRecord(createRevision, createRevision + sinceCreation, version, lease, rest, (uint)subRevision);
     }
 
-    /// <summary>Length of the stored form, at most.</summary>
+    /// <summary>The maximum length of the stored form.</summary>
     public int StoredBytesMax => checked(HeaderBytesMax + Value.Length);
 
     /// <summary>Writes the stored form.</summary>

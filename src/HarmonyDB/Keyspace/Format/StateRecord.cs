@@ -3,9 +3,10 @@ using System.Buffers.Binary;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// The stored form of <see cref="KeyspaceState"/>, little-endian: bytes 0-3 the layout's format, 4-7 the sub-revision of what is swept, 8-15 the revision, 16-23 the hash
-/// of the content (<see cref="StateHash"/>), 24-31 the compacted revision, 32-39 the revision of what is swept. It is written in the transaction that changes the data, and
-/// the applied index is that transaction's mark, so that none can be ahead of another (R51).
+/// The stored form of <see cref="KeyspaceState"/>, little-endian: bytes 0-3 the layout's format, 4-7 the sub-revision
+/// of the sweep position, 8-15 the revision, 16-23 the hash of the content (<see cref="StateHash"/>), 24-31 the
+/// compacted revision, 32-39 the revision of the sweep position. It is written in the transaction that changes the
+/// data, and the applied index is that transaction's mark, so that none can be ahead of another (R51).
 /// </summary>
 internal static class StateRecord
 {
@@ -32,7 +33,8 @@ internal static class StateRecord
 
         if (stored.Length != Bytes)
         {
-            throw new KeyspaceCorruptException($"The keyspace's state record has {stored.Length} bytes instead of {Bytes}.");
+            throw new KeyspaceCorruptException(
+                $"The keyspace's state record has {stored.Length} bytes instead of {Bytes}.");
         }
 
         var state = new KeyspaceState(
@@ -45,7 +47,8 @@ internal static class StateRecord
         {
             ClusterVersion = (int)(format - KeyspaceLayout.FirstFormat) + 1,
         };
-        return state.Revision >= KeyspaceLayout.FirstRevision && state.CompactedRevision >= 0 && state.CompactedRevision <= state.Revision
+        return state.Revision >= KeyspaceLayout.FirstRevision && state.CompactedRevision >= 0
+            && state.CompactedRevision <= state.Revision
             && state.Swept.Revision > KeyspaceLayout.FirstRevision && state.Swept.Revision - 1 <= state.Revision
             ? state
             : throw new KeyspaceCorruptException($"The keyspace's state record is invalid: {state}.");

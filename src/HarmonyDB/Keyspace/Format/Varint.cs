@@ -1,13 +1,16 @@
 namespace HarmonyDB.Keyspace;
 
-/// <summary>Numbers of variable length in stored records: seven bits a byte, lowest first, the eighth set on all bytes but the last.</summary>
+/// <summary>
+/// Numbers of variable length in stored records: seven bits a byte, lowest first, the eighth set on all bytes but the
+/// last.
+/// </summary>
 internal static class Varint
 {
     /// <summary>The most bytes that a number takes.</summary>
     public const int BytesMax = 10;
 
     /// <summary>Reads a number and moves past it.</summary>
-    /// <exception cref="KeyspaceCorruptException">It is cut short.</exception>
+    /// <exception cref="KeyspaceCorruptException">It is truncated.</exception>
     public static ulong Read(ref ReadOnlySpan<byte> rest)
     {
         ulong number = 0;

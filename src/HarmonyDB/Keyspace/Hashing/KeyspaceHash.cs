@@ -4,15 +4,17 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// A hash of what can be read at a revision, etcd's HashKV in a definition of our own: every key with its version of then, and every event up to then that is not compacted. Two
-/// members that were compacted to the same revision give the same one, whatever they applied since, and whatever a compaction has still to sweep.
+/// A hash of everything readable at a revision: this project's definition of etcd's HashKV. It covers every key with
+/// its version at that revision, and every uncompacted event up to it. Two members compacted to the same revision get
+/// the same hash, regardless of later writes and of sweep progress.
 /// </summary>
 /// <remarks>
-/// It reads all of it, unlike <see cref="StateHash"/>, which is kept up as things change: so it also finds what was damaged in the store without a command. Never stored.
+/// It reads all data, unlike the incremental <see cref="StateHash"/>, so it also finds corruption that no command
+/// caused. Never stored.
 /// </remarks>
 internal static class KeyspaceHash
 {
-    // Other parts than those of the state hash: the same key stands for several things here.
+    // Distinct from the parts of the state hash, since the same key has several roles here.
     private const ulong ValuesPart = 16;
     private const ulong NumbersPart = 17;
     private const ulong PutsPart = 18;
@@ -25,11 +27,15 @@ internal static class KeyspaceHash
     /// <param name="transaction">The snapshot.</param>
     /// <param name="revision">The revision; 0 for the snapshot's own.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
-    /// <returns>The hash; the revision it is of; and the oldest revision whose events are in it, before which only what is still there counts.</returns>
+    /// <returns>
+    /// The hash, its revision, and the oldest revision whose events it covers. Before that, only the surviving versions
+    /// count.
+    /// </returns>
     /// <exception cref="Client.CompactedRevisionException">The revision is compacted.</exception>
-    /// <exception cref="Client.FutureRevisionException">The revision is still to come.</exception>
-    /// <exception cref="KeyspaceCorruptException">A record is damaged.</exception>
-    public static (ulong Hash, long Revision, long CompactedRevision) Compute(ReadTransaction transaction, long revision, CancellationToken cancellationToken)
+    /// <exception cref="Client.FutureRevisionException">The revision is in the future.</exception>
+    /// <exception cref="KeyspaceCorruptException">A record is corrupt.</exception>
+    public static (ulong Hash, long Revision, long CompactedRevision) Compute(
+        ReadTransaction transaction, long revision, CancellationToken cancellationToken)
     {
         var state = KeyspaceReader.State(transaction);
         var at = RangeReader.RevisionOf(state, revision);
@@ -40,7 +46,8 @@ internal static class KeyspaceHash
         return (hash.Value, at, state.CompactedRevision);
     }
 
-    private static void AddKeys(ref StateHash hash, KeyspaceView view, long revision, CancellationToken cancellationToken)
+    private static void AddKeys(
+        ref StateHash hash, KeyspaceView view, long revision, CancellationToken cancellationToken)
     {
         Span<byte> numbers = stackalloc byte[NumbersBytes];
         var scan = new KeyScan(view, RangeBounds.Of([0], [0]), revision);
@@ -65,7 +72,8 @@ internal static class KeyspaceHash
         }
     }
 
-    private static void AddEvents(ref StateHash hash, KeyspaceView view, long revision, CancellationToken cancellationToken)
+    private static void AddEvents(
+        ref StateHash hash, KeyspaceView view, long revision, CancellationToken cancellationToken)
     {
         Span<byte> time = stackalloc byte[HistoryKey.Bytes];
         var events = new EventCursor(view, new HistoryKey(view.State.OldestEventRevision, 0));

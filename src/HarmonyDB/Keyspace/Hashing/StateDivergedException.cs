@@ -1,6 +1,9 @@
 namespace HarmonyDB.Keyspace;
 
-/// <summary>This node's state is not what the others agree on, or not what its own record says. It must serve nothing more: its store is set aside at the next start.</summary>
+/// <summary>
+/// This node's state differs from the majority's, or from its own recorded hash. It must stop serving, and its store is
+/// quarantined at the next start.
+/// </summary>
 internal sealed class StateDivergedException : Exception
 {
     /// <summary>Creates the exception.</summary>
@@ -9,7 +12,7 @@ internal sealed class StateDivergedException : Exception
     {
     }
 
-    /// <summary>Whether a failure is one of these, or comes of one.</summary>
+    /// <summary>Whether a failure is this exception, or was caused by it.</summary>
     public static bool IsCauseOf(Exception? failure)
     {
         while (failure is not null and not StateDivergedException)

@@ -5,15 +5,17 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// A hash of the whole keyspace that costs each change only what it changes: the sum, modulo 2^64, of a hash (XXH3, 64 bits) of every key with its record,
-/// of every lease with its own, and of every key's attachment to one.
-/// It is of the content alone: neither the order of changes, nor batches, pages or restarts show in it. Replicas compare it at equal
-/// applied indexes. It finds what went wrong by accident; it is no defence against someone who builds collisions.
+/// An incremental hash of the whole keyspace: the sum, modulo 2^64, of a hash (XXH3, 64 bits) of every key with its
+/// record, every lease with its record, and every attachment of a key to a lease. It depends only on the content, not
+/// on the order of changes, batches, pages or restarts. Replicas compare it at equal applied indexes. It detects
+/// accidental divergence, and is no defence against deliberate collisions.
 /// </summary>
-/// <remarks>Part of the replicated state: kept in the state record, so its definition is part of the keyspace's format.</remarks>
+/// <remarks>
+/// Part of the replicated state: kept in the state record, so its definition is part of the keyspace's format.
+/// </remarks>
 internal struct StateHash
 {
-    /// <summary>Takes up a hash that was stored; 0 is that of a keyspace without keys.</summary>
+    /// <summary>Resumes from a stored hash. An empty keyspace has the hash 0.</summary>
     public StateHash(ulong value)
     {
         Value = value;
@@ -22,17 +24,22 @@ internal struct StateHash
     /// <summary>The hash.</summary>
     public ulong Value { get; private set; }
 
-    /// <summary>A key came to have this stored record.</summary>
+    /// <summary>Adds a key with its stored record.</summary>
     /// <param name="key">The key.</param>
     /// <param name="stored">The record.</param>
-    /// <param name="part">Which part of the state the key is of: the same bytes mean another thing in another. 0 for the user's keys.</param>
-    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, ulong part = 0) => Value = unchecked(Value + HashOf(part, key, stored));
+    /// <param name="part">
+    /// The part of the state that the key belongs to, so that equal bytes in different parts hash differently. 0 for
+    /// users' keys.
+    /// </param>
+    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, ulong part = 0) =>
+        Value = unchecked(Value + HashOf(part, key, stored));
 
-    /// <summary>A key no longer has this stored record.</summary>
+    /// <summary>Removes a key with its stored record.</summary>
     /// <inheritdoc cref="Add" path="/param"/>
-    public void Remove(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, ulong part = 0) => Value = unchecked(Value - HashOf(part, key, stored));
+    public void Remove(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored, ulong part = 0) =>
+        Value = unchecked(Value - HashOf(part, key, stored));
 
-    /// <summary>Adds all that a tree of a snapshot has, if it is there.</summary>
+    /// <summary>Adds all entries of a snapshot's tree, if it exists.</summary>
     /// <param name="transaction">The snapshot.</param>
     /// <param name="name">The tree's name.</param>
     /// <param name="part">As in <see cref="Add"/>.</param>

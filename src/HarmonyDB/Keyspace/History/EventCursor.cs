@@ -2,8 +2,10 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>Goes through the history in order of time, event by event. All events of one revision, which happened at once, follow each other.</summary>
-/// <remarks>For one thread, inside its snapshot, with no copy: what it gives is valid until the snapshot is disposed.</remarks>
+/// <summary>Iterates over the history's events in order. The events of one revision are consecutive.</summary>
+/// <remarks>
+/// For one thread, inside its snapshot. It copies nothing: its results are valid until the snapshot is disposed.
+/// </remarks>
 internal ref struct EventCursor
 {
     private readonly KeyspaceView _view;
@@ -21,10 +23,12 @@ internal ref struct EventCursor
         _cursor = _isEmpty ? default : view.Events.OpenCursor();
     }
 
-    /// <summary>The revision of the snapshot: once <see cref="Next"/> is false, all events up to it have been seen.</summary>
+    /// <summary>
+    /// The revision of the snapshot: once <see cref="Next"/> is false, all events up to it have been seen.
+    /// </summary>
     public readonly long Revision => _view.State.Revision;
 
-    /// <summary>When the event that the cursor is on happened.</summary>
+    /// <summary>The position of the current event.</summary>
     public readonly HistoryKey At => _at;
 
     /// <summary>The event that the cursor is on.</summary>
@@ -61,10 +65,14 @@ internal ref struct EventCursor
         return found;
     }
 
-    /// <summary>Finds the version that a key had before the revision of an event: etcd's previous key and value.</summary>
+    /// <summary>
+    /// Finds the version that a key had before the revision of an event: etcd's previous key and value.
+    /// </summary>
     /// <param name="event">An event of this cursor.</param>
     /// <param name="record">The version.</param>
-    /// <returns>Whether there was one; a key that comes into being has none, nor has one that a transaction puts and deletes.</returns>
+    /// <returns>
+    /// Whether there was one. A newly created key has none, nor has one that a transaction puts and deletes.
+    /// </returns>
     public readonly bool TryGetPrevious(EventRecord @event, out KeyRecord record)
     {
         var first = @event;
@@ -77,7 +85,7 @@ internal ref struct EventCursor
         return first.HasPrevious;
     }
 
-    /// <summary>Gives its buffer back.</summary>
+    /// <summary>Returns its buffer.</summary>
     public void Dispose()
     {
         if (!_isEmpty)

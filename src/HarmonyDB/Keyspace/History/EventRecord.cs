@@ -1,11 +1,12 @@
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// A change as the tree of events has it: a byte of flags; the length of the user key, variable; the user key; if the flags say so,
-/// when the key's change before it was (revisions before this one, then its sub-revision, both variable); its <see cref="SkipPointers"/>; and for a put the
-/// <see cref="KeyRecord"/>. From the pointers on a put's is byte for byte what the tree of latest versions has.
+/// The stored form of a change in the tree of events: a byte of flags; the user key's length as a varint; the user key;
+/// if flagged, the position of the key's previous change (the revision distance and the sub-revision, as varints); its
+/// <see cref="SkipPointers"/>; and for a put the <see cref="KeyRecord"/>. From the pointers on, a put's bytes equal its
+/// entry in the tree of latest versions.
 /// </summary>
-/// <remarks>Made over the store's memory without a copy: valid until the transaction it was read in ends.</remarks>
+/// <remarks>A zero-copy view of the store's memory, valid until its transaction ends.</remarks>
 internal readonly ref struct EventRecord
 {
     private const byte PutFlag = 1;
@@ -13,7 +14,13 @@ internal readonly ref struct EventRecord
     private const byte AfterPutFlag = 4;
     private const byte AfterDeleteFlag = 8;
 
-    private EventRecord(HistoryKey at, byte flags, ReadOnlySpan<byte> key, HistoryKey predecessor, SkipPointers pointers, ReadOnlySpan<byte> record)
+    private EventRecord(
+        HistoryKey at,
+        byte flags,
+        ReadOnlySpan<byte> key,
+        HistoryKey predecessor,
+        SkipPointers pointers,
+        ReadOnlySpan<byte> record)
     {
         At = at;
         IsDelete = (flags & DeleteFlag) != 0;
@@ -25,7 +32,7 @@ internal readonly ref struct EventRecord
         StoredRecord = record;
     }
 
-    /// <summary>When it happened.</summary>
+    /// <summary>Its position in the history.</summary>
     public HistoryKey At { get; }
 
     /// <summary>Whether the key was deleted; otherwise it was put.</summary>
@@ -34,23 +41,25 @@ internal readonly ref struct EventRecord
     /// <summary>The user key.</summary>
     public ReadOnlySpan<byte> Key { get; }
 
-    /// <summary>Whether the key had a change before it that was not compacted by then.</summary>
+    /// <summary>Whether the key had an earlier change that was not compacted at the time.</summary>
     public bool HasPredecessor { get; }
 
-    /// <summary>Whether it replaced or deleted a version, which came to be with its predecessor. A key that comes into being has none.</summary>
+    /// <summary>
+    /// Whether it replaced or deleted a version, which its predecessor created. False for a newly created key.
+    /// </summary>
     public bool HasPrevious { get; }
 
-    /// <summary>When the key's change before it was, if <see cref="HasPredecessor"/>.</summary>
+    /// <summary>The position of the key's previous change, if <see cref="HasPredecessor"/>.</summary>
     public HistoryKey Predecessor { get; }
 
-    /// <summary>Its ways to earlier changes of the key.</summary>
+    /// <summary>Its pointers to earlier changes of the key.</summary>
     public SkipPointers Pointers { get; }
 
     /// <summary>The stored form of <see cref="Record"/>; empty for a delete.</summary>
     public ReadOnlySpan<byte> StoredRecord { get; }
 
-    /// <summary>What was put; for a delete there is none.</summary>
-    /// <exception cref="KeyspaceCorruptException">It is damaged, or of another change.</exception>
+    /// <summary>The version that was put. A delete has none.</summary>
+    /// <exception cref="KeyspaceCorruptException">It is corrupt, or belongs to another change.</exception>
     public KeyRecord Record
     {
         get
@@ -63,13 +72,13 @@ internal readonly ref struct EventRecord
     }
 
     /// <summary>Reads an event.</summary>
-    /// <param name="at">When it happened: its key in the tree.</param>
+    /// <param name="at">Its position, which is its key in the tree.</param>
     /// <param name="stored">Its value.</param>
-    /// <exception cref="KeyspaceCorruptException">It is cut short, or says what cannot be.</exception>
+    /// <exception cref="KeyspaceCorruptException">It is truncated or invalid.</exception>
     public static EventRecord Read(HistoryKey at, ReadOnlySpan<byte> stored)
     {
         var flags = stored.IsEmpty ? (byte)0 : stored[0];
-        // Only an import writes a delete that follows on nothing: etcd keeps one at its compacted revision.
+        // Only an import writes a delete without a predecessor: etcd keeps one at its compacted revision.
         if (flags is not (PutFlag or (PutFlag | AfterPutFlag) or (PutFlag | AfterDeleteFlag)
             or DeleteFlag or (DeleteFlag | AfterPutFlag)))
         {
@@ -102,19 +111,22 @@ internal readonly ref struct EventRecord
             : throw new KeyspaceCorruptException($"The event {at} is a delete with a record of {rest.Length} bytes.");
     }
 
-    /// <summary>Length of the stored form, at most.</summary>
-    public static int StoredBytesMax(int keyBytes, int recordBytes) => checked(1 + (3 * Varint.BytesMax) + keyBytes + SkipPointers.StoredBytesMax + recordBytes);
+    /// <summary>The maximum length of the stored form.</summary>
+    public static int StoredBytesMax(int keyBytes, int recordBytes) =>
+        checked(1 + (3 * Varint.BytesMax) + keyBytes + SkipPointers.StoredBytesMax + recordBytes);
 
     /// <summary>Writes the stored form up to where the <see cref="SkipPointers"/> follow.</summary>
     /// <param name="destination">At least <see cref="StoredBytesMax"/> long.</param>
     /// <param name="at">When it happens.</param>
     /// <param name="isDelete">Whether the key is deleted.</param>
     /// <param name="key">The user key.</param>
-    /// <param name="predecessor">The key's change before it.</param>
+    /// <param name="predecessor">The key's previous change.</param>
     /// <returns>Bytes written.</returns>
-    public static int WriteHead(Span<byte> destination, HistoryKey at, bool isDelete, ReadOnlySpan<byte> key, Predecessor predecessor)
+    public static int WriteHead(
+        Span<byte> destination, HistoryKey at, bool isDelete, ReadOnlySpan<byte> key, Predecessor predecessor)
     {
-        destination[0] = (byte)((isDelete ? DeleteFlag : PutFlag) | (!predecessor.Exists ? 0 : predecessor.IsDelete ? AfterDeleteFlag : AfterPutFlag));
+        destination[0] = (byte)((isDelete ? DeleteFlag : PutFlag)
+            | (!predecessor.Exists ? 0 : predecessor.IsDelete ? AfterDeleteFlag : AfterPutFlag));
         var length = 1 + Varint.Write(destination[1..], (ulong)key.Length);
         key.CopyTo(destination[length..]);
         length += key.Length;

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// When a change happened, and its key in the tree of events: the revision of the command that made it, and which change of that
-/// command it is, from 0. Stored as 8 and 4 bytes, big-endian, so that keys sort in order of time.
+/// A change's position, which is its key in the tree of events: the revision of its command, and its index within that
+/// command, from 0. Stored as 8 and 4 bytes, big-endian, so that keys sort chronologically.
 /// </summary>
 /// <param name="Revision">The revision, above <see cref="KeyspaceLayout.FirstRevision"/>.</param>
 /// <param name="SubRevision">Number of changes that the same command made before.</param>
@@ -23,7 +23,8 @@ internal readonly record struct HistoryKey(long Revision, uint SubRevision)
     /// <summary>Reads the stored form.</summary>
     /// <exception cref="KeyspaceCorruptException">It has another length.</exception>
     public static HistoryKey Read(ReadOnlySpan<byte> stored) => stored.Length == Bytes
-        ? new HistoryKey(BinaryPrimitives.ReadInt64BigEndian(stored), BinaryPrimitives.ReadUInt32BigEndian(stored[sizeof(long)..]))
+        ? new HistoryKey(
+            BinaryPrimitives.ReadInt64BigEndian(stored), BinaryPrimitives.ReadUInt32BigEndian(stored[sizeof(long)..]))
         : throw new KeyspaceCorruptException($"An event has a key of {stored.Length} bytes instead of {Bytes}.");
 
     /// <summary>Writes the stored form.</summary>

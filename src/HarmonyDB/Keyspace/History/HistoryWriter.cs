@@ -4,24 +4,28 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// The history in a store transaction: each change's event is put at the end, keys that are deleted are noted, and what a compaction lets go of is taken away a few events at
-/// a time.
+/// The history in a store transaction. It appends each change's event, records deleted keys, and sweeps compacted
+/// events a few at a time.
 /// </summary>
 /// <remarks>
-/// A compaction to revision C looks once at each event before C, in order. The version that the event replaced ended before C, and goes. A delete
-/// goes itself. So does a put whose version is still the latest: the tree of latest versions has it, and gives it back to the history when it is replaced. What is
-/// left of the events before C is each version that was current at C and is not the latest any more.
+/// A compaction to revision C visits each event before C once, in order. The version that the event replaced ended
+/// before C, and is removed. A delete event is removed too. So is a put whose version is still the latest: the tree of
+/// latest versions has it, and returns it to the history when it is replaced. Of the events before C, only the versions
+/// remain that were current at C and are no longer the latest.
 /// </remarks>
 internal sealed class HistoryWriter
 {
-    /// <summary>Values are read whole, and may have to come from the device: a part of a compaction is over after so much. The same on all members, for they must stop at the same event.</summary>
+    /// <summary>
+    /// Values are read whole, possibly from the device, so a sweep step ends after this many bytes. It is the same on
+    /// all members, since they must stop at the same event.
+    /// </summary>
     private const int SweptBytesMax = 4 << 20;
 
     private readonly TreeWriter _latest;
     private readonly TreeWriter _events;
     private readonly TreeWriter _deleted;
 
-    /// <summary>Creates it for a transaction, which stays its owner's.</summary>
+    /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
     public HistoryWriter(WriteTransaction transaction, TreeWriter latest, KeyspaceState state)
     {
         _latest = latest;
@@ -34,24 +38,24 @@ internal sealed class HistoryWriter
     /// <summary>The events.</summary>
     public TreeWriter Events => _events;
 
-    /// <summary>The keys that are not there any more.</summary>
+    /// <summary>The deleted keys.</summary>
     public TreeWriter Deleted => _deleted;
 
-    /// <summary>The newest revision that a compaction was asked for.</summary>
+    /// <summary>The newest revision that a compaction was requested for.</summary>
     public long CompactedRevision { get; private set; }
 
-    /// <summary>Where a compaction goes on.</summary>
+    /// <summary>Where the sweep continues.</summary>
     public HistoryKey Swept { get; private set; }
 
     /// <summary>Whether a compaction has more to do.</summary>
     public bool IsSweeping => Swept.Revision < CompactedRevision;
 
-    /// <summary>Lets the revisions before this one go. <see cref="Sweep"/> does the work.</summary>
+    /// <summary>Compacts the revisions before this one. <see cref="Sweep"/> removes their events.</summary>
     /// <param name="revision">Above <see cref="CompactedRevision"/>, at most the newest revision.</param>
     public void Compact(long revision) => CompactedRevision = revision;
 
     /// <summary>Adds an event.</summary>
-    /// <param name="at">When it happens, after all events so far.</param>
+    /// <param name="at">Its position, after all events so far.</param>
     /// <param name="stored">The event, as it is stored.</param>
     public void Append(HistoryKey at, ReadOnlySpan<byte> stored)
     {
@@ -60,12 +64,13 @@ internal sealed class HistoryWriter
         _events.Append(key, stored);
     }
 
-    /// <summary>Adds the event of a delete, and notes that the key is not there any more.</summary>
-    /// <param name="at">When it happens, after all events so far.</param>
+    /// <summary>Adds the event of a delete, and records the key as deleted.</summary>
+    /// <param name="at">Its position, after all events so far.</param>
     /// <param name="key">The user key.</param>
     /// <param name="version">The version that is deleted; none if it was compacted before an import.</param>
-    /// <param name="storedLatest">What the tree of latest versions still has of it.</param>
-    public void AppendDelete(HistoryKey at, ReadOnlySpan<byte> key, Predecessor version, ReadOnlySpan<byte> storedLatest)
+    /// <param name="storedLatest">Its entry in the tree of latest versions.</param>
+    public void AppendDelete(
+        HistoryKey at, ReadOnlySpan<byte> key, Predecessor version, ReadOnlySpan<byte> storedLatest)
     {
         Span<byte> stored = stackalloc byte[EventRecord.StoredBytesMax(key.Length, 0)];
         Span<byte> deleted = stackalloc byte[Predecessor.StoredBytesMax];
@@ -82,20 +87,21 @@ internal sealed class HistoryWriter
         _deleted.Put(key, deleted[..(HistoryKey.Bytes + length - head)]);
     }
 
-    /// <summary>The delete of a key that is not there, if the history still has it.</summary>
-    /// <exception cref="KeyspaceCorruptException">Its record is damaged.</exception>
+    /// <summary>The deletion of an absent key, if the history still has it.</summary>
+    /// <exception cref="KeyspaceCorruptException">Its record is corrupt.</exception>
     public Predecessor FindDelete(ReadOnlySpan<byte> key) =>
         _deleted.Count > 0 && _deleted.TryGet(key, out var stored) ? Predecessor.ReadDelete(stored) : default;
 
-    /// <summary>A key that was deleted is there again.</summary>
+    /// <summary>A deleted key was created again.</summary>
     public void ForgetDelete(ReadOnlySpan<byte> key) => _deleted.Delete(key);
 
     /// <summary>
-    /// A version ends. If its event was let go of while the tree of latest versions had it, it comes back: from here on only the history has it.
+    /// A version is superseded. If its event was swept while it was the latest version, the event is restored, since
+    /// only the history holds it from now on.
     /// </summary>
     /// <param name="key">The user key.</param>
-    /// <param name="version">When the version came to be.</param>
-    /// <param name="storedLatest">What the tree of latest versions still has of it.</param>
+    /// <param name="version">The position of the change that created the version.</param>
+    /// <param name="storedLatest">Its entry in the tree of latest versions.</param>
     public void Keep(ReadOnlySpan<byte> key, HistoryKey version, ReadOnlySpan<byte> storedLatest)
     {
         if (!(version < Swept))
@@ -118,7 +124,7 @@ internal sealed class HistoryWriter
         }
     }
 
-    /// <summary>Does a part of a compaction.</summary>
+    /// <summary>Runs one step of a compaction.</summary>
     /// <param name="eventsMax">Most events to look at.</param>
     public void Sweep(int eventsMax)
     {
@@ -156,13 +162,14 @@ internal sealed class HistoryWriter
     // Returns how much it had to read of the latest version, in bytes.
     private int LetGo(EventRecord @event)
     {
-        // The event lies in pages that change below.
+        // The event is in pages that change below.
         Span<byte> key = stackalloc byte[@event.Key.Length];
         @event.Key.CopyTo(key);
         var (at, isDelete) = (@event.At, @event.IsDelete);
         if (@event.HasPrevious && !TryRemove(@event.Predecessor))
         {
-            throw new KeyspaceCorruptException($"The event {at} follows on {@event.Predecessor}, which is not in the history.");
+            throw new KeyspaceCorruptException(
+                $"The event {at} follows on {@event.Predecessor}, which is not in the history.");
         }
 
         if (isDelete && FindDelete(key).At == at)

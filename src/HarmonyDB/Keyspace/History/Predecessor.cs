@@ -1,16 +1,18 @@
 namespace HarmonyDB.Keyspace;
 
-/// <summary>The last change of a key before the one that is made now. The default value is for a key that had none, as far as the history knows.</summary>
-/// <remarks>Made over the store's memory without a copy: valid until the transaction changes something.</remarks>
+/// <summary>
+/// The change of a key that precedes the current one. The default value means that the history has none.
+/// </summary>
+/// <remarks>A zero-copy view of the store's memory, valid until the transaction's next change.</remarks>
 internal readonly ref struct Predecessor
 {
-    /// <summary>Length of the stored form of a delete, at most.</summary>
+    /// <summary>The maximum length of the stored form of a delete.</summary>
     public const int StoredBytesMax = HistoryKey.Bytes + SkipPointers.StoredBytesMax;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates a predecessor.</summary>
     /// <param name="at">When it happened.</param>
     /// <param name="isDelete">Whether the key was deleted.</param>
-    /// <param name="pointers">Its ways to earlier ones.</param>
+    /// <param name="pointers">Its pointers to earlier changes.</param>
     public Predecessor(HistoryKey at, bool isDelete, SkipPointers pointers)
     {
         At = at;
@@ -21,16 +23,18 @@ internal readonly ref struct Predecessor
     /// <summary>Whether there was one.</summary>
     public bool Exists => Pointers.Number > 0;
 
-    /// <summary>When it happened.</summary>
+    /// <summary>Its position in the history.</summary>
     public HistoryKey At { get; }
 
     /// <summary>Whether it deleted the key; otherwise it put the version that is replaced or deleted now.</summary>
     public bool IsDelete { get; }
 
-    /// <summary>Its ways to earlier changes.</summary>
+    /// <summary>Its pointers to earlier changes.</summary>
     public SkipPointers Pointers { get; }
 
-    /// <summary>Reads what <see cref="KeyspaceLayout.DeletedTree"/> has of a key: when it was deleted, and the pointers of that change.</summary>
+    /// <summary>
+    /// Reads a key's entry in <see cref="KeyspaceLayout.DeletedTree"/>: the position and pointers of its deletion.
+    /// </summary>
     /// <exception cref="KeyspaceCorruptException">It is damaged.</exception>
     public static Predecessor ReadDelete(ReadOnlySpan<byte> stored)
     {

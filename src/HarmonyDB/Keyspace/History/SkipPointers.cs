@@ -3,16 +3,18 @@ using System.Numerics;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// Ways to the earlier changes of a key. Its changes are numbered from 1, and each one points to those whose numbers come of clearing the lowest bits of its own, one after the
-/// other: 13 (1101) to 12 (1100) and 8 (1000). With these and its predecessor any earlier change is found in a number of steps that grows with the logarithm of how many there are.
+/// Pointers to a key's earlier changes. Its changes are numbered from 1. Each points to the changes whose numbers
+/// result from clearing its own lowest set bits one by one: 13 (1101) points to 12 (1100) and 8 (1000). With these and
+/// its predecessor, any earlier change is found in a logarithmic number of steps.
 /// </summary>
 /// <remarks>
-/// Stored: the length of the rest, 0 for the first change; its number; for each pointer, from new to old, the number of revisions before the one before it, and its sub-revision; all of
-/// variable length. What is pointed to may be compacted: nobody who may read a revision after it goes there. Made over the store's memory without a copy.
+/// Stored as varints: the length of the rest, 0 for the first change; its number; and for each pointer, newest first,
+/// the revision distance from the previous one and the sub-revision. A target may be compacted, but no read of an
+/// uncompacted revision follows such a pointer. A zero-copy view of the store's memory.
 /// </remarks>
 internal readonly ref struct SkipPointers
 {
-    /// <summary>Length of the stored form, at most.</summary>
+    /// <summary>The maximum length of the stored form.</summary>
     public const int StoredBytesMax = LengthBytesMax + Varint.BytesMax + (PointersMax * PointerBytesMax);
 
     private const int LengthBytesMax = 2;
@@ -27,11 +29,11 @@ internal readonly ref struct SkipPointers
         _pointers = pointers;
     }
 
-    /// <summary>The number of the change that has them; 0 in the default value, for none.</summary>
+    /// <summary>The number of the change that they belong to; 0 in the default value, for none.</summary>
     public ulong Number { get; }
 
     /// <summary>Reads the stored form and moves past it.</summary>
-    /// <exception cref="KeyspaceCorruptException">It is cut short.</exception>
+    /// <exception cref="KeyspaceCorruptException">It is truncated.</exception>
     public static SkipPointers Read(scoped ref ReadOnlySpan<byte> rest)
     {
         var bytes = Varint.Read(ref rest);
@@ -42,7 +44,8 @@ internal readonly ref struct SkipPointers
 
         if (bytes > (ulong)rest.Length)
         {
-            throw new KeyspaceCorruptException($"The pointers of a change have {bytes} bytes, of which {rest.Length} are there.");
+            throw new KeyspaceCorruptException(
+                $"The pointers of a change have {bytes} bytes, of which {rest.Length} are there.");
         }
 
         var stored = rest[..(int)bytes];
@@ -50,8 +53,8 @@ internal readonly ref struct SkipPointers
         return new SkipPointers(Varint.Read(ref stored), stored);
     }
 
-    /// <summary>What is stored behind them.</summary>
-    /// <exception cref="KeyspaceCorruptException">They are cut short.</exception>
+    /// <summary>The bytes that follow the pointers.</summary>
+    /// <exception cref="KeyspaceCorruptException">They are truncated.</exception>
     public static ReadOnlySpan<byte> PassOver(ReadOnlySpan<byte> stored)
     {
         if (!stored.IsEmpty && stored[0] == 0)
@@ -63,12 +66,12 @@ internal readonly ref struct SkipPointers
         return stored;
     }
 
-    /// <summary>Writes the pointers of the change that follows on this one.</summary>
+    /// <summary>Writes the pointers of the change that follows this one.</summary>
     /// <param name="destination">At least <see cref="StoredBytesMax"/> long.</param>
-    /// <param name="next">When that change happens.</param>
-    /// <param name="at">When this one happened.</param>
+    /// <param name="next">The position of that change.</param>
+    /// <param name="at">The position of this change.</param>
     /// <returns>Bytes written.</returns>
-    /// <exception cref="KeyspaceCorruptException">A pointer is damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">A pointer is corrupt.</exception>
     public int WriteNext(Span<byte> destination, HistoryKey next, HistoryKey at)
     {
         if (Number == 0)
@@ -77,7 +80,8 @@ internal readonly ref struct SkipPointers
             return 1;
         }
 
-        // One more clears the ones at the end of the number: that many of this change and those it points to are passed over.
+        // Incrementing the number clears its trailing ones. That many entries, of this change and its pointers, are
+        // skipped.
         var pointed = at;
         var older = _pointers;
         var passed = BitOperations.TrailingZeroCount(~Number);
@@ -103,10 +107,10 @@ internal readonly ref struct SkipPointers
     }
 
     /// <summary>The oldest change pointed to that happened after a revision.</summary>
-    /// <param name="at">When this change happened: after the revision.</param>
+    /// <param name="at">The position of this change, which is after the revision.</param>
     /// <param name="revision">The revision.</param>
-    /// <returns>When it happened; <paramref name="at"/> if there is none.</returns>
-    /// <exception cref="KeyspaceCorruptException">A pointer is damaged.</exception>
+    /// <returns>Its position; <paramref name="at"/> if there is none.</returns>
+    /// <exception cref="KeyspaceCorruptException">A pointer is corrupt.</exception>
     public HistoryKey OldestAfter(HistoryKey at, long revision)
     {
         var rest = _pointers;

@@ -1,20 +1,20 @@
 namespace HarmonyDB.Keyspace;
 
-/// <summary>What an applied entry did to a lease, for the leader that counts its time.</summary>
+/// <summary>What an applied entry did to a lease, for the leader that times it.</summary>
 /// <param name="Kind">What happened.</param>
 /// <param name="Id">The lease.</param>
-/// <param name="Record">The lease after it; without meaning for one that ended.</param>
+/// <param name="Record">The lease after the change; meaningless for a revoked one.</param>
 internal readonly record struct LeaseChange(LeaseChangeKind Kind, long Id, LeaseRecord Record);
 
 /// <summary>What happened to a lease.</summary>
 internal enum LeaseChangeKind
 {
-    /// <summary>It came into being.</summary>
+    /// <summary>It was granted.</summary>
     Granted,
 
     /// <summary>It ended, with all keys that were attached to it.</summary>
     Revoked,
 
-    /// <summary>What is left of it is known to every replica now.</summary>
+    /// <summary>Its remaining time was replicated.</summary>
     Checkpointed,
 }

@@ -7,7 +7,7 @@ namespace HarmonyDB.Keyspace;
 internal static class LeaseReader
 {
     /// <summary>Finds a lease.</summary>
-    /// <exception cref="KeyspaceCorruptException">Its record is damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">Its record is corrupt.</exception>
     public static bool TryGet(ReadTransaction transaction, long lease, out LeaseRecord record)
     {
         Span<byte> id = stackalloc byte[KeyspaceLayout.LeaseIdBytes];
@@ -23,7 +23,7 @@ internal static class LeaseReader
     }
 
     /// <summary>All leases, in the order of their ids.</summary>
-    /// <exception cref="KeyspaceCorruptException">A record is damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">A record is corrupt.</exception>
     public static List<(long Id, LeaseRecord Record)> All(ReadTransaction transaction)
     {
         var found = new List<(long, LeaseRecord)>();
@@ -42,8 +42,8 @@ internal static class LeaseReader
     /// <summary>Copies of the keys attached to a lease, in key order.</summary>
     /// <param name="transaction">The snapshot.</param>
     /// <param name="lease">The lease.</param>
-    /// <param name="share">What the copies count in; null for nothing.</param>
-    /// <exception cref="TooManyRequestsException">They find no room in it.</exception>
+    /// <param name="share">The budget share that the copies are charged to; null for none.</param>
+    /// <exception cref="TooManyRequestsException">They do not fit the budget.</exception>
     public static List<ReadOnlyMemory<byte>> Keys(ReadTransaction transaction, long lease, AnswerShare? share = null)
     {
         var found = new List<ReadOnlyMemory<byte>>();
@@ -54,7 +54,7 @@ internal static class LeaseReader
             using var cursor = keys.OpenCursor();
             if (share is not null)
             {
-                // All of it before the first copy, as by other reads.
+                // Reserve the whole size before the first copy, as other reads do.
                 var (count, bytes) = (0L, 0L);
                 for (var isAt = cursor.SeekCeiling(id); isAt && cursor.Key.StartsWith(id); isAt = cursor.Next())
                 {

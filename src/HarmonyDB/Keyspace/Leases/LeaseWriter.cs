@@ -4,8 +4,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// The leases, and which keys are attached to which, in a store transaction. No clock: a lease lives until a command ends it. Batches that have nothing to
-/// do with leases never open its trees.
+/// The leases, and which keys are attached to which, in a store transaction. No clock: a lease lives until a command
+/// ends it. Batches that have nothing to do with leases never open its trees.
 /// </summary>
 internal sealed class LeaseWriter
 {
@@ -14,16 +14,16 @@ internal sealed class LeaseWriter
     private TreeWriter? _keys;
     private StateHash _hash;
 
-    /// <summary>Creates it for a transaction, which stays its owner's.</summary>
+    /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
     public LeaseWriter(WriteTransaction transaction)
     {
         _transaction = transaction;
     }
 
-    /// <summary>What was done so far adds this to the hash of the content, modulo 2^64.</summary>
+    /// <summary>What the changes so far add to the state hash, modulo 2^64.</summary>
     public ulong HashDifference => _hash.Value;
 
-    /// <summary>What was done so far, in order.</summary>
+    /// <summary>The changes so far, in order.</summary>
     public List<LeaseChange> Changes { get; } = [];
 
     private TreeWriter Leases => _leases ??= _transaction.OpenTree(KeyspaceLayout.LeasesTree);
@@ -54,9 +54,14 @@ internal sealed class LeaseWriter
         return true;
     }
 
-    /// <summary>Notes what is left of a lease, or that all of it is. Nothing happens to one that is not there: it ended while the command was on its way.</summary>
+    /// <summary>
+    /// Records a lease's remaining time, or resets it to the full time. Does nothing if the lease ended while the
+    /// command was in flight.
+    /// </summary>
     /// <param name="lease">Its id.</param>
-    /// <param name="remaining">Seconds; 0 for all. What is more than it was granted is all.</param>
+    /// <param name="remaining">
+    /// Seconds; 0 for the full time. A value above the granted time also means the full time.
+    /// </param>
     /// <param name="grantedAt">The entry that must have granted it; 0 for any.</param>
     public void Checkpoint(long lease, long remaining, ulong grantedAt)
     {
@@ -71,7 +76,10 @@ internal sealed class LeaseWriter
         {
             var before = LeaseRecord.Read(stored);
             _hash.Remove(id, stored, KeyspaceLayout.LeasesHashPart);
-            Write(lease, before with { Checkpointed = remaining < before.TimeToLive ? remaining : 0 }, LeaseChangeKind.Checkpointed);
+            Write(
+                lease,
+                before with { Checkpointed = remaining < before.TimeToLive ? remaining : 0 },
+                LeaseChangeKind.Checkpointed);
         }
     }
 
@@ -108,7 +116,8 @@ internal sealed class LeaseWriter
             BinaryPrimitives.WriteInt64BigEndian(attached, before);
             if (!Keys.Delete(attached))
             {
-                throw new KeyspaceCorruptException($"A key says that it is attached to lease {before:x}, which does not have it.");
+                throw new KeyspaceCorruptException(
+                    $"A key says that it is attached to lease {before:x}, which does not have it.");
             }
 
             _hash.Remove(attached, [], KeyspaceLayout.LeaseKeysHashPart);

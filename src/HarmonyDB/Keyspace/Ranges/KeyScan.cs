@@ -3,9 +3,9 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// Goes through the keys of a range as they were at a revision, in key order or against it. At the newest revision that
-/// is a walk of the latest versions; at an older one a walk of these and of the keys that were deleted since side by
-/// side, in which a key costs little more when it has many versions.
+/// Iterates over the keys of a range at a revision, ascending or descending. At the newest revision it walks the latest
+/// versions. At an older one it merges them with the keys deleted since; a key with many versions costs little more
+/// than one with few.
 /// </summary>
 /// <remarks>For one thread, inside its transaction; in a write transaction nothing may be changed meanwhile.</remarks>
 internal ref struct KeyScan
@@ -21,7 +21,7 @@ internal ref struct KeyScan
     private bool _hasBegun;
     private bool _isCurrentDeleted;
 
-    /// <summary>Creates it before the first key.</summary>
+    /// <summary>Creates a scan that is positioned before the first key.</summary>
     /// <param name="view">What is read.</param>
     /// <param name="range">The keys.</param>
     /// <param name="revision">A revision that can be read.</param>
@@ -37,7 +37,7 @@ internal ref struct KeyScan
     /// <summary>The key it is on, valid until it moves.</summary>
     public ReadOnlySpan<byte> Key => _isCurrentDeleted ? _deleted.Key : _latest.Key;
 
-    /// <summary>The version of it; the value lies in the store's memory.</summary>
+    /// <summary>The current key's version. The value is in the store's memory.</summary>
     public KeyRecord Record { get; private set; }
 
     /// <summary>Goes to the next key.</summary>
@@ -60,7 +60,7 @@ internal ref struct KeyScan
         return true;
     }
 
-    /// <summary>Gives its buffers back.</summary>
+    /// <summary>Returns its buffers.</summary>
     public void Dispose()
     {
         _latest.Dispose();

@@ -1,6 +1,8 @@
 namespace HarmonyDB.Keyspace;
 
-/// <summary>The keys that a pair of key and range end means, by etcd's rules. Valid as long as the memory it was made from.</summary>
+/// <summary>
+/// The keys that a pair of key and range end means, by etcd's rules. Valid as long as the memory it was made from.
+/// </summary>
 internal readonly ref struct RangeBounds
 {
     private RangeBounds(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isSingleKey, bool isUnbounded)
@@ -28,7 +30,10 @@ internal readonly ref struct RangeBounds
 
     /// <summary>Reads the pair.</summary>
     /// <param name="key">The key, or the first key of the range.</param>
-    /// <param name="rangeEnd">Empty: the single key. One zero byte: to the last key. Else the exclusive end; none are meant if it is not after the key.</param>
+    /// <param name="rangeEnd">
+    /// Empty: the single key. One zero byte: to the last key. Else the exclusive end; none are meant if it is not after
+    /// the key.
+    /// </param>
     public static RangeBounds Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
     {
         var unbounded = rangeEnd.Length == 1 && rangeEnd[0] == 0;
@@ -43,5 +48,6 @@ internal readonly ref struct RangeBounds
     public bool Contains(ReadOnlySpan<byte> key) => key.SequenceCompareTo(Start) >= 0 && IsBeforeEnd(key);
 
     /// <summary>Whether a key, at or after <see cref="Start"/>, is in the range.</summary>
-    public bool IsBeforeEnd(ReadOnlySpan<byte> key) => IsUnbounded || (IsSingleKey ? key.SequenceEqual(Start) : key.SequenceCompareTo(End) < 0);
+    public bool IsBeforeEnd(ReadOnlySpan<byte> key) =>
+        IsUnbounded || (IsSingleKey ? key.SequenceEqual(Start) : key.SequenceCompareTo(End) < 0);
 }

@@ -2,9 +2,7 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>
-/// Answers reads by etcd's rules, in a snapshot or in the midst of a transaction. The answers are copies.
-/// </summary>
+/// <summary>Serves reads by etcd's rules, in a snapshot or inside a transaction. The results are copies.</summary>
 /// <remarks>
 /// As in etcd the count is that of the range at the revision, whatever the limit and the filters. Filters come before
 /// the sort, and the sort before the limit. A read in key order, ascending or descending, stops at its limit.
@@ -15,15 +13,15 @@ internal static class RangeReader
     private const int MaxPageKeys = 1000;
     private const int MaxPageBytes = 256 * 1024;
 
-    /// <summary>Answers a read.</summary>
+    /// <summary>Serves a read.</summary>
     /// <param name="view">What is read.</param>
     /// <param name="request">What to read; with an empty key only a range has keys.</param>
-    /// <param name="origin">The header of the answer; its revision is replaced by the view's.</param>
+    /// <param name="origin">The header of the response; its revision is replaced by the view's.</param>
     /// <param name="counter">Remembers counts from one page to the next; null to count each time.</param>
     /// <exception cref="CompactedRevisionException">It asks for a revision that is compacted.</exception>
-    /// <exception cref="FutureRevisionException">It asks for a revision that is still to come.</exception>
+    /// <exception cref="FutureRevisionException">It asks for a future revision.</exception>
     /// <exception cref="TooManyRequestsException">
-    /// The request has a share of a budget, and the answer finds no room in it.
+    /// The request has a share of a budget, and the result does not fit.
     /// </exception>
     public static RangeResult Range(
         KeyspaceView view, RangeRequest request, ResponseHeader origin, RangeCounter? counter = null)
@@ -62,7 +60,7 @@ internal static class RangeReader
     /// <param name="view">What is read.</param>
     /// <param name="request">Which revision, how many keys and bytes at most, and whether values are wanted.</param>
     /// <param name="start">The first key.</param>
-    /// <param name="origin">The header of the answer; its revision is replaced by that which was read.</param>
+    /// <param name="origin">The header of the response; its revision is replaced by that which was read.</param>
     /// <inheritdoc cref="Range" path="/exception"/>
     public static ScanPage Page(KeyspaceView view, ScanRequest request, ReadOnlySpan<byte> start, ResponseHeader origin)
     {
@@ -72,11 +70,11 @@ internal static class RangeReader
         return new ScanPage(origin with { Revision = revision }, found, more);
     }
 
-    /// <summary>The revision that a request is to be answered at.</summary>
+    /// <summary>The revision that a request is to be served at.</summary>
     /// <param name="state">What can be read.</param>
-    /// <param name="asked">What was asked for; 0 for the newest.</param>
+    /// <param name="asked">The requested revision; 0 for the newest.</param>
     /// <exception cref="CompactedRevisionException">It is compacted.</exception>
-    /// <exception cref="FutureRevisionException">It is still to come.</exception>
+    /// <exception cref="FutureRevisionException">It is in the future.</exception>
     public static long RevisionOf(KeyspaceState state, long asked)
     {
         if (asked > state.Revision)
@@ -105,7 +103,8 @@ internal static class RangeReader
 
         if (request.Share is { } share)
         {
-            // All of it before the first copy: a read that fails halfway would hold back others, and leave garbage.
+            // Reserve the whole size before the first copy. A read that fails halfway would hold back others, and leave
+            // garbage.
             var (keys, bytes, _) = Measure(view, request, revision, limit, withValues: !request.KeysOnly);
             share.Take(keys, bytes);
         }

@@ -5,14 +5,15 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// The answers to consecutive requests of a session that one entry had: varint count, then for each answer its varint length and a <see cref="CommandResult"/>. One
-/// entry of the tree for all of them, so that remembering answers costs a batch of commands little more than a single one.
+/// The results of a session's consecutive requests in one entry: a varint count, then for each result its varint length
+/// and a <see cref="CommandResult"/>. They share one entry of the tree, so caching a batch's results costs little more
+/// than caching one.
 /// </summary>
 internal sealed class CachedResults
 {
     private readonly ArrayBufferWriter<byte> _answers = new();
 
-    /// <summary>The sequence of the first answer. 0 while there is none.</summary>
+    /// <summary>The sequence of the first result. 0 while there is none.</summary>
     public ulong FirstSequence { get; private set; }
 
     /// <summary>How many there are.</summary>
@@ -21,10 +22,10 @@ internal sealed class CachedResults
     /// <summary>Their size, in bytes.</summary>
     public int AnswerBytes => _answers.WrittenCount;
 
-    /// <summary>Whether the answer to this request can be added: it is the next one, or the first.</summary>
+    /// <summary>Whether this request's result can be added: it is the next one, or the first.</summary>
     public bool Continues(ulong sequence) => Count == 0 || sequence == FirstSequence + (ulong)Count;
 
-    /// <summary>Adds the answer to a request that <see cref="Continues"/>.</summary>
+    /// <summary>Adds the result of a request that <see cref="Continues"/>.</summary>
     public void Add(ulong sequence, CommandResult answer)
     {
         FirstSequence = Count == 0 ? sequence : FirstSequence;
@@ -43,21 +44,21 @@ internal sealed class CachedResults
         return [.. count, .. _answers.WrittenSpan];
     }
 
-    /// <summary>Begins anew, without answers.</summary>
+    /// <summary>Removes all results.</summary>
     public void Clear()
     {
         (FirstSequence, Count) = (0, 0);
         _answers.ResetWrittenCount();
     }
 
-    /// <summary>How many answers a stored run has.</summary>
+    /// <summary>How many results a stored run has.</summary>
     /// <exception cref="KeyspaceCorruptException">It is none.</exception>
     public static ulong CountOf(ReadOnlySpan<byte> stored) => Varint.Read(ref stored);
 
-    /// <summary>Reads an answer of a stored run.</summary>
+    /// <summary>Reads a result of a stored run.</summary>
     /// <param name="stored">The run.</param>
     /// <param name="position">Which; below <see cref="CountOf"/>.</param>
-    /// <exception cref="KeyspaceCorruptException">The run is damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">The run is corrupt.</exception>
     public static CommandResult Read(ReadOnlySpan<byte> stored, ulong position)
     {
         var rest = stored;

@@ -7,7 +7,7 @@ namespace HarmonyDB.Keyspace;
 internal static class SessionReader
 {
     /// <summary>All sessions, in the order in which they were registered.</summary>
-    /// <exception cref="KeyspaceCorruptException">A record is damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">A record is corrupt.</exception>
     public static List<(ulong Id, SessionRecord Record)> All(ReadTransaction transaction)
     {
         var found = new List<(ulong, SessionRecord)>();
@@ -23,11 +23,11 @@ internal static class SessionReader
         return found;
     }
 
-    /// <summary>Number of stored runs of answers, of all sessions.</summary>
+    /// <summary>Number of stored runs of results, of all sessions.</summary>
     public static long AnswerRuns(ReadTransaction transaction) =>
         transaction.TryOpenTree(KeyspaceLayout.SessionAnswersTree, out var answers) ? answers.Count : 0;
 
-    /// <summary>Adds sessions and their answers to a hash of the content.</summary>
+    /// <summary>Adds sessions and their results to a hash of the content.</summary>
     public static void AddTo(ref StateHash hash, ReadTransaction transaction)
     {
         hash.AddTree(transaction, KeyspaceLayout.SessionsTree, KeyspaceLayout.SessionsHashPart);
@@ -38,5 +38,6 @@ internal static class SessionReader
     /// <exception cref="KeyspaceCorruptException">The key is too short to have one.</exception>
     public static ulong ReadId(ReadOnlySpan<byte> key) => key.Length >= KeyspaceLayout.SessionIdBytes
         ? BinaryPrimitives.ReadUInt64BigEndian(key)
-        : throw new KeyspaceCorruptException($"A session has an id of {key.Length} bytes instead of {KeyspaceLayout.SessionIdBytes}.");
+        : throw new KeyspaceCorruptException(
+            $"A session has an id of {key.Length} bytes instead of {KeyspaceLayout.SessionIdBytes}.");
 }

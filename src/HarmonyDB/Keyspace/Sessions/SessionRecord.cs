@@ -3,14 +3,18 @@ using System.Buffers.Binary;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// A session as the store has it: bytes 0-7 the index of the entry that last had a request of it, or registered it, 8-15 the highest sequence carried out, 16-23 the sequence up to
-/// which its answers are let go of, 24-31 the bytes of those it has; little-endian.
+/// The stored form of a session, little-endian: bytes 0-7 the index of the entry that last used or registered it, 8-15
+/// the highest applied sequence, 16-23 the sequence up to which its results are evicted, and 24-31 the size of its
+/// cached results.
 /// </summary>
 /// <param name="LastUsed">Index of a log entry: sessions have no clock.</param>
 /// <param name="HighestSequence">0 before the first request.</param>
-/// <param name="LetGoThrough">Requests up to here are answered for good: one that comes again is refused.</param>
-/// <param name="AnswerBytes">Size of the answers it keeps.</param>
-internal readonly record struct SessionRecord(ulong LastUsed, ulong HighestSequence, ulong LetGoThrough, long AnswerBytes)
+/// <param name="LetGoThrough">
+/// The results up to this sequence are evicted, so a retry of such a request is rejected.
+/// </param>
+/// <param name="AnswerBytes">The size of its cached results.</param>
+internal readonly record struct SessionRecord(
+    ulong LastUsed, ulong HighestSequence, ulong LetGoThrough, long AnswerBytes)
 {
     /// <summary>Length of the stored form.</summary>
     public const int Bytes = 4 * sizeof(long);
@@ -20,7 +24,7 @@ internal readonly record struct SessionRecord(ulong LastUsed, ulong HighestSeque
     private const int AnswerBytesOffset = 3 * sizeof(long);
 
     /// <summary>Reads a stored record.</summary>
-    /// <exception cref="KeyspaceCorruptException">It is not such a record, or its numbers cannot be.</exception>
+    /// <exception cref="KeyspaceCorruptException">It is not such a record, or its numbers are invalid.</exception>
     public static SessionRecord Read(ReadOnlySpan<byte> stored)
     {
         if (stored.Length != Bytes)
@@ -33,8 +37,9 @@ internal readonly record struct SessionRecord(ulong LastUsed, ulong HighestSeque
             BinaryPrimitives.ReadUInt64LittleEndian(stored[HighestOffset..]),
             BinaryPrimitives.ReadUInt64LittleEndian(stored[LetGoOffset..]),
             BinaryPrimitives.ReadInt64LittleEndian(stored[AnswerBytesOffset..]));
-        return record.AnswerBytes >= 0 ? record : throw new KeyspaceCorruptException(
-            $"A stored session has {record.AnswerBytes} bytes of cached results.");
+        return record.AnswerBytes >= 0
+            ? record
+            : throw new KeyspaceCorruptException($"A stored session has {record.AnswerBytes} bytes of cached results.");
     }
 
     /// <summary>Writes the stored form.</summary>

@@ -2,14 +2,17 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>What a command that is a session's request must keep to: looked at by who proposes it and again by who applies it.</summary>
+/// <summary>
+/// The rules for a session request. They are checked when it is proposed and again when it is applied.
+/// </summary>
 internal static class SessionRules
 {
     /// <summary>What is wrong with the request; null when nothing is.</summary>
-    /// <param name="request">Which request of which session.</param>
-    /// <param name="operation">What it is to do.</param>
+    /// <param name="request">Its session and sequence.</param>
+    /// <param name="operation">Its operation.</param>
     public static string? Problem(SessionRequest request, Command.OperationOneofCase operation) =>
-        operation is Command.OperationOneofCase.SessionRegister or Command.OperationOneofCase.SessionExpire or Command.OperationOneofCase.LeaseCheckpoint
+        operation is Command.OperationOneofCase.SessionRegister or Command.OperationOneofCase.SessionExpire
+            or Command.OperationOneofCase.LeaseCheckpoint
             or Command.OperationOneofCase.HashCheck or Command.OperationOneofCase.HashReport
             ? $"{operation} that belongs to a session"
             : !SessionSequence.Of(request).IsPossible

@@ -5,14 +5,15 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// The sessions in a store transaction: which of their requests were carried out, and the first answers to those that may come again (Raft dissertation, section 6.3). All
-/// of it is decided by the entries alone: a session is as old as the entry that last had a request of it. Batches without requests of sessions never open its trees.
+/// The sessions in a store transaction: which of their requests were applied, and the results of those that may be
+/// retried (Raft dissertation, section 6.3). The log alone decides all of it: a session's age is that of the entry that
+/// last used it. Batches without session requests never open its trees.
 /// </summary>
 internal sealed class SessionWriter
 {
     private const int AnswerKeyBytes = KeyspaceLayout.SessionIdBytes + sizeof(ulong);
 
-    // What a run takes in the tree beyond its answers, so that many small ones are bounded, too.
+    // A run's overhead in the tree, so that many small runs are bounded too.
     private const int RunOverheadBytes = 32;
 
     private readonly WriteTransaction _transaction;
@@ -24,22 +25,22 @@ internal sealed class SessionWriter
     private ulong _registeredIn;
     private uint _registered;
 
-    /// <summary>Creates it for a transaction, which stays its owner's.</summary>
+    /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
     public SessionWriter(WriteTransaction transaction)
     {
         _transaction = transaction;
     }
 
-    /// <summary>What was done so far adds this to the hash of the content, modulo 2^64.</summary>
+    /// <summary>What the changes so far add to the state hash, modulo 2^64.</summary>
     public ulong HashDifference => _hash.Value;
 
     private TreeWriter Sessions => _sessions ??= _transaction.OpenTree(KeyspaceLayout.SessionsTree);
 
     private TreeWriter Answers => _answers ??= _transaction.OpenTree(KeyspaceLayout.SessionAnswersTree);
 
-    /// <summary>Registers a session. If there are too many, the one that was used least lately ends.</summary>
+    /// <summary>Registers a session. If there are too many, the least recently used one is evicted.</summary>
     /// <param name="index">The entry that registers it.</param>
-    /// <param name="offset">Added to its id. It never falls.</param>
+    /// <param name="offset">Added to its id. It never decreases.</param>
     /// <returns>Its id: never 0, and never another session's.</returns>
     public ulong Register(ulong index, ulong offset)
     {
@@ -49,7 +50,7 @@ internal sealed class SessionWriter
             Remove(LeastLatelyUsed());
         }
 
-        // Entries are many, but commands of one entry are no more than 2^16.
+        // An entry has at most 2^16 commands.
         var id = checked((index << 16) + offset + _registered++);
         var session = new Session(id, new SessionRecord(index, 0, 0, 0));
         _known[id] = session;
@@ -57,7 +58,10 @@ internal sealed class SessionWriter
         return id;
     }
 
-    /// <summary>Ends sessions that were not used after an entry, the oldest registered first, no more than <see cref="KeyspaceLayout.SessionsExpiredPerCommand"/>.</summary>
+    /// <summary>
+    /// Ends sessions that were not used after an entry, the oldest registered first, no more than
+    /// <see cref="KeyspaceLayout.SessionsExpiredPerCommand"/>.
+    /// </summary>
     /// <param name="unusedSince">Index of the entry.</param>
     /// <param name="index">The entry that ends them.</param>
     public void Expire(ulong unusedSince, ulong index)
@@ -69,10 +73,13 @@ internal sealed class SessionWriter
         }
     }
 
-    /// <summary>What is answered to a request that was carried out before, or of which that cannot be told any more.</summary>
+    /// <summary>The result for a request that was applied before, or whose result has been evicted.</summary>
     /// <param name="request">The request.</param>
     /// <param name="index">The entry that has it.</param>
-    /// <returns>The first answer, or a refusal. Null when it is to be carried out now, and <see cref="Keep"/> to be told the answer.</returns>
+    /// <returns>
+    /// The first result, or a rejection. Null if the request must be applied now; pass its result to <see cref="Keep"/>
+    /// then.
+    /// </returns>
     public CommandResult? Recall(SessionSequence request, ulong index)
     {
         if (Find(request.Id) is not { } session)
@@ -87,7 +94,8 @@ internal sealed class SessionWriter
         }
 
         var record = session.Record;
-        session.Record = record with { LastUsed = index, LetGoThrough = Math.Max(record.LetGoThrough, request.AnsweredThrough) };
+        session.Record =
+            record with { LastUsed = index, LetGoThrough = Math.Max(record.LetGoThrough, request.AnsweredThrough) };
         if (request.Sequence <= session.Record.LetGoThrough)
         {
             return Expired();
@@ -98,14 +106,14 @@ internal sealed class SessionWriter
             return null;
         }
 
-        // There is none if it was overtaken by later ones.
+        // There is no cached result if later requests overtook this one.
         WriteRun(session);
         return FindAnswer(session.Id, request.Sequence);
     }
 
-    /// <summary>Keeps the answer to a request that was just carried out.</summary>
-    /// <param name="request">A request that <see cref="Recall"/> said is to be carried out.</param>
-    /// <param name="answer">The answer. Of a large one it is only kept that the command was carried out.</param>
+    /// <summary>Caches the result of a request that was just applied.</summary>
+    /// <param name="request">A request for which <see cref="Recall"/> returned null.</param>
+    /// <param name="answer">The result. For a large one, only the fact of its execution is cached.</param>
     public void Keep(SessionSequence request, CommandResult answer)
     {
         var session = Find(request.Id)!;
@@ -120,10 +128,13 @@ internal sealed class SessionWriter
         }
 
         session.Run.Add(request.Sequence, answer);
-        session.Record = session.Record with { HighestSequence = Math.Max(session.Record.HighestSequence, request.Sequence) };
+        session.Record =
+            session.Record with { HighestSequence = Math.Max(session.Record.HighestSequence, request.Sequence) };
     }
 
-    /// <summary>Writes what the entry did to sessions, and lets go of answers that nobody will ask for, or that are too many.</summary>
+    /// <summary>
+    /// Writes the entry's session changes, and evicts the results that are acknowledged or exceed the limit.
+    /// </summary>
     /// <param name="index">The entry.</param>
     public void EndEntry(ulong index)
     {
@@ -196,11 +207,12 @@ internal sealed class SessionWriter
         var run = session.Run.ToBytes();
         Answers.Put(key, run);
         _hash.Add(key, run, KeyspaceLayout.SessionAnswersHashPart);
-        session.Record = session.Record with { AnswerBytes = session.Record.AnswerBytes + RunOverheadBytes + run.Length };
+        session.Record =
+            session.Record with { AnswerBytes = session.Record.AnswerBytes + RunOverheadBytes + run.Length };
         session.Run.Clear();
     }
 
-    // Runs go as a whole, the oldest first.
+    // Runs are evicted whole, oldest first.
     private void LetGo(Session session)
     {
         if (session.Record.AnswerBytes == 0)
@@ -211,7 +223,9 @@ internal sealed class SessionWriter
         Span<byte> key = stackalloc byte[AnswerKeyBytes];
         WriteAnswerKey(key, session.Id, 0);
         using var cursor = Answers.OpenCursor();
-        for (var found = cursor.SeekCeiling(key); found && SessionReader.ReadId(cursor.Key) == session.Id; found = cursor.Next())
+        for (var found = cursor.SeekCeiling(key);
+            found && SessionReader.ReadId(cursor.Key) == session.Id;
+            found = cursor.Next())
         {
             var last = SequenceOf(cursor.Key) + CachedResults.CountOf(cursor.Value) - 1;
             var record = session.Record;
@@ -252,7 +266,8 @@ internal sealed class SessionWriter
         using var cursor = Sessions.OpenCursor();
         for (var found = cursor.SeekCeiling([]); found; found = cursor.Next())
         {
-            (ulong LastUsed, ulong Id) candidate = (SessionRecord.Read(cursor.Value).LastUsed, SessionReader.ReadId(cursor.Key));
+            (ulong LastUsed, ulong Id) candidate =
+                (SessionRecord.Read(cursor.Value).LastUsed, SessionReader.ReadId(cursor.Key));
             least = candidate.CompareTo(least) < 0 ? candidate : least;
         }
 
@@ -263,7 +278,9 @@ internal sealed class SessionWriter
     {
         var ids = new List<ulong>();
         using var cursor = Sessions.OpenCursor();
-        for (var found = cursor.SeekCeiling([]); found && ids.Count < KeyspaceLayout.SessionsExpiredPerCommand; found = cursor.Next())
+        for (var found = cursor.SeekCeiling([]);
+            found && ids.Count < KeyspaceLayout.SessionsExpiredPerCommand;
+            found = cursor.Next())
         {
             if (SessionRecord.Read(cursor.Value).LastUsed <= unusedSince)
             {
@@ -280,7 +297,9 @@ internal sealed class SessionWriter
         WriteAnswerKey(key, id, 0);
         using (var cursor = Answers.OpenCursor())
         {
-            for (var found = cursor.SeekCeiling(key); found && SessionReader.ReadId(cursor.Key) == id; found = cursor.Next())
+            for (var found = cursor.SeekCeiling(key);
+                found && SessionReader.ReadId(cursor.Key) == id;
+                found = cursor.Next())
             {
                 _hash.Remove(cursor.Key, cursor.Value, KeyspaceLayout.SessionAnswersHashPart);
                 cursor.Key.CopyTo(key);
@@ -306,7 +325,7 @@ internal sealed class SessionWriter
 
         public CachedResults Run { get; } = new();
 
-        /// <summary>The entry in which it is among those to be written; 0 for none.</summary>
+        /// <summary>The entry that last marked it for writing; 0 for none.</summary>
         public ulong UsedIn { get; set; }
     }
 }

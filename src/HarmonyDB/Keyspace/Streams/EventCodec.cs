@@ -9,7 +9,7 @@ namespace HarmonyDB.Keyspace;
 internal readonly ref struct EventCodec
 {
     /// <summary>Reads the event at the start of <paramref name="rest"/>, and moves past it.</summary>
-    /// <exception cref="KeyspaceCorruptException">It is cut short.</exception>
+    /// <exception cref="KeyspaceCorruptException">It is truncated.</exception>
     public EventCodec(scoped ref ReadOnlySpan<byte> rest)
     {
         ReadOnlySpan<byte> start = rest;
@@ -33,7 +33,7 @@ internal readonly ref struct EventCodec
     public ReadOnlySpan<byte> Encoded { get; }
 
     /// <summary>Reads a length and as many bytes, and moves past them.</summary>
-    /// <exception cref="KeyspaceCorruptException">They are cut short.</exception>
+    /// <exception cref="KeyspaceCorruptException">They are truncated.</exception>
     public static ReadOnlySpan<byte> ReadBytes(scoped ref ReadOnlySpan<byte> rest)
     {
         ulong length = Varint.Read(ref rest);

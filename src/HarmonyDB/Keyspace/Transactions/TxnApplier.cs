@@ -6,8 +6,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// Carries out a transaction by etcd's rules: first all comparisons, also of the transactions inside, then whatever could be refused, then the operations of the branches
-/// that were taken, in order. What is refused is refused as a whole and writes nothing.
+/// Executes a transaction by etcd's rules: first all comparisons, including nested ones, then all checks that could
+/// reject it, then the operations of the chosen branches, in order. A rejected transaction writes nothing.
 /// </summary>
 internal sealed class TxnApplier
 {
@@ -24,18 +24,18 @@ internal sealed class TxnApplier
         _share = share;
     }
 
-    /// <summary>Carries out a transaction.</summary>
+    /// <summary>Executes a transaction.</summary>
     /// <param name="txn">A transaction without anything that <see cref="TxnRules"/> finds wrong.</param>
     /// <param name="writer">Where it writes.</param>
-    /// <returns>Its result or refusal; without the revision.</returns>
+    /// <returns>Its result or rejection; without the revision.</returns>
     public static CommandResult Apply(TxnCommand txn, KeyspaceWriter writer) =>
         new TxnApplier(writer.View, writer, share: null).Run(txn);
 
-    /// <summary>Carries out a transaction that cannot write anything, on a snapshot.</summary>
-    /// <param name="txn">A transaction that <see cref="TxnRules.Writes"/> is false of.</param>
+    /// <summary>Executes a transaction that cannot write anything, on a snapshot.</summary>
+    /// <param name="txn">A transaction for which <see cref="TxnRules.Writes"/> is false.</param>
     /// <param name="view">The snapshot.</param>
-    /// <param name="share">What the answer's memory counts in; null for nothing.</param>
-    /// <exception cref="TooManyRequestsException">There is not enough left of it.</exception>
+    /// <param name="share">The budget share that the result is charged to; null for none.</param>
+    /// <exception cref="TooManyRequestsException">The budget is exhausted.</exception>
     public static CommandResult Read(TxnCommand txn, KeyspaceView view, AnswerShare? share = null) =>
         new TxnApplier(view, writer: null, share).Run(txn);
 
@@ -177,7 +177,8 @@ internal sealed class TxnApplier
                 var delete = operation.DeleteRange;
                 var deleted = new DeleteRangeOperationResult();
                 deleted.Deleted = Writer.DeleteRange(
-                    RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span), delete.PreviousKeyValues ? deleted.Previous : null);
+                    RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span),
+                    delete.PreviousKeyValues ? deleted.Previous : null);
                 return new OperationCommandResult { DeleteRange = deleted };
             case OperationCommand.OperationOneofCase.Range:
                 return new OperationCommandResult { Range = Execute(operation.Range) };
@@ -214,18 +215,19 @@ internal sealed class TxnApplier
         return result;
     }
 
-    private static RangeRequest ToRequest(RangeCommand range, AnswerShare? share) => new(range.Key.Memory, range.RangeEnd.Memory)
-    {
-        Limit = range.Limit,
-        Revision = range.Revision,
-        SortOrder = (RangeSortOrder)range.SortOrder,
-        SortTarget = (RangeSortTarget)range.SortTarget,
-        KeysOnly = range.KeysOnly,
-        CountOnly = range.CountOnly,
-        MinModRevision = range.MinModRevision,
-        MaxModRevision = range.MaxModRevision,
-        MinCreateRevision = range.MinCreateRevision,
-        MaxCreateRevision = range.MaxCreateRevision,
-        Share = share,
-    };
+    private static RangeRequest ToRequest(RangeCommand range, AnswerShare? share) =>
+        new(range.Key.Memory, range.RangeEnd.Memory)
+        {
+            Limit = range.Limit,
+            Revision = range.Revision,
+            SortOrder = (RangeSortOrder)range.SortOrder,
+            SortTarget = (RangeSortTarget)range.SortTarget,
+            KeysOnly = range.KeysOnly,
+            CountOnly = range.CountOnly,
+            MinModRevision = range.MinModRevision,
+            MaxModRevision = range.MaxModRevision,
+            MinCreateRevision = range.MinCreateRevision,
+            MaxCreateRevision = range.MaxCreateRevision,
+            Share = share,
+        };
 }

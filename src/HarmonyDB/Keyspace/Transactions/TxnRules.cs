@@ -3,19 +3,25 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>What a transaction must keep to, whatever the keys: etcd's rules. The same for who proposes one and for who applies it.</summary>
+/// <summary>
+/// etcd's rules for a transaction's structure, regardless of the stored keys. They are the same at proposal and at
+/// apply.
+/// </summary>
 internal static class TxnRules
 {
     /// <summary>
-    /// Most transactions inside one another, the outermost counted. Each is two levels of a message, and no more than 100 of these can be read of what travels: the log entry that it
-    /// comes to be in, and the answer on its way from the leader, have some of their own.
+    /// The maximum nesting depth of transactions, including the outermost. Each takes two levels of a message, and a
+    /// network message may have at most 100. The log entry and the leader's response add some levels of their own.
     /// </summary>
     public const int LevelsMaximum = 32;
 
-    /// <summary>Whether there are more than <see cref="LevelsMaximum"/> transactions inside one another.</summary>
+    /// <summary>Whether transactions are nested deeper than <see cref="LevelsMaximum"/>.</summary>
     public static bool IsTooDeep(TxnCommand txn) => IsDeeper(txn, LevelsMaximum);
 
-    /// <summary>Most comparisons, or operations of one branch, that there are in the transaction and, on one way down, in those inside it.</summary>
+    /// <summary>
+    /// The largest number of comparisons, or of operations in one branch, summed along any path through the nested
+    /// transactions.
+    /// </summary>
     public static int Operations(TxnCommand txn)
     {
         var inner = 0;
@@ -32,7 +38,10 @@ internal static class TxnRules
         o.OperationCase is OperationCommand.OperationOneofCase.Put or OperationCommand.OperationOneofCase.DeleteRange
         || (o.OperationCase == OperationCommand.OperationOneofCase.Txn && Writes(o.Txn)));
 
-    /// <summary>Of the revisions that a refused transaction, or one inside it, reads at, one that is compacted or still to come; 0 when it was refused for something else.</summary>
+    /// <summary>
+    /// A compacted or future revision that a rejected transaction reads at, at any depth; 0 if it was rejected for
+    /// another reason.
+    /// </summary>
     public static long RefusedRevision(TxnCommand txn, CommandRefusal refusal) => refusal switch
     {
         CommandRefusal.Compacted => ReadRevisions(txn).Min(),
@@ -65,7 +74,10 @@ internal static class TxnRules
         return null;
     }
 
-    /// <summary>What is wrong with an operation of a transaction, or of one inside it, apart from its keys; null when nothing is.</summary>
+    /// <summary>
+    /// What is wrong with an operation of a transaction, or of one inside it, apart from its keys; null when nothing
+    /// is.
+    /// </summary>
     public static TxnRuleProblem? Problem(TxnCommand txn)
     {
         if (txn.Compares.Any(c => !Enum.IsDefined(c.Result) || !Enum.IsDefined(c.Target)))
@@ -79,7 +91,10 @@ internal static class TxnRules
             {
                 OperationCommand.OperationOneofCase.Put => Problem(operation.Put),
                 OperationCommand.OperationOneofCase.DeleteRange => null,
-                OperationCommand.OperationOneofCase.Range => operation.Range is { SortOrder: >= 0 and <= 2, SortTarget: >= 0 and <= 4 } ? null : TxnRuleProblem.InvalidSortOption,
+                OperationCommand.OperationOneofCase.Range =>
+                    operation.Range is { SortOrder: >= 0 and <= 2, SortTarget: >= 0 and <= 4 }
+                        ? null
+                        : TxnRuleProblem.InvalidSortOption,
                 OperationCommand.OperationOneofCase.Txn => Problem(operation.Txn),
                 _ => TxnRuleProblem.Malformed,
             };
@@ -98,12 +113,13 @@ internal static class TxnRules
         : put.IgnoreLease && put.Lease != 0 ? TxnRuleProblem.LeaseProvided
         : null;
 
-    private static IEnumerable<long> ReadRevisions(TxnCommand txn) => txn.Success.Concat(txn.Failure).SelectMany(o => o.OperationCase switch
-    {
-        OperationCommand.OperationOneofCase.Range when o.Range.Revision > 0 => [o.Range.Revision],
-        OperationCommand.OperationOneofCase.Txn => ReadRevisions(o.Txn),
-        _ => Enumerable.Empty<long>(),
-    });
+    private static IEnumerable<long> ReadRevisions(TxnCommand txn) =>
+        txn.Success.Concat(txn.Failure).SelectMany(o => o.OperationCase switch
+        {
+            OperationCommand.OperationOneofCase.Range when o.Range.Revision > 0 => [o.Range.Revision],
+            OperationCommand.OperationOneofCase.Txn => ReadRevisions(o.Txn),
+            _ => Enumerable.Empty<long>(),
+        });
 
     private static bool IsDeeper(TxnCommand txn, int levels)
     {
@@ -120,15 +136,15 @@ internal static class TxnRules
 /// <summary>What can be wrong with a put or a transaction, apart from its keys.</summary>
 internal enum TxnRuleProblem
 {
-    /// <summary>A comparison or an operation is none.</summary>
+    /// <summary>A comparison or an operation is empty or invalid.</summary>
     Malformed,
 
-    /// <summary>A put is to keep a value and gives one.</summary>
+    /// <summary>A put that keeps the value also provides one.</summary>
     ValueProvided,
 
-    /// <summary>A put is to keep a lease and gives one.</summary>
+    /// <summary>A put that keeps the lease also provides one.</summary>
     LeaseProvided,
 
-    /// <summary>The sort order or target of a read is none.</summary>
+    /// <summary>The sort order or target of a read is invalid.</summary>
     InvalidSortOption,
 }

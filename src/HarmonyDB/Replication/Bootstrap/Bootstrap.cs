@@ -109,7 +109,8 @@ internal sealed class Bootstrap
     public BootstrapVerdict Take(HelloResponse answer, NodeIdentity self, ClusterConfiguration? configuration)
     {
         NodeIdentity peer = answer.Sender;
-        if (answer.Refusal.Length > 0 && (answer.GreetedBirthId != self.BirthId || answer.GreetedMemberId != self.MemberId))
+        if (answer.Refusal.Length > 0
+            && (answer.GreetedBirthId != self.BirthId || answer.GreetedMemberId != self.MemberId))
         {
             // A stale response, about the previous directory or from when this one was uninitialized.
             return BootstrapVerdict.Ignored;
@@ -187,5 +188,7 @@ internal sealed class Bootstrap
     // configuration adds the members that joined later.
     private IEnumerable<(string Name, string Address)> Others(NodeIdentity self, ClusterConfiguration? configuration) =>
         _members.Where(m => m.Name != self.Name).Select(m => (m.Name, m.RaftAddress))
-            .Union((configuration?.Members ?? []).Where(m => m.BirthId != self.BirthId && m.IsBound).Select(m => (m.Name, m.RaftAddress)));
+            .Union((configuration?.Members ?? [])
+                .Where(m => m.BirthId != self.BirthId && m.IsBound)
+                .Select(m => (m.Name, m.RaftAddress)));
 }
