@@ -16,8 +16,8 @@ public static class EtcdApiHostingExtensions
     /// </summary>
     /// <param name="builder">The ActorSystem's builder.</param>
     /// <param name="clientUrl">
-    /// <c>server.client-urls</c>: where the server listens, and what clients are told. Null, the default, leaves that
-    /// to the settings; if they name no address, it listens at 127.0.0.1:2379.
+    /// <c>server.client-urls</c>: where the server listens, and what it advertises to clients. Null, the default,
+    /// leaves that to the settings; if they name no address, it listens at 127.0.0.1:2379.
     /// </param>
     /// <param name="database">The database's name; null for the unnamed one.</param>
     /// <returns>The same builder.</returns>

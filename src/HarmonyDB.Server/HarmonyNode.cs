@@ -45,15 +45,15 @@ public sealed class HarmonyNode : IAsyncDisposable
     /// <summary>The settings it runs with.</summary>
     public HarmonySettings Settings => _database.Settings;
 
-    /// <summary>Ends when the database has stopped, because it was asked to or because a part of it failed.</summary>
+    /// <summary>Completes when the database has stopped, on request or after a failure.</summary>
     public Task<NodeStopReason> Completion => _database.Completion;
 
     /// <summary>
     /// Starts a node. It first waits for its own host names to resolve, for up to <c>harmony.resolve-timeout</c>.
     /// </summary>
     /// <param name="config">
-    /// A <c>harmony</c> section, and an <c>akka</c> section if its defaults do not do; where remoting listens follows
-    /// from the member's <c>raft-address</c>.
+    /// A <c>harmony</c> section, and an <c>akka</c> section if its defaults do not suffice; where remoting listens
+    /// follows from the member's <c>raft-address</c>.
     /// </param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>Once clients are served. It may have no leader yet.</returns>
@@ -87,7 +87,7 @@ public sealed class HarmonyNode : IAsyncDisposable
         }
         catch
         {
-            // What went wrong counts for more than a system that does not end in time.
+            // The original failure matters more than an ActorSystem that does not terminate in time.
             await TerminateAsync(system).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
@@ -143,7 +143,7 @@ public sealed class HarmonyNode : IAsyncDisposable
         }
         catch
         {
-            // It ends, and gives its port back, once the node can stop.
+            // It terminates, and releases its port, once the node can stop.
             _ = _system.Terminate();
             throw;
         }
@@ -170,8 +170,8 @@ public sealed class HarmonyNode : IAsyncDisposable
         catch (Exception e)
             when (e is not (OutOfMemoryException or ConfigurationProblemException or OperationCanceledException))
         {
-            // The innermost exception says why. An AggregateException gives the first that is none itself, and remoting
-            // has the one of the socket inside that.
+            // The innermost exception has the cause. An AggregateException returns its first non-aggregate one, and
+            // remoting wraps the socket's exception inside that.
             Exception cause = e.GetBaseException().GetBaseException();
             string reason = cause.Message.TrimEnd('.');
             string address = settings.Peer.Listen is { } listen

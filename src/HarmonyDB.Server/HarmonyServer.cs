@@ -23,7 +23,7 @@ namespace HarmonyDB.Server;
 /// </summary>
 /// <remarks>
 /// It owns its port and nothing else: the database is the caller's, and outlives it. It reads no environment variable
-/// and handles no signal, so it can be hosted inside any process. Safe for use from any thread.
+/// and handles no signal, so it can be hosted inside any process. Thread-safe.
 /// </remarks>
 public sealed partial class HarmonyServer : IAsyncDisposable
 {
@@ -57,7 +57,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     /// <summary>Where it listens; the port is the real one when port 0 was asked for.</summary>
     public IPEndPoint Endpoint { get; }
 
-    /// <summary><see cref="Endpoint"/> as a client takes it.</summary>
+    /// <summary><see cref="Endpoint"/> as a client URL.</summary>
     public Uri Url => Urls[0];
 
     /// <summary>All URLs at which clients are served, with their real ports. The first is <see cref="Url"/>.</summary>
@@ -157,7 +157,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
     /// Stops gracefully. New connections and requests are rejected, and streams end with UNAVAILABLE so that clients
     /// fail over. Running requests are cancelled after <see cref="HarmonyServerOptions.StopTimeout"/>.
     /// </summary>
-    /// <param name="cancellationToken">Cuts off running requests at once.</param>
+    /// <param name="cancellationToken">Aborts running requests at once.</param>
     /// <returns>Once the port is free. May be called again; the later calls find nothing to do.</returns>
     public async Task StopAsync(CancellationToken cancellationToken = default)
     {
@@ -244,7 +244,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
 
         if (host == "*")
         {
-            // One socket for both where the system has IPv6.
+            // One socket for both where the OS has IPv6.
             return Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
         }
 
@@ -301,7 +301,7 @@ public sealed partial class HarmonyServer : IAsyncDisposable
 
     private static ListenException? ToListenException(IPEndPoint endpoint, Exception exception)
     {
-        // Kestrel wraps only "in use"; the rest comes as the socket gave it.
+        // Kestrel wraps only "in use"; other errors are the socket's own.
         var error = (exception as SocketException ?? exception.InnerException as SocketException
             ?? exception.InnerException?.InnerException as SocketException)
             ?.SocketErrorCode;

@@ -9,8 +9,8 @@ namespace HarmonyDB.Server;
 /// </summary>
 public sealed record HarmonyServerOptions
 {
-    // What a message may have beside the request's own bytes. The same as etcd's, so that the same request is refused
-    // in the same way.
+    // A message's allowed overhead beyond the request's own bytes. It equals etcd's, so that both reject the same
+    // requests.
     private const int MessageOverheadBytes = 512 * 1024;
 
     /// <summary>
@@ -47,8 +47,8 @@ public sealed record HarmonyServerOptions
     public bool InsecureMetrics { get; init; }
 
     /// <summary>
-    /// TLS, with what the server shows and asks for; null for clear text. Its files are read again when they change.
-    /// Default: null.
+    /// The server's certificate and its requirements for clients' certificates; null for clear text. Its files are read
+    /// again when they change. Default: null.
     /// </summary>
     public ServerTlsSettings? Tls { get; init; }
 
@@ -100,8 +100,8 @@ public sealed record HarmonyServerOptions
     public int MaxWatches { get; init; } = 200_000;
 
     /// <summary>
-    /// Most memory that responses to reads take together until they are sent. Reads wait for room, and large ranges are
-    /// sent in pieces. 1 MiB to 1 TiB. Default: 128 MiB.
+    /// Most memory that responses to reads take together until they are sent. Reads wait for memory, and large ranges
+    /// are sent in pieces. 1 MiB to 1 TiB. Default: 128 MiB.
     /// </summary>
     public long MaxAnswerBytes { get; init; } = 128 * 1024 * 1024;
 
@@ -126,8 +126,8 @@ public sealed record HarmonyServerOptions
     public int MaxUnpacedCalls { get; init; } = 2_000;
 
     /// <summary>
-    /// How long a connection may take to say what it wants: the first byte, the TLS handshake, and the headers of a
-    /// request. 10 ms to 10 min. Default: 10 s.
+    /// How long a connection may take to send the first byte, the TLS handshake, and the headers of a request. 10 ms to
+    /// 10 min. Default: 10 s.
     /// </summary>
     public TimeSpan RequestHeadersTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -141,7 +141,7 @@ public sealed record HarmonyServerOptions
     public TimeSpan NoLeaderTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// How long stopping lets running requests finish before it cuts them off. 0 to 1 min. Default: 5 s.
+    /// How long stopping lets running requests finish before it aborts them. 0 to 1 min. Default: 5 s.
     /// </summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -152,20 +152,21 @@ public sealed record HarmonyServerOptions
     internal int MaxMessageBytes => MaxRequestBytes + MessageOverheadBytes;
 
     /// <summary>
-    /// How long a caller may take nothing of its answer before it is cut off: it holds memory that others need (S1).
+    /// How long a caller may read nothing of its response before the call is aborted, since it holds memory that others
+    /// need (S1).
     /// </summary>
     internal TimeSpan SendTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The clock by which the files of <see cref="Tls"/> are looked at.</summary>
+    /// <summary>The clock for polling the files of <see cref="Tls"/>.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// Those that a node's own settings say, in <c>harmony.server</c> and <c>harmony.limits</c>; faults are logged
+    /// The options from a node's own settings in <c>harmony.server</c> and <c>harmony.limits</c>. Faults are logged
     /// where the node logs.
     /// </summary>
     /// <param name="database">The node.</param>
     /// <exception cref="ConfigurationProblemException">
-    /// The node has neither <c>harmony.server.listen</c> nor client URLs: nothing says where clients are served.
+    /// The node has neither <c>harmony.server.listen</c> nor client URLs: there is no address to listen at.
     /// </exception>
     public static HarmonyServerOptions From(HarmonyDb database)
     {
@@ -174,7 +175,7 @@ public sealed record HarmonyServerOptions
         return From(database.Settings, database.LoggerFactory);
     }
 
-    /// <summary>Those that settings say. If they name no address, it is 127.0.0.1:2379.</summary>
+    /// <summary>The options from settings. If those name no address, it is 127.0.0.1:2379.</summary>
     internal static HarmonyServerOptions From(HarmonySettings settings, ILoggerFactory loggers)
     {
         var listen = settings.Server.Listen ?? new DnsEndPoint("127.0.0.1", 2379);
@@ -204,7 +205,7 @@ public sealed record HarmonyServerOptions
         };
     }
 
-    /// <exception cref="ConfigurationProblemException">Nothing says where clients are served.</exception>
+    /// <exception cref="ConfigurationProblemException">There is no address to listen at.</exception>
     internal static DnsEndPoint ListenOf(HarmonySettings settings) =>
         settings.Server.Listen
         ?? throw new ConfigurationProblemException(

@@ -21,8 +21,8 @@ internal sealed class KestrelSetup(
 {
     private const int MaxMetricsConnections = 64;
 
-    // How long a connection may be silent before its peer is asked whether it is there; then every few seconds, until
-    // so many were not answered.
+    // How long a connection may be silent before it is probed. Probes then repeat every few seconds, until this many
+    // have failed.
     private const int KeepAliveDelaySeconds = 30;
     private const int KeepAliveIntervalSeconds = 5;
     private const int KeepAliveProbes = 4;
@@ -40,7 +40,7 @@ internal sealed class KestrelSetup(
         {
             sockets.CreateBoundListenSocket = Listen;
 
-            // Else each read of a connection is two calls of the system. It costs a silent one 4 KiB.
+            // Otherwise each read takes two system calls. The cost is 4 KiB for each idle connection.
             sockets.WaitForDataBeforeAllocatingBuffer = false;
         });
         return builder.Services.BuildServiceProvider();
@@ -57,15 +57,15 @@ internal sealed class KestrelSetup(
         kestrel.Limits.RequestHeadersTimeout = options.RequestHeadersTimeout;
         kestrel.Limits.Http2.MaxStreamsPerConnection = options.MaxStreamsPerConnection;
 
-        // One stream that is not read must not end the others of its connection. Pings end the connection of a peer
-        // that is not there.
+        // One stream that is not read must not end the others of its connection. Pings end the connection of a dead
+        // peer.
         kestrel.Limits.MinResponseDataRate = null;
 
-        // Nor one whose message comes slowly, which Kestrel counts for a connection as a whole. PartialMessageBudget
-        // has a limit for each.
+        // Nor must a stream whose message arrives slowly, since Kestrel measures that for the whole connection.
+        // PartialMessageBudget limits each message instead.
         kestrel.Limits.MinRequestBodyDataRate = null;
 
-        // A peer that vanished without a word gives its connection back within a minute.
+        // A peer that vanished without closing releases its connection within a minute.
         kestrel.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(KeepAliveDelaySeconds);
         kestrel.Limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(20);
 
@@ -120,8 +120,8 @@ internal sealed class KestrelSetup(
         listen.Use(OrderlyClose.Wrap);
     }
 
-    // HTTP/1.1 has no pings: the system finds out whether a silent peer is still there, which a watch without events
-    // would not. Connections inherit this.
+    // HTTP/1.1 has no pings, so TCP keep-alives detect a dead peer, which a watch without events would not. Accepted
+    // connections inherit this.
     private static Socket Listen(EndPoint endpoint)
     {
         Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
@@ -139,7 +139,7 @@ internal sealed class KestrelSetup(
             }
             catch (SocketException)
             {
-                // A system without the option finds a vanished peer later, by its own defaults.
+                // An OS without the option finds a vanished peer later, by its own defaults.
             }
         }
     }

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Server;
 
 /// <summary>
-/// Passes on warnings and errors only: a web server's information is several lines for each request. The factory behind
-/// it stays the caller's.
+/// Passes on warnings and errors only: a web server's information is several lines for each request. The caller still
+/// owns the underlying factory.
 /// </summary>
 internal sealed class QuietLoggerFactory : ILoggerFactory
 {
@@ -21,13 +21,13 @@ internal sealed class QuietLoggerFactory : ILoggerFactory
 
     public void Dispose()
     {
-        // Nothing of its own; the loggers it made stay valid.
+        // There is nothing to dispose; its loggers stay valid.
     }
 
     private sealed class QuietLogger : ILogger
     {
         // Kestrel warns that a clear-text port with both protocols speaks HTTP/1.1 only. Here it does not:
-        // HttpVersionDetector sees to it.
+        // HttpVersionDetector selects the protocol.
         private const string UntrueWarning = "Http2DisabledWithHttp1AndNoTls";
 
         private readonly ILogger _target;

@@ -4,10 +4,13 @@ using System.Runtime.InteropServices;
 
 namespace HarmonyDB.Storage;
 
-/// <summary>CRC-32C (Castagnoli, RFC 3720 appendix B.4): the checksum of every page and record. Uses the processor's instruction where there is one.</summary>
+/// <summary>
+/// CRC-32C (Castagnoli, RFC 3720 appendix B.4): the checksum of every page and record. Uses the processor's instruction
+/// where there is one.
+/// </summary>
 /// <remarks>
-/// The instruction takes three cycles until its result can be used, but one can be started every cycle. So long inputs are read as three lanes
-/// side by side; a lane's checksum is then carried over the length of what follows it.
+/// The instruction takes three cycles until its result can be used, but one can be started every cycle. So long inputs
+/// are read as three lanes side by side; a lane's checksum is then carried over the length of what follows it.
 /// </remarks>
 internal static class Crc32C
 {
@@ -20,7 +23,10 @@ internal static class Crc32C
 
     /// <summary>Computes the checksum of <paramref name="source"/>, continuing from <paramref name="seed"/>.</summary>
     /// <param name="source">The bytes.</param>
-    /// <param name="seed">0 to begin, or the checksum of what came before: <c>Compute(b, Compute(a))</c> is the checksum of a followed by b.</param>
+    /// <param name="seed">
+    /// 0 to begin, or the checksum of what came before: <c>Compute(b, Compute(a))</c> is the checksum of a followed by
+    /// b.
+    /// </param>
     public static uint Compute(ReadOnlySpan<byte> source, uint seed = 0)
     {
         uint crc = ~seed;
@@ -70,9 +76,12 @@ internal static class Crc32C
         return BitConverter.IsLittleEndian ? value : System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(value);
     }
 
-    /// <summary>What the checksum becomes when a lane of zeros follows: linear, so one table entry for each of its four bytes.</summary>
+    /// <summary>
+    /// What the checksum becomes when a lane of zeros follows: linear, so one table entry for each of its four bytes.
+    /// </summary>
     private static uint CarryOverLane(uint crc) =>
-        Carry[crc & 0xFF] ^ Carry[256 + ((crc >> 8) & 0xFF)] ^ Carry[512 + ((crc >> 16) & 0xFF)] ^ Carry[768 + (crc >> 24)];
+        Carry[crc & 0xFF] ^ Carry[256 + ((crc >> 8) & 0xFF)] ^ Carry[512 + ((crc >> 16) & 0xFF)]
+        ^ Carry[768 + (crc >> 24)];
 
     private static uint[] CreateCarryTable()
     {

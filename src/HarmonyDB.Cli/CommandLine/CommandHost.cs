@@ -9,9 +9,13 @@ namespace HarmonyDB.Cli.CommandLine;
 /// <param name="CreateClient">Creates a client.</param>
 /// <param name="EnvironmentVariable">Reads an environment variable.</param>
 /// <param name="OpenInput">Opens the standard input.</param>
-/// <param name="OpenOutput">Opens the standard output for bytes; writing them fails once nobody reads it any more.</param>
+/// <param name="OpenOutput">
+/// Opens the standard output for bytes; writing them fails once nobody reads it any more.
+/// </param>
 /// <param name="Time">The clock of commands that last.</param>
-/// <param name="OutputReaderGone">Gives a token that is cancelled once nobody reads the standard output any more.</param>
+/// <param name="OutputReaderGone">
+/// Gives a token that is cancelled once nobody reads the standard output any more.
+/// </param>
 internal sealed record CommandHost(
     Terminal Terminal,
     Func<EtcdClientOptions, EtcdClient> CreateClient,

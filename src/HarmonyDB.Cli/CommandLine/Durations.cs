@@ -32,7 +32,9 @@ internal static class Durations
     {
         duration = default;
         var unitAt = text.AsSpan().IndexOfAnyExcept("0123456789.");
-        if (unitAt <= 0 || !double.TryParse(text.AsSpan(0, unitAt), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
+        if (unitAt <= 0
+            || !double.TryParse(
+                text.AsSpan(0, unitAt), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
         {
             return false;
         }

@@ -5,7 +5,9 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.CommandLine;
 
-/// <summary>The options that every command which talks to a cluster understands, before or after the command's name.</summary>
+/// <summary>
+/// The options that every command which talks to a cluster understands, before or after the command's name.
+/// </summary>
 internal sealed class GlobalOptions
 {
     /// <summary>Name of the environment variable with the default endpoints.</summary>
@@ -87,14 +89,18 @@ internal sealed class GlobalOptions
             result.GetValue(_endpoints) ?? _host.EnvironmentVariable(EndpointsVariable)
                 ?? RunningPlayground.FindEndpoint(_host) ?? DefaultEndpoint,
             scheme,
-            problem => throw new CommandException(ExitCode.Usage, $"{EndpointsVariable}: {problem}", $"{EndpointsVariable}={scheme}://{DefaultEndpoint}"));
+            problem => throw new CommandException(
+                ExitCode.Usage,
+                $"{EndpointsVariable}: {problem}",
+                $"{EndpointsVariable}={scheme}://{DefaultEndpoint}"));
     }
 
     /// <summary>The bound of each request.</summary>
     public TimeSpan Timeout(ParseResult result) => result.GetValue(_timeout, DefaultTimeout);
 
     /// <summary>How results are to be printed.</summary>
-    public OutputFormat Format(ParseResult result) => result.GetValue(_writeOut) == "json" ? OutputFormat.Json : OutputFormat.Table;
+    public OutputFormat Format(ParseResult result) =>
+        result.GetValue(_writeOut) == "json" ? OutputFormat.Json : OutputFormat.Table;
 
     /// <summary>A client for all endpoints.</summary>
     public HarmonyDbClient Connect(ParseResult result) => new(ConnectEtcd(result));
@@ -141,7 +147,8 @@ internal sealed class GlobalOptions
         foreach (var part in parts)
         {
             var candidate = part.Contains("://", StringComparison.Ordinal) ? part : $"{scheme}://{part}";
-            if (!Uri.TryCreate(candidate, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.AbsolutePath != "/")
+            if (!Uri.TryCreate(candidate, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https")
+                || uri.AbsolutePath != "/")
             {
                 addError($"'{part}' is not an endpoint; write it as http://host:port or https://host:port.");
                 continue;

@@ -11,7 +11,10 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
     private readonly IReadOnlyDictionary<Command, (string Notes, string[] Examples)> _examples;
     private readonly GlobalOptions _globals;
 
-    public HelpWithExamples(HelpAction help, IReadOnlyDictionary<Command, (string Notes, string[] Examples)> examples, GlobalOptions globals)
+    public HelpWithExamples(
+        HelpAction help,
+        IReadOnlyDictionary<Command, (string Notes, string[] Examples)> examples,
+        GlobalOptions globals)
     {
         _globals = globals;
         _help = help;

@@ -12,7 +12,9 @@ internal interface ICommand
     /// <summary>What its help says below the options; lines are separated by line feeds.</summary>
     string Notes => "";
 
-    /// <summary>Whether it goes on until it is interrupted. It then ends as well when nobody reads its output any more.</summary>
+    /// <summary>
+    /// Whether it goes on until it is interrupted. It then ends as well when nobody reads its output any more.
+    /// </summary>
     bool Lasts => false;
 
     /// <summary>What the user can do when nobody can tell whether it happened.</summary>

@@ -18,7 +18,10 @@ internal static class OptionExtensions
         }
     });
 
-    /// <summary>Takes whole numbers that are right. The expectation is the error for others, and for what is no number. Defaults are not checked.</summary>
+    /// <summary>
+    /// Takes whole numbers that are right. The expectation is the error for others, and for what is no number. Defaults
+    /// are not checked.
+    /// </summary>
     public static void Expect<T>(this Option<T> option, Func<T, bool> isRight, string expectation)
         where T : IBinaryInteger<T> => option.CustomParser = result => Parse(result, isRight, expectation);
 
@@ -29,7 +32,9 @@ internal static class OptionExtensions
     private static T? Parse<T>(ArgumentResult result, Func<T, bool> isRight, string expectation)
         where T : IBinaryInteger<T>
     {
-        if (T.TryParse(result.Tokens[0].Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && isRight(number))
+        if (T.TryParse(
+                result.Tokens[0].Value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            && isRight(number))
         {
             return number;
         }

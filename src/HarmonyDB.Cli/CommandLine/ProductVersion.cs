@@ -6,6 +6,8 @@ namespace HarmonyDB.Cli.CommandLine;
 internal static class ProductVersion
 {
     /// <summary>Such as <c>0.1.0</c>, without the commit.</summary>
-    public static string Text { get; } =
-        (typeof(ProductVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown").Split('+')[0];
+    public static string Text { get; } = (typeof(ProductVersion)
+            .Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion
+            ?? "unknown")
+        .Split('+')[0];
 }

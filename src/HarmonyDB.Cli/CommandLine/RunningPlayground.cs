@@ -24,7 +24,8 @@ internal sealed class RunningPlayground : IDisposable
                 return null;
             }
 
-            File.WriteAllLines(path, nodes.Select(node => $"{node.Endpoint} {node.ProcessId} {StartOf(node.ProcessId)}"));
+            File.WriteAllLines(
+                path, nodes.Select(node => $"{node.Endpoint} {node.ProcessId} {StartOf(node.ProcessId)}"));
             return new RunningPlayground(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

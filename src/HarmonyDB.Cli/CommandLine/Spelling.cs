@@ -8,13 +8,15 @@ internal static class Spelling
     /// <summary>The name that is closest to what was typed; null if none is close.</summary>
     public static string? Closest(string typed, IEnumerable<string> names) => names
         .Select(name => (Name: name, Mistakes: Mistakes(typed, name)))
-        .Where(candidate => candidate.Mistakes * LettersPerMistake <= candidate.Name.Length || IsLongerOrShorter(typed, candidate.Name))
+        .Where(candidate =>
+            candidate.Mistakes * LettersPerMistake <= candidate.Name.Length || IsLongerOrShorter(typed, candidate.Name))
         .OrderBy(candidate => candidate.Mistakes)
         .Select(candidate => candidate.Name)
         .FirstOrDefault();
 
     private static bool IsLongerOrShorter(string typed, string name) =>
-        typed.StartsWith(name, StringComparison.Ordinal) || (typed.TrimStart('-').Length > 1 && name.StartsWith(typed, StringComparison.Ordinal));
+        typed.StartsWith(name, StringComparison.Ordinal)
+        || (typed.TrimStart('-').Length > 1 && name.StartsWith(typed, StringComparison.Ordinal));
 
     /// <summary>How many letters are too many, missing, wrong, or in each other's place.</summary>
     private static int Mistakes(string typed, string name)

@@ -1,8 +1,9 @@
 namespace HarmonyDB.Cli.CommandLine;
 
 /// <summary>
-/// What signals to stop do: the first one asks the command to stop, a later one is left to the system, which ends the process. Some send the same request twice, to the process
-/// and to its group, as <c>timeout</c> does: what comes with the first one belongs to it.
+/// What signals to stop do: the first one asks the command to stop, a later one is left to the system, which ends the
+/// process. Some send the same request twice, to the process and to its group, as <c>timeout</c> does: what comes with
+/// the first one belongs to it.
 /// </summary>
 internal sealed class StopSignals(TimeProvider time) : IDisposable
 {

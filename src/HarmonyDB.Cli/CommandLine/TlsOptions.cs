@@ -48,5 +48,6 @@ internal sealed class TlsOptions
     private string? Value(ParseResult result, Option<string?> option, string variable) =>
         result.GetValue(option) ?? (_host.EnvironmentVariable(variable) is { Length: > 0 } file ? file : null);
 
-    private static Option<string?> FileOption(string name, string description) => new(name) { Description = description, HelpName = "FILE", Recursive = true };
+    private static Option<string?> FileOption(string name, string description) =>
+        new(name) { Description = description, HelpName = "FILE", Recursive = true };
 }

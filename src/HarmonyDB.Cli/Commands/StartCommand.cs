@@ -87,7 +87,9 @@ internal sealed class StartCommand : ICommand
         }
         catch (TimeoutException exception)
         {
-            throw new CommandException(ExitCode.Failed, exception.Message, "looking at its disk; the next start recovers what is durable", exception);
+            throw new CommandException(
+                ExitCode.Failed, exception.Message, "looking at its disk; the next start recovers what is durable",
+                exception);
         }
     }
 
@@ -153,7 +155,8 @@ internal sealed class StartCommand : ICommand
                 ExitCode.Failed, exception.Message,
                 "stop the process that uses the directory, or set another harmony.data-dir", exception);
         }
-        catch (Exception exception) when (exception is DataFolderException or ListenException or DeviceFailedException or DiskFullException)
+        catch (Exception exception)
+            when (exception is DataFolderException or ListenException or DeviceFailedException or DiskFullException)
         {
             throw new CommandException(ExitCode.Failed, exception.Message, innerException: exception);
         }
@@ -165,7 +168,9 @@ internal sealed class StartCommand : ICommand
         }
     }
 
-    /// <summary>The parent holds the other end of the pipe; the system closes it when the parent dies, however it dies.</summary>
+    /// <summary>
+    /// The parent holds the other end of the pipe; the system closes it when the parent dies, however it dies.
+    /// </summary>
     private void CancelWhenInputCloses(CancellationTokenSource inputClosed)
     {
         var watcher = new Thread(() =>

@@ -1,6 +1,8 @@
 namespace HarmonyDB.Cli.Errors;
 
-/// <summary>A command cannot go on for a reason its user can do something about. Shown as two lines: what, and the remedy.</summary>
+/// <summary>
+/// A command cannot go on for a reason its user can do something about. Shown as two lines: what, and the remedy.
+/// </summary>
 internal sealed class CommandException : Exception
 {
     /// <summary>Creates the exception.</summary>

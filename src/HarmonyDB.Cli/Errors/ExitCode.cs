@@ -1,6 +1,8 @@
 namespace HarmonyDB.Cli.Errors;
 
-/// <summary>What <c>harmony</c> tells the shell. Documented in docs/operations.md; scripts depend on the numbers.</summary>
+/// <summary>
+/// What <c>harmony</c> tells the shell. Documented in docs/operations.md; scripts depend on the numbers.
+/// </summary>
 internal static class ExitCode
 {
     /// <summary>Everything asked for was done.</summary>

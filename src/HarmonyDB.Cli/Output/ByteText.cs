@@ -9,13 +9,15 @@ internal static class ByteText
     private const int MaxExcerptLength = 80;
 
     /// <summary>UTF-8 that throws on invalid bytes instead of replacing them.</summary>
-    public static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    public static readonly UTF8Encoding StrictUtf8 = new(
+        encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>
-    /// For a table or a line of its own among others: text stands for itself; anything with control characters or bytes that are not
-    /// UTF-8 is quoted and escaped, so that no value can break a line or steer a terminal.
+    /// For a table or a line of its own among others: text stands for itself; anything with control characters or bytes
+    /// that are not UTF-8 is quoted and escaped, so that no value can break a line or steer a terminal.
     /// </summary>
-    public static string ForLine(ReadOnlySpan<byte> bytes) => TryDecode(bytes, out var text) && !HasControl(text, "") ? text : Quote(bytes);
+    public static string ForLine(ReadOnlySpan<byte> bytes) =>
+        TryDecode(bytes, out var text) && !HasControl(text, "") ? text : Quote(bytes);
 
     /// <inheritdoc cref="ForLine(ReadOnlySpan{byte})"/>
     public static string ForLine(string text) => HasControl(text, "") ? Quote(Encoding.UTF8.GetBytes(text)) : text;
@@ -24,7 +26,8 @@ internal static class ByteText
     /// For a value that is all of the output: as <see cref="ForLine(string)"/>, but line breaks and tabs stand for
     /// themselves too.
     /// </summary>
-    public static string ForWhole(ReadOnlySpan<byte> bytes) => TryDecode(bytes, out var text) && !HasControl(text, "\n\r\t") ? text : Quote(bytes);
+    public static string ForWhole(ReadOnlySpan<byte> bytes) =>
+        TryDecode(bytes, out var text) && !HasControl(text, "\n\r\t") ? text : Quote(bytes);
 
     /// <summary>As <see cref="ForWhole"/>, but a lone CR, which overwrites the line, is escaped too.</summary>
     public static string ForTerminal(ReadOnlySpan<byte> bytes) =>

@@ -7,8 +7,8 @@ using HarmonyDB.DataFolder;
 namespace HarmonyDB.Cli.Output;
 
 /// <summary>
-/// Results for programs: one JSON document and a line feed. Names are etcd's; keys and values are base64; 64-bit numbers are strings, since
-/// many readers of JSON hold numbers as doubles. Unlike etcd's, every field is always there.
+/// Results for programs: one JSON document and a line feed. Names are etcd's; keys and values are base64; 64-bit
+/// numbers are strings, since many readers of JSON hold numbers as doubles. Unlike etcd's, every field is always there.
 /// </summary>
 internal static class JsonReport
 {
@@ -179,7 +179,9 @@ internal static class JsonReport
         Number(json, "to", to);
     });
 
-    /// <summary>What each endpoint says of itself; <c>status</c> is null and <c>error</c> set for one that did not answer.</summary>
+    /// <summary>
+    /// What each endpoint says of itself; <c>status</c> is null and <c>error</c> set for one that did not answer.
+    /// </summary>
     public static string Status(IReadOnlyList<EndpointReport> reports) => Write(json =>
     {
         json.WriteStartArray("endpoints");

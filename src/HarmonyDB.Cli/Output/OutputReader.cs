@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace HarmonyDB.Cli.Output;
 
-/// <summary>Tells when nobody reads an output any more. Other programs learn of it by a signal or an error when they write, both of which .NET ignores on the console.</summary>
+/// <summary>
+/// Tells when nobody reads an output any more. Other programs learn of it by a signal or an error when they write, both
+/// of which .NET ignores on the console.
+/// </summary>
 internal static class OutputReader
 {
     /// <summary>Descriptor of the standard output.</summary>
@@ -15,8 +18,11 @@ internal static class OutputReader
     // POLLERR and POLLHUP, the same on Linux and macOS. They are told without being asked for.
     private const short ErrorOrHangUp = 0x08 | 0x10;
 
-    /// <summary>Cancelled once the reader of the standard output is gone. Never on Windows, nor when the output is a file.</summary>
-    public static CancellationToken Gone() => OperatingSystem.IsWindows() ? CancellationToken.None : Gone(StandardOutput);
+    /// <summary>
+    /// Cancelled once the reader of the standard output is gone. Never on Windows, nor when the output is a file.
+    /// </summary>
+    public static CancellationToken Gone() =>
+        OperatingSystem.IsWindows() ? CancellationToken.None : Gone(StandardOutput);
 
     /// <summary>The same for any descriptor.</summary>
     internal static CancellationToken Gone(int descriptor)

@@ -3,20 +3,30 @@ using Spectre.Console;
 
 namespace HarmonyDB.Cli.Output;
 
-/// <summary>Shows how far a long transfer is: a bar on a terminal, a line every few seconds on the error stream elsewhere.</summary>
+/// <summary>
+/// Shows how far a long transfer is: a bar on a terminal, a line every few seconds on the error stream elsewhere.
+/// </summary>
 internal static class ProgressDisplay
 {
     private static readonly TimeSpan LineInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Runs <paramref name="work"/>, which reports from any thread how many records and how many bytes it has done.</summary>
+    /// <summary>
+    /// Runs <paramref name="work"/>, which reports from any thread how many records and how many bytes it has done.
+    /// </summary>
     /// <param name="terminal">Where to show it.</param>
     /// <param name="title">What is going on, a few words.</param>
     /// <param name="totalBytes">Bytes when all is done; 0 when unknown.</param>
     /// <param name="work">The transfer.</param>
     /// <param name="unit">What it transfers, in the plural; <c>%</c> for work that has no rate.</param>
     public static Task<T> RunAsync<T>(
-        Terminal terminal, string title, long totalBytes, Func<Action<TransferProgress>, Task<T>> work, string unit = "records") =>
-        terminal.IsInteractive ? RunWithBarAsync(terminal, title, totalBytes, work, unit) : RunWithLinesAsync(terminal, title, work, unit);
+        Terminal terminal,
+        string title,
+        long totalBytes,
+        Func<Action<TransferProgress>, Task<T>> work,
+        string unit = "records") =>
+        terminal.IsInteractive
+            ? RunWithBarAsync(terminal, title, totalBytes, work, unit)
+            : RunWithLinesAsync(terminal, title, work, unit);
 
     /// <summary>Runs work that reports no progress, with a spinner on a terminal.</summary>
     public static Task<T> SpinAsync<T>(Terminal terminal, string title, Func<Task<T>> work) =>
@@ -28,7 +38,8 @@ internal static class ProgressDisplay
         var clock = Stopwatch.StartNew();
         return terminal.Ansi.Progress()
             .AutoClear(true)
-            .Columns(new TaskDescriptionColumn(), new ProgressBarColumn(), new PercentageColumn(), new ElapsedTimeColumn())
+            .Columns(
+                new TaskDescriptionColumn(), new ProgressBarColumn(), new PercentageColumn(), new ElapsedTimeColumn())
             .StartAsync(async context =>
             {
                 var bar = context.AddTask(Markup.Escape(title), maxValue: Math.Max(1, totalBytes));
@@ -44,7 +55,8 @@ internal static class ProgressDisplay
             });
     }
 
-    private static Task<T> RunWithLinesAsync<T>(Terminal terminal, string title, Func<Action<TransferProgress>, Task<T>> work, string unit)
+    private static Task<T> RunWithLinesAsync<T>(
+        Terminal terminal, string title, Func<Action<TransferProgress>, Task<T>> work, string unit)
     {
         var clock = Stopwatch.StartNew();
         var writing = new Lock();

@@ -2,7 +2,10 @@ using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.Output;
 
-/// <summary>The standard output for bytes of which all must arrive: writing fails once nobody reads it any more, while .NET's own stream drops the rest in silence.</summary>
+/// <summary>
+/// The standard output for bytes of which all must arrive: writing fails once nobody reads it any more, while .NET's
+/// own stream drops the rest in silence.
+/// </summary>
 /// <param name="console">.NET's stream.</param>
 /// <param name="descriptor">What it writes to.</param>
 internal sealed class StandardOutputStream(Stream console, int descriptor) : Stream

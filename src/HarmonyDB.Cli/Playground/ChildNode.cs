@@ -5,8 +5,8 @@ namespace HarmonyDB.Cli.Playground;
 
 /// <summary>A node of the playground: a process of its own that runs this same program with <c>start</c>.</summary>
 /// <remarks>
-/// The child holds the reading end of a pipe and stops when it closes. This process closes it to stop the child; the system closes it should
-/// this process die, so no node is ever left behind.
+/// The child holds the reading end of a pipe and stops when it closes. This process closes it to stop the child; the
+/// system closes it should this process die, so no node is ever left behind.
 /// </remarks>
 internal sealed class ChildNode : IAsyncDisposable
 {
@@ -41,7 +41,8 @@ internal sealed class ChildNode : IAsyncDisposable
     public static ChildNode Start(PlaygroundNodeLayout layout)
     {
         var (program, arguments) = ThisProgram();
-        var start = new ProcessStartInfo(program, [.. arguments, "start", "--config", layout.ConfigFile, StartCommand.StopOnStdinClose])
+        var start = new ProcessStartInfo(
+            program, [.. arguments, "start", "--config", layout.ConfigFile, StartCommand.StopOnStdinClose])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -83,7 +84,8 @@ internal sealed class ChildNode : IAsyncDisposable
     /// <summary>This program may run as <c>harmony</c>, or as <c>dotnet harmony.dll</c>.</summary>
     private static (string Program, string[] Arguments) ThisProgram()
     {
-        var program = Environment.ProcessPath ?? throw new InvalidOperationException("The path of this program is unknown.");
+        var program = Environment.ProcessPath
+            ?? throw new InvalidOperationException("The path of this program is unknown.");
         return Path.GetFileNameWithoutExtension(program).Equals("dotnet", StringComparison.OrdinalIgnoreCase)
             ? (program, [Path.Combine(AppContext.BaseDirectory, "harmony.dll")])
             : (program, []);

@@ -3,7 +3,9 @@ using System.Security.Cryptography;
 
 namespace HarmonyDB.Cli.Playground;
 
-/// <summary>SHA-256 over keys and values in key order. Each is preceded by its length, so that no two contents read the same.</summary>
+/// <summary>
+/// SHA-256 over keys and values in key order. Each is preceded by its length, so that no two contents read the same.
+/// </summary>
 internal sealed class ContentChecksum : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

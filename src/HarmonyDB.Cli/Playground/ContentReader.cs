@@ -8,7 +8,9 @@ internal static class ContentReader
 {
     private const int PageKeys = 2000;
 
-    /// <summary>Reads all keys of a prefix, page by page, each page linearizable. Meaningful when nobody writes meanwhile.</summary>
+    /// <summary>
+    /// Reads all keys of a prefix, page by page, each page linearizable. Meaningful when nobody writes meanwhile.
+    /// </summary>
     public static async Task<ContentSummary> ReadAsync(
         IHarmonyDb client, byte[] prefix, CancellationToken cancellationToken)
     {
@@ -35,7 +37,8 @@ internal static class ContentReader
     /// <summary>What a node should have after the records were imported: the last one of each key.</summary>
     public static ContentSummary Expect(ImportSource source, CancellationToken cancellationToken)
     {
-        var content = new SortedDictionary<byte[], byte[]>(Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right)));
+        var content = new SortedDictionary<byte[], byte[]>(
+            Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right)));
         foreach (var record in source.Read(cancellationToken).OfType<ImportRecord>())
         {
             content[record.Key] = record.Value;

@@ -7,7 +7,9 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Playground;
 
-/// <summary>Loads the sample data set, reads it back from every node, and compares the nodes with each other and with the file.</summary>
+/// <summary>
+/// Loads the sample data set, reads it back from every node, and compares the nodes with each other and with the file.
+/// </summary>
 internal sealed class Demo
 {
     private const string Prefix = "unicode/";
@@ -25,7 +27,8 @@ internal sealed class Demo
     }
 
     /// <summary>The sample data set, next to the program.</summary>
-    public static string SampleFile { get; } = Path.Combine(AppContext.BaseDirectory, "samples", "unicode", "UnicodeData.txt");
+    public static string SampleFile { get; } = Path.Combine(
+        AppContext.BaseDirectory, "samples", "unicode", "UnicodeData.txt");
 
     /// <summary>Runs it.</summary>
     /// <returns><see cref="ExitCode.Success"/> only if every node holds exactly what the file does.</returns>
@@ -42,7 +45,8 @@ internal sealed class Demo
             report => importer.RunAsync(source, warnings, report, cancellationToken));
         var rate = ByteText.Number((long)(import.Written / Math.Max(0.001, import.Elapsed.TotalSeconds)));
         _host.Terminal.WriteLine(
-            $"Loaded {ByteText.Number(import.Written)} records of {Path.GetFileName(SampleFile)} in {import.Elapsed.TotalSeconds:0.0} s ({rate} acknowledged puts/s).");
+            $"Loaded {ByteText.Number(import.Written)} records of {Path.GetFileName(SampleFile)} in "
+            + $"{import.Elapsed.TotalSeconds:0.0} s ({rate} acknowledged puts/s).");
 
         return await CompareAsync(expected, cancellationToken) ? ExitCode.Success : ExitCode.Failed;
     }
@@ -70,7 +74,9 @@ internal sealed class Demo
         }));
 
         var rows = _nodes.Zip(found, (node, content) => Row(node.Name, content, content == expected ? "yes" : "NO"));
-        _host.Terminal.WriteTable(["read from", ">records", "SHA-256 of keys and values (first half)", "as the file"], [.. rows, Row("the file", expected, "")]);
+        _host.Terminal.WriteTable(
+            ["read from", ">records", "SHA-256 of keys and values (first half)", "as the file"],
+            [.. rows, Row("the file", expected, "")]);
         var agree = found.All(content => content == expected);
         if (agree)
         {

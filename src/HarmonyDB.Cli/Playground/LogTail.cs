@@ -12,7 +12,9 @@ internal sealed class LogTail : IDisposable
     public LogTail(string path, int capacity)
     {
         _capacity = capacity;
-        _file = new StreamWriter(new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite)) { AutoFlush = true };
+        _file = new StreamWriter(
+            new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite))
+        { AutoFlush = true };
     }
 
     /// <summary>The last lines, oldest first.</summary>

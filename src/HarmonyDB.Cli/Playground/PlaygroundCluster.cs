@@ -74,7 +74,8 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
         }
         catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
         {
-            var states = string.Join(", ", _nodes.Zip(reports, (node, report) => $"{node.Layout.Name} is {report.Role}"));
+            var states = string.Join(
+                ", ", _nodes.Zip(reports, (node, report) => $"{node.Layout.Name} is {report.Role}"));
             throw new CommandException(
                 ExitCode.Failed,
                 $"the nodes have no leader after {LeaderPatience.TotalSeconds:0} s ({states})",
@@ -95,7 +96,8 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
     /// <returns>The names of those that had to be forced.</returns>
     public async Task<IReadOnlyList<string>> StopAsync()
     {
-        var stopped = await Task.WhenAll(_nodes.Select(async node => (node.Layout.Name, InTime: await node.StopAsync(StopPatience))));
+        var stopped = await Task.WhenAll(
+            _nodes.Select(async node => (node.Layout.Name, InTime: await node.StopAsync(StopPatience))));
         return [.. stopped.Where(node => !node.InTime).Select(node => node.Name)];
     }
 

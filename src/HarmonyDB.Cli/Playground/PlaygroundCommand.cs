@@ -8,12 +8,15 @@ using Spectre.Console;
 
 namespace HarmonyDB.Cli.Playground;
 
-/// <summary><c>harmony playground</c>: several nodes on this machine, each a process of its own, until Ctrl+C.</summary>
+/// <summary>
+/// <c>harmony playground</c>: several nodes on this machine, each a process of its own, until Ctrl+C.
+/// </summary>
 internal sealed class PlaygroundCommand : ICommand
 {
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
-    private readonly Option<int> _nodes = new("--nodes") { Description = "Number of nodes, 1 to 7.", HelpName = "N", DefaultValueFactory = _ => 3 };
+    private readonly Option<int> _nodes =
+        new("--nodes") { Description = "Number of nodes, 1 to 7.", HelpName = "N", DefaultValueFactory = _ => 3 };
     private readonly Option<string?> _dir = new("--dir")
     {
         Description = "The directory for data, configuration and logs, kept for the next run. Default: a temporary "
@@ -63,9 +66,13 @@ internal sealed class PlaygroundCommand : ICommand
             _nodes, _dir, _clientPort, _remotePort, _demo,
         };
         _globals.RefuseIn(command);
-        _nodes.Expect(nodes => nodes is >= 1 and <= PlaygroundLayout.MaxNodes, $"--nodes must be 1 to {PlaygroundLayout.MaxNodes}.");
-        _clientPort.Expect(port => port is >= 1 and <= IPEndPoint.MaxPort, $"--client-port must be 1 to {IPEndPoint.MaxPort}.");
-        _remotePort.Expect(port => port is >= 1 and <= IPEndPoint.MaxPort, $"--remote-port must be 1 to {IPEndPoint.MaxPort}.");
+        _nodes.Expect(
+            nodes => nodes is >= 1 and <= PlaygroundLayout.MaxNodes,
+            $"--nodes must be 1 to {PlaygroundLayout.MaxNodes}.");
+        _clientPort.Expect(
+            port => port is >= 1 and <= IPEndPoint.MaxPort, $"--client-port must be 1 to {IPEndPoint.MaxPort}.");
+        _remotePort.Expect(
+            port => port is >= 1 and <= IPEndPoint.MaxPort, $"--remote-port must be 1 to {IPEndPoint.MaxPort}.");
         _dir.Refuse(dir => dir is "", "--dir is empty.");
         return command;
     }
@@ -76,7 +83,8 @@ internal sealed class PlaygroundCommand : ICommand
         var folder = arguments.GetValue(_dir);
         using var temporary = folder is null ? new TemporaryFolder() : null;
         var layout = new PlaygroundLayout(
-            arguments.GetValue(_nodes), folder ?? temporary!.Path, arguments.GetValue(_clientPort), arguments.GetValue(_remotePort));
+            arguments.GetValue(_nodes), folder ?? temporary!.Path, arguments.GetValue(_clientPort),
+            arguments.GetValue(_remotePort));
 
         await using var cluster = await PlaygroundCluster.StartAsync(_host, layout);
         try
@@ -111,11 +119,13 @@ internal sealed class PlaygroundCommand : ICommand
         }
     }
 
-    private Task<IReadOnlyList<EndpointReport>> WaitForLeaderAsync(PlaygroundCluster cluster, CancellationToken cancellationToken) =>
+    private Task<IReadOnlyList<EndpointReport>> WaitForLeaderAsync(
+        PlaygroundCluster cluster, CancellationToken cancellationToken) =>
         ProgressDisplay.SpinAsync(
             _host.Terminal, "Waiting for a leader", () => cluster.WaitForLeaderAsync(cancellationToken));
 
-    private void Print(PlaygroundLayout layout, PlaygroundCluster cluster, IReadOnlyList<EndpointReport> reports, bool isTemporary)
+    private void Print(
+        PlaygroundLayout layout, PlaygroundCluster cluster, IReadOnlyList<EndpointReport> reports, bool isTemporary)
     {
         _host.Terminal.WriteTable(
             ["name", "role", "clients", "raft", "data directory", ">process"],
@@ -124,7 +134,9 @@ internal sealed class PlaygroundCommand : ICommand
                 node.Layout.Name, report.Role, report.Endpoint, node.Layout.RaftAddress, node.Layout.DataFolder,
                 node.ProcessId.ToString(CultureInfo.InvariantCulture),
             ]));
-        _host.Terminal.WriteLine($"Logs and configurations are in {layout.Folder}{(isTemporary ? ", which is removed at the end; --dir keeps one." : ".")}");
+        _host.Terminal.WriteLine(
+            $"Logs and configurations are in "
+            + $"{layout.Folder}{(isTemporary ? ", which is removed at the end; --dir keeps one." : ".")}");
     }
 
     /// <summary>Reports nodes that end by themselves; the others go on, as a cluster does.</summary>

@@ -26,8 +26,12 @@ internal sealed class PlaygroundLayout
         var last = (nodes - 1) * PortStep;
         CheckRange("--client-port", clientPort, last);
         CheckRange("--remote-port", remotePort, last);
-        Nodes = [.. Enumerable.Range(0, nodes).Select(i => new PlaygroundNodeLayout(
-            $"n{i + 1}", clientPort + (i * PortStep), remotePort + (i * PortStep), Path.Combine(Folder, $"n{i + 1}")))];
+        Nodes =
+        [
+            .. Enumerable.Range(0, nodes).Select(i => new PlaygroundNodeLayout(
+                $"n{i + 1}", clientPort + (i * PortStep), remotePort + (i * PortStep),
+                Path.Combine(Folder, $"n{i + 1}"))),
+        ];
 
         var clientPorts = Nodes.Select(node => node.ClientPort).ToHashSet();
         if (Nodes.FirstOrDefault(node => clientPorts.Contains(node.RemotePort)) is { } clash)
@@ -60,7 +64,9 @@ internal sealed class PlaygroundLayout
     }
 
     /// <summary>Writes folders and configurations.</summary>
-    /// <exception cref="CommandException">The folder holds a playground of another shape, or cannot be written.</exception>
+    /// <exception cref="CommandException">
+    /// The folder holds a playground of another shape, or cannot be written.
+    /// </exception>
     public void Write()
     {
         try
@@ -96,7 +102,9 @@ internal sealed class PlaygroundLayout
         if (port < 1 || port + last > IPEndPoint.MaxPort)
         {
             throw new CommandException(
-                ExitCode.Usage, $"{option} {port} leaves no valid port for every node", $"{option} between 1 and {IPEndPoint.MaxPort - last}");
+                ExitCode.Usage,
+                $"{option} {port} leaves no valid port for every node",
+                $"{option} between 1 and {IPEndPoint.MaxPort - last}");
         }
     }
 
@@ -140,7 +148,9 @@ internal sealed class PlaygroundLayout
         return text.Append("  ]\n").ToString();
     }
 
-    /// <summary>After its birth a cluster keeps its members and addresses in its log; other ones in the file would not reach it.</summary>
+    /// <summary>
+    /// After its birth a cluster keeps its members and addresses in its log; other ones in the file would not reach it.
+    /// </summary>
     private void RefuseOtherShape()
     {
         if (!Directory.Exists(Folder))
@@ -149,7 +159,9 @@ internal sealed class PlaygroundLayout
         }
 
         var members = MembersSetting();
-        foreach (var config in Directory.EnumerateDirectories(Folder, "n?").Select(folder => Path.Combine(folder, "node.conf")).Where(File.Exists))
+        foreach (var config in Directory.EnumerateDirectories(Folder, "n?")
+            .Select(folder => Path.Combine(folder, "node.conf"))
+            .Where(File.Exists))
         {
             if (!File.ReadAllText(config).Contains(members, StringComparison.Ordinal))
             {

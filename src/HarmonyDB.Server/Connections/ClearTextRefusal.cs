@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace HarmonyDB.Server.Connections;
 
-/// <summary>Tells those who speak clear text on a port with TLS so, in the words of what they speak.</summary>
+/// <summary>Rejects clear-text clients on a TLS port, with an explanation in their own protocol.</summary>
 internal sealed class ClearTextRefusal
 {
     private const string Reason = "this port speaks TLS: use https://";
@@ -44,7 +44,7 @@ internal sealed class ClearTextRefusal
             case ConnectionOpening.Http2:
                 await connection.Transport.Output.WriteAsync(Http2Opening);
 
-                // A client that is told before it has asked for anything does not know what to do with the reason.
+                // A client that gets the rejection before its first request does not report the reason.
                 await ReadUntilAsync(connection, HasRequest);
                 await RefuseAsync(connection, Http2Answer);
                 break;
@@ -55,8 +55,8 @@ internal sealed class ClearTextRefusal
     }
 
     /// <summary>
-    /// Answers, and reads on until the peer closes: a connection that is closed with something unread is reset, and the
-    /// answer may be lost with it.
+    /// Responds, and keeps reading until the peer closes. Closing with unread data would reset the connection, and the
+    /// response could be lost.
     /// </summary>
     private static async Task RefuseAsync(ConnectionContext connection, byte[] answer)
     {
@@ -64,9 +64,9 @@ internal sealed class ClearTextRefusal
         await ReadUntilAsync(connection, isEnough: null);
     }
 
-    /// <summary>Reads until the peer closes, has had its time, or has said enough.</summary>
+    /// <summary>Reads until the peer closes, times out, or has sent enough.</summary>
     /// <param name="connection">The connection.</param>
-    /// <param name="isEnough">Looks at all that has come; null to drop it.</param>
+    /// <param name="isEnough">Inspects all data so far; null to discard it.</param>
     private static async Task ReadUntilAsync(ConnectionContext connection, Func<ReadOnlySequence<byte>, bool>? isEnough)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed);
@@ -83,18 +83,18 @@ internal sealed class ClearTextRefusal
         }
         catch (Exception exception) when (exception is OperationCanceledException or IOException)
         {
-            // It has closed, or had its time.
+            // The peer has closed or timed out.
         }
     }
 
-    /// <summary>Whether there is a HEADERS frame after the preface, or too much else to look through.</summary>
+    /// <summary>Whether a HEADERS frame follows the preface, or there is too much other data to search.</summary>
     private static bool HasRequest(ReadOnlySequence<byte> arrived)
     {
         const int PrefaceBytes = 24;
         const byte Headers = 1;
         if (arrived.Length > BytesBeforeRequestMax)
         {
-            // Whoever has said so much without a request is answered all the same (S4).
+            // A peer that sends this much without a request gets the response anyway (S4).
             return true;
         }
 

@@ -3,10 +3,10 @@ using Microsoft.AspNetCore.Connections;
 
 namespace HarmonyDB.Server.Connections;
 
-/// <summary>What a connection speaks, by its first bytes.</summary>
+/// <summary>A connection's protocol, judged by its first bytes.</summary>
 internal enum ConnectionOpening
 {
-    /// <summary>HTTP/1.1, or nothing that is known.</summary>
+    /// <summary>HTTP/1.1, or an unknown protocol.</summary>
     Other,
 
     /// <summary>HTTP/2, which begins with <c>PRI</c> (RFC 9113, section 3.4).</summary>
@@ -21,10 +21,10 @@ internal static class ConnectionOpenings
 {
     private const byte TlsHandshake = 22;
 
-    /// <summary>Waits for the first bytes, and leaves them there.</summary>
+    /// <summary>Waits for the first bytes without consuming them.</summary>
     /// <param name="connection">The connection.</param>
     /// <param name="patience">How long it may stay silent (S4, S5): Kestrel's timeouts start only after this.</param>
-    /// <returns>Null when the connection is over: its peer closed it, or said nothing in time.</returns>
+    /// <returns>Null when the connection is over: its peer closed it, or sent nothing in time.</returns>
     public static async Task<ConnectionOpening?> ReadOpeningAsync(this ConnectionContext connection, TimeSpan patience)
     {
         try
@@ -40,7 +40,7 @@ internal static class ConnectionOpenings
         }
         catch (IOException)
         {
-            // The peer reset the connection before saying anything: there is nobody left to tell.
+            // The peer reset the connection before sending anything.
             return null;
         }
     }

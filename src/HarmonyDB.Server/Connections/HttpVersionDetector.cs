@@ -6,9 +6,9 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// Lets HTTP/1.1 and HTTP/2 share a clear-text port. Without TLS there is no ALPN to choose by, and Kestrel takes such
-/// a connection for HTTP/1.1; so this looks at the first bytes and tells Kestrel in ALPN's place. Behind TLS it only
-/// sees to it that a connection does not stay silent.
+/// Lets HTTP/1.1 and HTTP/2 share a clear-text port. Without TLS there is no ALPN, and Kestrel assumes HTTP/1.1. So
+/// this inspects the first bytes and reports the protocol to Kestrel as ALPN would. Behind TLS it only times out silent
+/// connections.
 /// </summary>
 internal sealed class HttpVersionDetector
 {
@@ -32,7 +32,7 @@ internal sealed class HttpVersionDetector
 
         if (opening == ConnectionOpening.Http2 && connection.Features.Get<ITlsConnectionFeature>() is null)
         {
-            // Kestrel asks for the protocol only where it sees TLS, so it takes both features. Its side effect is a
+            // Kestrel asks for the protocol only where it sees TLS, so both features are needed. Its side effect is a
             // request scheme of https.
             connection.Features.Set<ITlsApplicationProtocolFeature>(Http2Protocol.Instance);
             connection.Features.Set<ITlsConnectionFeature>(Http2Protocol.Instance);
@@ -42,7 +42,7 @@ internal sealed class HttpVersionDetector
     }
 
     /// <summary>
-    /// What a TLS handshake would have left behind. There was none: no certificate, and nothing is encrypted.
+    /// The features that a TLS handshake would have set. There was none: no certificate, and nothing is encrypted.
     /// </summary>
     private sealed class Http2Protocol : ITlsApplicationProtocolFeature, ITlsConnectionFeature
     {

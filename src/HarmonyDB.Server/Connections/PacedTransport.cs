@@ -3,17 +3,17 @@ using System.IO.Pipelines;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// A connection that is read no faster than a <see cref="RequestPacer"/> allows, and written as ever.
+/// A connection that is read no faster than a <see cref="RequestPacer"/> allows, and written without delay.
 /// </summary>
 internal sealed class PacedTransport(IDuplexPipe transport, RequestPacer pacer) : PipeReader, IDuplexPipe
 {
     /// <summary>
-    /// What is less does not wait: a caller with little to say, or word from one who reads answers that there is room
-    /// for more of them.
+    /// Less pending data than this is read at once: a small request, or a flow control update from a client that is
+    /// reading responses.
     /// </summary>
     internal const int PacedBytesMin = 1024;
 
-    // Kestrel takes 4 KiB at a time of an HTTP/2 connection. A turn has several, so that large requests get through
+    // Kestrel reads 4 KiB at a time from an HTTP/2 connection. A turn has several, so that large requests get through
     // beside many small ones.
     private const int ReadsPerTurn = 4;
     private const int ReadsAfterVainPause = 32;

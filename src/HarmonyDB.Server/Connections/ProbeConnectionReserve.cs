@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// Keeps the last places of a clear-text port for HTTP/1.1, which probes speak and hardly a client of etcd. A node that
-/// is full would be taken for dead otherwise, and restarted; its clients would fill the next one.
+/// Reserves the last connection slots of a clear-text port for HTTP/1.1, which probes use and etcd clients rarely do.
+/// Otherwise a full node would fail its probes and be restarted, and its clients would fill the next one.
 /// </summary>
 internal sealed class ProbeConnectionReserve
 {
@@ -17,15 +17,17 @@ internal sealed class ProbeConnectionReserve
     private readonly ILogger _logger;
     private int _connections;
 
-    /// <param name="connectionsMax">The cap. With as many connections no other is taken over HTTP/2.</param>
-    /// <param name="logger">Is told of clients for whom there is no place.</param>
+    /// <param name="connectionsMax">
+    /// The cap. At this many connections, no further HTTP/2 connection is accepted.
+    /// </param>
+    /// <param name="logger">Logs rejected clients.</param>
     public ProbeConnectionReserve(int connectionsMax, ILogger logger)
     {
         _connectionsMax = connectionsMax;
         _logger = logger;
     }
 
-    /// <summary>Goes after <see cref="HttpVersionDetector"/>, whose feature tells who speaks HTTP/2.</summary>
+    /// <summary>Runs after <see cref="HttpVersionDetector"/>, whose feature identifies HTTP/2 connections.</summary>
     public ConnectionDelegate Keep(ConnectionDelegate next) => async connection =>
     {
         try

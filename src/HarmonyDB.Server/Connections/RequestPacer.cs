@@ -4,30 +4,29 @@ using Microsoft.AspNetCore.Connections;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// Holds back what connections have still to say when too many calls are worked on, and lets the connections take
-/// turns. What has not been read waits in the connections' buffers and in the callers, where it costs little; read, it
-/// costs memory that the collector goes through again and again, and refused, as much as an answer, to a caller who
-/// comes back at once. As long as no more come than the limit, all are worked on together: writes then share what an
-/// entry of the log costs. At the limit only an eighth of that gets in at a time, which an overload gets through
-/// fastest, until a second later all may try again.
+/// Applies backpressure: when too many calls are in progress, connections are read in turns. Unread requests wait in
+/// the connections' buffers and in the clients, where they are cheap. Once read, they take memory that the GC scans
+/// repeatedly; and a rejection costs as much as a response, to a client that retries at once. Below the limit all calls
+/// run together, so writes share the cost of a log entry. At the limit only 1/8 of it is admitted at a time, which
+/// clears an overload fastest. After a second the full limit applies again.
 /// </summary>
-/// <remarks>Safe for use from any thread.</remarks>
+/// <remarks>Thread-safe.</remarks>
 internal sealed class RequestPacer : IDisposable
 {
     /// <summary>
-    /// How long a connection waits for its turn at most. Then it is read whatever is under way: what else it carries
-    /// may have nothing to do with what is slow.
+    /// The longest that a connection waits for its turn. It is then read regardless of load, since its other calls may
+    /// be unrelated to the slow ones.
     /// </summary>
     public static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(250);
 
-    // What else the thread pool had may be done without the end of any call.
+    // The thread pool's other work may finish without any call ending, so the load is polled too.
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
 
-    // How long an overload is believed to last, and what of the limit is left meanwhile.
+    // How many polls an overload is assumed to last, and the share of the limit that applies meanwhile.
     private const int LooksOverloaded = 100;
     private const int ShareWhenOverloaded = 8;
 
-    // What a call may bring without counting as several: memory is limited as well as calls.
+    // A call counts once more for each this many bytes, so that memory is limited too.
     private const int BytesPerCall = 16 * 1024;
 
     private readonly int _callsMax;
@@ -39,11 +38,11 @@ internal sealed class RequestPacer : IDisposable
     private int _isLooking;
     private int _workedOn;
 
-    /// <param name="callsMax">From how many calls on the next ones are held back.</param>
+    /// <param name="callsMax">The number of calls from which further ones are held back.</param>
     /// <param name="time">The clock of the pauses.</param>
     /// <param name="unbegun">
-    /// How many have been read and wait for a thread. The thread pool knows only its work as a whole, and that is
-    /// nearly all of it when many calls are worked on.
+    /// How many calls have been read and wait for a thread. The thread pool reports only its total queue, which under
+    /// load is nearly all calls.
     /// </param>
     public RequestPacer(int callsMax, TimeProvider time, Func<long> unbegun)
     {
@@ -52,7 +51,7 @@ internal sealed class RequestPacer : IDisposable
         _timer = time.CreateTimer(_ => Look(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    // Time is counted in looks, which there are while somebody waits; and while nobody does, it does not matter.
+    // Time is counted in polls, which run while a connection waits. At other times it does not matter.
     private int Limit =>
         Volatile.Read(ref _looks) < Volatile.Read(ref _overloadedUntil)
             ? Math.Max(1, _callsMax / ShareWhenOverloaded)
@@ -60,7 +59,7 @@ internal sealed class RequestPacer : IDisposable
 
     private long Calls => Volatile.Read(ref _workedOn) + _unbegun();
 
-    /// <summary>Has a connection read at this pace.</summary>
+    /// <summary>The middleware that paces a connection's reads.</summary>
     /// <param name="next">What reads it.</param>
     public ConnectionDelegate Pace(ConnectionDelegate next) => connection =>
     {
@@ -68,7 +67,7 @@ internal sealed class RequestPacer : IDisposable
         return next(connection);
     };
 
-    /// <summary>Says whether a connection has to wait for its turn to be read. Notes an overload.</summary>
+    /// <summary>Whether a connection has to wait for its turn to be read. Notes an overload.</summary>
     public bool IsToWait()
     {
         if (!_waiting.IsEmpty)
@@ -86,22 +85,22 @@ internal sealed class RequestPacer : IDisposable
     }
 
     /// <summary>Waits for a turn.</summary>
-    /// <returns>False when there was none for <see cref="PauseMax"/>.</returns>
+    /// <returns>False if it got none within <see cref="PauseMax"/>.</returns>
     public Task<bool> WaitAsync()
     {
         var turn = new Turn(Volatile.Read(ref _looks));
         _waiting.Enqueue(turn);
 
-        // Whose end makes room may have looked for somebody who waits just before.
+        // A call that ended just now may have checked for waiters before this one was queued.
         GiveTurns();
         LookAgain();
         return turn.Task;
     }
 
-    /// <summary>Gives no turns any more but as calls end.</summary>
+    /// <summary>Stops the timer. Turns are then given only as calls end.</summary>
     public void Dispose() => _timer.Dispose();
 
-    // All wait equally long, so who waits in vain is the first.
+    // All waiters have the same timeout, so the first in the queue expires first.
     private void Look()
     {
         var looks = Interlocked.Increment(ref _looks);
@@ -113,8 +112,8 @@ internal sealed class RequestPacer : IDisposable
 
         GiveTurns();
 
-        // A full fence: who begins to wait before it is seen below, who does after it sets the timer. Else both could
-        // leave that to the other, and nobody would be read any more.
+        // A full fence: a waiter from before it is seen below, and a later one sets the timer. Otherwise each side
+        // could leave that to the other, and no connection would be read again.
         Interlocked.Exchange(ref _isLooking, 0);
         LookAgain();
     }
@@ -136,7 +135,8 @@ internal sealed class RequestPacer : IDisposable
         }
     }
 
-    // One for each call that ends, as a connection has several to be read at a time; all when there is much room.
+    // One turn for each call that ends, since a connection has several calls to read at a time. All waiters get one
+    // when the load is low.
     private void GiveTurns()
     {
         var (calls, limit) = (Calls, Limit);
@@ -164,7 +164,7 @@ internal sealed class RequestPacer : IDisposable
             }
         }
 
-        /// <summary>The call has been worked on.</summary>
+        /// <summary>The call is complete.</summary>
         public void Dispose() => _pacer?.End(_weight);
     }
 

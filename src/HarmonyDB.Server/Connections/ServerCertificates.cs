@@ -10,10 +10,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// What the server shows in TLS handshakes, and whom it lets in. Goes with its files as they change; while they cannot
-/// be used it stays with what they were.
+/// The server's TLS certificate and the trust anchors for clients. It reloads its files when they change, and keeps the
+/// previous content while they are unusable.
 /// </summary>
-/// <remarks>Safe for use from any thread.</remarks>
+/// <remarks>Thread-safe.</remarks>
 internal sealed partial class ServerCertificates : IDisposable
 {
     private readonly CertificateFiles _files;
@@ -25,8 +25,8 @@ internal sealed partial class ServerCertificates : IDisposable
     private volatile bool _isRefusalTold;
 
     /// <param name="settings">The files.</param>
-    /// <param name="time">The clock by which they are looked at.</param>
-    /// <param name="logger">Is told of files that cannot be used, and of clients that are refused.</param>
+    /// <param name="time">The clock for polling the files.</param>
+    /// <param name="logger">Logs unusable files and rejected clients.</param>
     /// <exception cref="ConfigurationProblemException">The files cannot be used.</exception>
     public ServerCertificates(ServerTlsSettings settings, TimeProvider time, ILogger logger)
     {
@@ -53,12 +53,12 @@ internal sealed partial class ServerCertificates : IDisposable
         _timer.Change(CertificateFiles.ReloadInterval, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Finds out whether the files can be used.</summary>
+    /// <summary>Checks whether the files can be used.</summary>
     /// <exception cref="ConfigurationProblemException">They cannot.</exception>
     public static void Check(ServerTlsSettings settings) =>
         new ServerCertificates(settings, TimeProvider.System, NullLogger.Instance).Dispose();
 
-    /// <summary>Says how a connection is to be secured.</summary>
+    /// <summary>The TLS options for a connection.</summary>
     public ValueTask<SslServerAuthenticationOptions> OnConnection(TlsHandshakeCallbackContext handshake)
     {
         var contents = _files.Current;
@@ -70,15 +70,14 @@ internal sealed partial class ServerCertificates : IDisposable
             ClientCertificateRequired = contents.Anchors is not null,
             CertificateChainPolicy = contents.Anchors?.CreatePolicy(TrustAnchors.ClientUsage),
 
-            // A resumed session has the client's certificate without those of the CAs below the root, and would be
-            // refused for that.
+            // A resumed session has the client's certificate without its intermediates, and would be rejected for that.
             AllowTlsResume = contents.Anchors is null,
             RemoteCertificateValidationCallback = contents.Anchors is not { } anchors ? null
                 : (_, certificate, chain, _) => Admits(caller, anchors.FindProblem(certificate is null ? null : chain)),
         });
     }
 
-    /// <summary>Looks at the files no more.</summary>
+    /// <summary>Stops polling the files.</summary>
     public void Dispose() => _timer.Dispose();
 
     private void Look()

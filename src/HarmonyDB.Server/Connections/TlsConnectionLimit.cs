@@ -5,11 +5,11 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Server.Connections;
 
 /// <summary>
-/// Bounds the connections of a port with TLS. Kestrel counts them before the handshake, so strangers who only connect
-/// would keep all clients out (S4). Here they have as many places of their own, and the oldest of them makes way for
-/// the next.
+/// Bounds the connections of a TLS port. Kestrel counts them before the handshake, so unauthenticated peers that only
+/// connect could lock all clients out (S4). Here those get an equal number of separate slots, and the oldest is evicted
+/// for the next.
 /// </summary>
-/// <remarks>Safe for use from any thread.</remarks>
+/// <remarks>Thread-safe.</remarks>
 internal sealed partial class TlsConnectionLimit
 {
     private readonly int _connectionsMax;
@@ -19,14 +19,14 @@ internal sealed partial class TlsConnectionLimit
     private int _clients;
 
     /// <param name="connectionsMax">Most connections after the handshake, and as many before it.</param>
-    /// <param name="logger">Is told of clients for whom there is no place.</param>
+    /// <param name="logger">Logs rejected clients.</param>
     public TlsConnectionLimit(int connectionsMax, ILogger logger)
     {
         _connectionsMax = connectionsMax;
         _logger = logger;
     }
 
-    /// <summary>Goes before the handshake.</summary>
+    /// <summary>Runs before the handshake.</summary>
     public ConnectionDelegate AdmitStranger(ConnectionDelegate next) => async connection =>
     {
         var place = new LinkedListNode<ConnectionContext>(connection);
@@ -43,7 +43,7 @@ internal sealed partial class TlsConnectionLimit
         }
     };
 
-    /// <summary>Goes after the handshake.</summary>
+    /// <summary>Runs after the handshake.</summary>
     public ConnectionDelegate AdmitClient(ConnectionDelegate next) => async connection =>
     {
         Remove(connection.Features.GetRequiredFeature<LinkedListNode<ConnectionContext>>());
@@ -66,7 +66,7 @@ internal sealed partial class TlsConnectionLimit
         }
     };
 
-    /// <returns>Who has to make way; null if there was room.</returns>
+    /// <returns>The connection to evict; null if a slot was free.</returns>
     private ConnectionContext? Add(LinkedListNode<ConnectionContext> place)
     {
         lock (_gate)
@@ -86,7 +86,7 @@ internal sealed partial class TlsConnectionLimit
     {
         lock (_gate)
         {
-            // It may have made way, or be a client by now.
+            // It may have been evicted, or have completed its handshake.
             if (place.List is not null)
             {
                 _strangers.Remove(place);
@@ -104,7 +104,7 @@ internal sealed partial class TlsConnectionLimit
         }
     }
 
-    /// <summary>Tells that a client was refused, in Kestrel's words.</summary>
+    /// <summary>Logs a rejected client, with Kestrel's own message.</summary>
     [LoggerMessage(
         EventId = 6, EventName = "ConnectionRejected", Level = LogLevel.Warning,
         Message = "Connection id \"{ConnectionId}\" rejected because the maximum number of concurrent connections "

@@ -2,16 +2,16 @@ using System.Text;
 
 namespace HarmonyDB.Server.Connections;
 
-/// <summary>Reads any bytes as no text.</summary>
+/// <summary>An encoding that decodes any bytes as empty text.</summary>
 /// <remarks>
-/// For the <c>:authority</c> of a call, for which nobody here asks: Kestrel resets a call with one that is no host and
-/// port, and Go's etcd clients before 3.5.1 send such.
+/// For a call's <c>:authority</c>, which this server never reads. Kestrel resets a call whose authority is not a host
+/// and port, and Go's etcd clients before 3.5.1 send such values.
 /// </remarks>
 internal sealed class UnreadText : Encoding
 {
     private static readonly UnreadText Instance = new();
 
-    /// <summary>What Kestrel is to read a request's header with; null for its own way.</summary>
+    /// <summary>The encoding for a request header; null for Kestrel's default.</summary>
     public static Encoding? ForHeader(string name) => name == ":authority" ? Instance : null;
 
     public override int GetByteCount(char[] chars, int index, int count) => 0;

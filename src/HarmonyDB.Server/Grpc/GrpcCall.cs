@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace HarmonyDB.Server.Grpc;
 
-/// <summary>A call in gRPC's own form.</summary>
+/// <summary>A call in gRPC's wire format.</summary>
 internal sealed class GrpcCall : RpcCall
 {
     private readonly GrpcMessageReader _requests;
@@ -59,7 +59,7 @@ internal sealed class GrpcCall : RpcCall
 
     public override async ValueTask WritePiecesAsync(IMessage whole, IEnumerable<Action<IBufferWriter<byte>>> pieces)
     {
-        // The headers first: Kestrel takes back the memory that was written to before them, and would do so after the
+        // Flush the headers first. Kestrel reclaims memory that was written before them, and would do so after the
         // first piece.
         await FlushAsync();
 
@@ -81,7 +81,8 @@ internal sealed class GrpcCall : RpcCall
     {
         if (status.Code == GrpcStatusCode.Unimplemented && !Http.Response.HasStarted)
         {
-            // Whoever sent a compressed message learns from it what is understood. (gRPC's document on compression)
+            // Tells a client that sent a compressed message which encodings are supported (gRPC's document on
+            // compression).
             Http.Response.Headers["grpc-accept-encoding"] = "identity";
         }
 

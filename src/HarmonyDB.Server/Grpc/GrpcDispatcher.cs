@@ -3,7 +3,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace HarmonyDB.Server.Grpc;
 
-/// <summary>Carries a gRPC call from the HTTP request to its method and its outcome back into the trailers.</summary>
+/// <summary>
+/// Dispatches a gRPC call from its HTTP request to its method, and writes the outcome to the trailers.
+/// </summary>
 internal sealed class GrpcDispatcher
 {
     public const string ContentType = "application/grpc";
@@ -28,7 +30,7 @@ internal sealed class GrpcDispatcher
             || string.Equals(mediaType, ContentType + "+proto", StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Answers a POST over HTTP/2 with gRPC's content type.</summary>
+    /// <summary>Serves a POST over HTTP/2 with gRPC's content type.</summary>
     public Task HandleAsync(HttpContext http)
     {
         http.Response.ContentType = ContentType;

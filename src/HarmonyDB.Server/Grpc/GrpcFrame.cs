@@ -16,7 +16,7 @@ internal static class GrpcFrame
     private const int MaxVarintBytes = 5;
 
     /// <summary>Finds the first message in what has arrived.</summary>
-    /// <returns>False when more must arrive first. Nothing is allocated for a message that may not come.</returns>
+    /// <returns>False when more must arrive first. Nothing is allocated for a message that may never arrive.</returns>
     /// <exception cref="GrpcStatusException">
     /// The message is compressed, or announced as longer than <paramref name="messageBytesMax"/>.
     /// </exception>
@@ -101,7 +101,7 @@ internal static class GrpcFrame
             return;
         }
 
-        // In one piece: each one costs the connection's writer a lock and some counting.
+        // One write, since each costs the connection's writer a lock and some accounting.
         var frame = body.GetSpan(prefix.Length + bytes);
         prefix.CopyTo(frame);
         message.WriteTo(frame.Slice(prefix.Length, bytes));

@@ -15,7 +15,7 @@ internal sealed class GrpcMessageReader
 
     /// <param name="body">Where the messages are.</param>
     /// <param name="messageBytesMax">Longest message, in bytes.</param>
-    /// <param name="arriving">Counts what has come of messages; null for nobody.</param>
+    /// <param name="arriving">Counts the bytes of partly received messages; may be null.</param>
     /// <param name="metrics">Counts the bytes of messages; may be null.</param>
     public GrpcMessageReader(
         PipeReader body, long messageBytesMax, PartialMessageBudget? arriving = null, RpcMetrics? metrics = null)
@@ -27,7 +27,7 @@ internal sealed class GrpcMessageReader
     }
 
     /// <summary>The next message, or null at the end of the body.</summary>
-    /// <exception cref="GrpcStatusException">What arrived is no message, or one that is over the limit.</exception>
+    /// <exception cref="GrpcStatusException">The data is not a message, or exceeds the limit.</exception>
     public async ValueTask<TMessage?> ReadAsync<TMessage>(
         MessageParser<TMessage> parser, CancellationToken cancellationToken)
         where TMessage : class, IMessage<TMessage>
@@ -57,10 +57,10 @@ internal sealed class GrpcMessageReader
     }
 
     /// <summary>
-    /// The message of a body that has come in full and holds nothing else, as that of most calls has when they begin;
-    /// null for any other, of which nothing is taken.
+    /// The message of a body that has fully arrived and holds nothing else, as most calls' bodies do at the start. Null
+    /// for any other body, of which nothing is consumed.
     /// </summary>
-    /// <exception cref="GrpcStatusException">What arrived is no message, or one that is over the limit.</exception>
+    /// <exception cref="GrpcStatusException">The data is not a message, or exceeds the limit.</exception>
     public TMessage? TryReadOnlyMessage<TMessage>(MessageParser<TMessage> parser)
         where TMessage : class, IMessage<TMessage>
     {
@@ -100,7 +100,7 @@ internal sealed class GrpcMessageReader
         }
     }
 
-    // The text is all that tells it from others.
+    // Only its message distinguishes this exception from others.
     private static bool IsTooDeep(Exception exception) =>
         exception.Message.Contains("too many levels of nesting", StringComparison.Ordinal);
 }

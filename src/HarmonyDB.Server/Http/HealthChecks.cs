@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http;
 namespace HarmonyDB.Server.Http;
 
 /// <summary>
-/// What a healthy node can do, each by etcd's name for the check, and <c>/livez</c> and <c>/readyz</c>, which make them
-/// as etcd does since 3.5.11.
+/// The health checks under etcd's names, and <c>/livez</c> and <c>/readyz</c>, which run them as etcd does since
+/// 3.5.11.
 /// </summary>
 internal sealed class HealthChecks
 {
@@ -48,8 +48,8 @@ internal sealed class HealthChecks
     }
 
     /// <summary>
-    /// Makes the checks that <c>?exclude=</c> does not name. A line for each tells what came of it, always if one
-    /// failed, else with <c>?verbose</c>.
+    /// Runs the checks that <c>?exclude=</c> does not name. The response has a line for each if one failed, or with
+    /// <c>?verbose</c>.
     /// </summary>
     public async Task HandleAsync(HttpContext http, IReadOnlyList<string> checks)
     {
@@ -73,8 +73,8 @@ internal sealed class HealthChecks
     }
 
     /// <summary>
-    /// Why the node cannot serve a read, of its own or with the leader's word; null if it can, or, for one of its own,
-    /// will by itself.
+    /// Why the node cannot serve a local or a linearizable read; null if it can or, for a local read, will recover by
+    /// itself.
     /// </summary>
     public async Task<string?> WhyNotReadableAsync(bool isLocal, CancellationToken aborted)
     {
@@ -92,7 +92,7 @@ internal sealed class HealthChecks
         }
         catch (RequestTimeoutException) when (isLocal)
         {
-            // It makes its store anew, or has yet to catch up: whoever restarts it for that has it begin again.
+            // It is rebuilding its store or catching up. A restart would only make it start over.
             return null;
         }
         catch (HarmonyException exception)
@@ -129,8 +129,8 @@ internal sealed class HealthChecks
                     : null;
             }
 
-            // Unlike in etcd the others go on when one member's state is wrong. While an alarm that somebody raised has
-            // all refuse writes, they still read.
+            // Unlike in etcd, the other members continue when one member's state is corrupt. Under an alarm raised on
+            // request all reject writes, but still serve reads.
             return status.Alarms.Any(
                     alarm => alarm.Kind == AlarmKind.Corrupt && alarm.MemberId == status.Header.MemberId)
                 ? "alarm activated: CORRUPT"

@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Http;
 namespace HarmonyDB.Server.Http;
 
 /// <summary>
-/// What a browser, a probe or a load balancer may ask with a plain GET: <c>/health</c>, <c>/livez</c>, <c>/readyz</c>
-/// and <c>/version</c>, as etcd answers them.
+/// The plain GET endpoints for browsers, probes and load balancers: <c>/health</c>, <c>/livez</c>, <c>/readyz</c> and
+/// <c>/version</c>, with etcd's responses.
 /// </summary>
 internal sealed class HttpEndpoints
 {
@@ -54,7 +54,7 @@ internal sealed class HttpEndpoints
             ? HandleAsync(http)
             : WriteAsync(http, StatusCodes.Status404NotFound, new JsonObject { ["error"] = "not found" });
 
-    /// <summary>A request for gRPC that came in a way gRPC cannot be answered.</summary>
+    /// <summary>Rejects a gRPC request that arrived over a protocol that cannot carry gRPC.</summary>
     public static Task RefuseGrpcAsync(HttpContext http, int statusCode, string reason)
         => WriteAsync(http, statusCode, new JsonObject { ["error"] = reason });
 

@@ -11,8 +11,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace HarmonyDB.Server.Http;
 
 /// <summary>
-/// Where Kestrel hands over each request: to gRPC by its content type, to the JSON gateway by its path, else to the
-/// plain HTTP endpoints.
+/// Routes each of Kestrel's requests: to gRPC by its content type, to the JSON gateway by its path, and otherwise to
+/// the plain HTTP endpoints.
 /// </summary>
 internal sealed class RequestApplication : IHttpApplication<HttpContext>
 {
@@ -33,7 +33,7 @@ internal sealed class RequestApplication : IHttpApplication<HttpContext>
 
     public HttpContext CreateContext(IFeatureCollection contextFeatures)
     {
-        // Kestrel uses a stream again for a later request, and keeps the context over it for that.
+        // Kestrel reuses a stream for later requests, and keeps its context for that.
         if (contextFeatures is not IHostContextContainer<HttpContext> stream)
         {
             return new DefaultHttpContext(contextFeatures);
@@ -94,8 +94,8 @@ internal sealed class RequestApplication : IHttpApplication<HttpContext>
 
     public void DisposeContext(HttpContext context, Exception? exception)
     {
-        // Lets go of what was the request's. The next one of the stream initializes it again, so nobody may hold it
-        // beyond its own.
+        // Releases the request's state. The stream's next request reinitializes the context, so it must not be held
+        // beyond its own request.
         ((DefaultHttpContext)context).Uninitialize();
     }
 }

@@ -7,12 +7,12 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace HarmonyDB.Server.Http;
 
 /// <summary>
-/// Makes up for a fault of Kestrel's (dotnet/aspnetcore issue 53736, seen in 10.0.12): when the caller makes room for
-/// the rest of a large answer just as that is being sent, the stream can be left marked as one that waits for its turn
-/// to send. A later request that uses it again never gets one: nothing of its answer leaves.
+/// Works around a Kestrel bug (dotnet/aspnetcore issue 53736, seen in 10.0.12). If the caller opens its flow control
+/// window for the rest of a large response just as that is being sent, the stream can stay marked as scheduled for
+/// sending. A later request that reuses the stream is then never scheduled, and its response is never sent.
 /// </summary>
 /// <remarks>
-/// The mark is a private field. Where there is none of its name any more, nothing is done; a test notices.
+/// The mark is a private field. If no field has that name any more, nothing is done, and a test fails.
 /// </remarks>
 internal static class ReusedStreams
 {
@@ -20,10 +20,10 @@ internal static class ReusedStreams
 
     private static readonly Action<object>? Unmark = CreateUnmark();
 
-    /// <summary>Whether the mark is where it is looked for.</summary>
+    /// <summary>Whether the field was found.</summary>
     public static bool AreKnown => Unmark is not null;
 
-    /// <summary>Takes the mark off a stream that a new request uses, before that has anything to send.</summary>
+    /// <summary>Clears the mark of a stream that a new request uses, before it has anything to send.</summary>
     public static void Begin(IFeatureCollection stream) => Unmark?.Invoke(stream);
 
     private static Action<object>? CreateUnmark()

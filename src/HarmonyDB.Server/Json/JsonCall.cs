@@ -9,8 +9,8 @@ using Microsoft.AspNetCore.Http;
 namespace HarmonyDB.Server.Json;
 
 /// <summary>
-/// A call whose messages are JSON values, one after the other, in the body of a POST; the answer is one value, or for a
-/// method that streams a line for each.
+/// A call whose messages are consecutive JSON values in the body of a POST. The response is one value or, for a
+/// streaming method, one line for each message.
 /// </summary>
 internal class JsonCall : RpcCall
 {
@@ -21,9 +21,9 @@ internal class JsonCall : RpcCall
     private bool _hasRead;
 
     /// <param name="http">The request.</param>
-    /// <param name="isStreaming">Whether the answer is a line for each message.</param>
+    /// <param name="isStreaming">Whether the response has a line for each message.</param>
     /// <param name="bodyBytesMax">Longest value in the body, in bytes.</param>
-    /// <param name="arriving">Counts what has come of values.</param>
+    /// <param name="arriving">Counts the bytes of partly received values.</param>
     public JsonCall(HttpContext http, bool isStreaming, long bodyBytesMax, PartialMessageBudget arriving)
         : base(http, arriving)
     {
@@ -52,7 +52,7 @@ internal class JsonCall : RpcCall
             var consumed = arrived.Buffer.Start;
             try
             {
-                // What ends inside an object is read as well, to say what is wrong with it.
+                // A body that ends inside an object is parsed too, to report its error.
                 var isRead = _end.TryFind(arrived.Buffer, out var end) || (arrived.IsCompleted && _end.IsInside);
                 examined = end;
                 var value = arrived.Buffer.Slice(0, end);
@@ -75,7 +75,7 @@ internal class JsonCall : RpcCall
             }
             finally
             {
-                // Also on the way out: the connection reads on from here.
+                // Also when returning: the connection continues to read from here.
                 body.AdvanceTo(consumed, examined);
             }
 
@@ -119,7 +119,7 @@ internal class JsonCall : RpcCall
     {
         UnsentBytes = 0;
 
-        // Whether or not there is time for the rest: how a call with a message ends is told after it.
+        // Even if no time is left for the rest: a call with a message reports its status after that message.
         await Http.Response.StartAsync();
         await Http.Response.BodyWriter.FlushAsync(Cancellation);
     }

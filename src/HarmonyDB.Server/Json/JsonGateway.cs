@@ -13,7 +13,7 @@ using Microsoft.Extensions.Options;
 namespace HarmonyDB.Server.Json;
 
 /// <summary>
-/// Etcd's API for those without gRPC: each method is a POST of JSON to a path of its own, over HTTP/1.1 or HTTP/2.
+/// etcd's API for clients without gRPC: each method is a POST of JSON to a path of its own, over HTTP/1.1 or HTTP/2.
 /// </summary>
 internal sealed class JsonGateway
 {
@@ -41,7 +41,7 @@ internal sealed class JsonGateway
     public static bool IsUnderPrefix(string path) => JsonRoute.IsUnderPrefix(path);
 
     /// <summary>
-    /// Answers a request to such a path. The content type does not matter, as in etcd: tools send JSON under any.
+    /// Serves a request to such a path. The content type does not matter, as in etcd: tools send JSON under any.
     /// </summary>
     public Task HandleAsync(HttpContext http) =>
         HttpMethods.IsPost(http.Request.Method) ? RouteAsync(http) : _webSockets.Invoke(http);
@@ -74,14 +74,14 @@ internal sealed class JsonGateway
             : WebSocketCall.ServeAsync(http, _invoker, method, BodyBytesMax));
     }
 
-    /// <summary>What the caller said beside its messages, under the name that etcd's gateway has for it, too.</summary>
+    /// <summary>A request header, also under the name that etcd's gateway uses for it.</summary>
     public static string? Header(HttpContext http, string name) =>
         http.Request.Headers.TryGetValue(name, out var values)
         || http.Request.Headers.TryGetValue(MetadataPrefix + name, out values)
             ? values.ToString()
             : null;
 
-    /// <summary>Tells the caller how a call ended, if that is not what it expects.</summary>
+    /// <summary>Reports a call's failure to the caller.</summary>
     public static async ValueTask EndAsync(HttpContext http, GrpcStatus status)
     {
         if (status.Code == GrpcStatusCode.Ok)
@@ -111,7 +111,7 @@ internal sealed class JsonGateway
         return line.WrittenCount;
     }
 
-    /// <summary>An object with one property, which is how a stream has each response and its failure.</summary>
+    /// <summary>An object with one property, which is how a stream wraps each response and its failure.</summary>
     public static ArrayBufferWriter<byte> ToObject(string name, Action<Utf8JsonWriter> writeValue)
     {
         var text = new ArrayBufferWriter<byte>();
@@ -136,7 +136,7 @@ internal sealed class JsonGateway
         json.WriteEndObject();
     }
 
-    // Bytes are a third longer in base64, and every name and number has its text.
+    // Base64 adds a third to the bytes, and names and numbers are text.
     private long BodyBytesMax => 2 * _invoker.MessageBytesMax;
 
     /// <summary>The mapping of etcd's gateway.</summary>
@@ -175,7 +175,7 @@ internal sealed class JsonGateway
         await http.Response.BodyWriter.WriteAsync(body.WrittenMemory, http.RequestAborted);
     }
 
-    // The status is long sent; the last line says how it ended.
+    // The HTTP status has been sent already, so the last line reports the outcome.
     private static async Task EndStreamAsync(HttpContext http, GrpcStatus status)
     {
         WriteLine(http, "error", json => WriteFailure(json, status));

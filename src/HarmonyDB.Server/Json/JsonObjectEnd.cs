@@ -3,8 +3,8 @@ using System.Buffers;
 namespace HarmonyDB.Server.Json;
 
 /// <summary>
-/// Finds where an object ends whose text comes piece by piece. It looks at each byte once, so that a long one costs no
-/// more for coming in many pieces.
+/// Finds the end of an object whose text arrives in pieces. It examines each byte once, so the number of pieces does
+/// not affect the cost.
 /// </summary>
 internal struct JsonObjectEnd
 {
@@ -15,9 +15,9 @@ internal struct JsonObjectEnd
     /// <summary>Whether an object has begun and not ended.</summary>
     public readonly bool IsInside => _depth > 0;
 
-    /// <summary>Looks on.</summary>
-    /// <param name="arrived">All that has come since the last object ended.</param>
-    /// <param name="end">Where the object ends. What cannot become one ends with what has arrived.</param>
+    /// <summary>Continues the search.</summary>
+    /// <param name="arrived">All data since the end of the last object.</param>
+    /// <param name="end">Where the object ends. Text that cannot be an object ends with the data so far.</param>
     public bool TryFind(ReadOnlySequence<byte> arrived, out SequencePosition end)
     {
         end = arrived.End;
@@ -51,7 +51,7 @@ internal struct JsonObjectEnd
             }
             else if (!reader.TryRead(out _))
             {
-                // What it stands before is still to come.
+                // The escaped character has not arrived yet.
                 _lookedAt = arrived.Length - 1;
                 return false;
             }

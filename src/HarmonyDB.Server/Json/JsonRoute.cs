@@ -5,7 +5,7 @@ namespace HarmonyDB.Server.Json;
 /// <summary>Which method a path of the JSON gateway stands for, by the method's path in gRPC.</summary>
 internal static class JsonRoute
 {
-    // Under each of them the paths are the same; etcd's own names for its API as it grew.
+    // etcd's successive prefixes for its API. The paths under each are the same.
     private static readonly string[] Prefixes = ["/v3", "/v3beta", "/v3alpha"];
 
     private static readonly Dictionary<string, string> Routes = new(StringComparer.Ordinal)

@@ -10,12 +10,12 @@ namespace HarmonyDB.Server.Json;
 
 /// <summary>
 /// Messages as JSON, as etcd's gateway writes them: fields by their names in the .proto file, 64-bit numbers as
-/// strings, bytes in base64, enumerations by name, and nothing for what has its default value.
+/// strings, bytes in base64, enumerations by name, and default values omitted.
 /// </summary>
 internal static class ProtoJson
 {
     /// <summary>
-    /// Texts stand for themselves as far as JSON allows: what is written here is no part of a web page.
+    /// Strings are escaped only as far as JSON requires, since this output is never part of a web page.
     /// </summary>
     public static readonly JsonWriterOptions WriterOptions =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -135,7 +135,7 @@ internal static class ProtoJson
         }
     }
 
-    // A number that has no name, from a newer version, stands for itself.
+    // A value without a name, from a newer version, is written as its number.
     private static void WriteEnum(Utf8JsonWriter json, FieldDescriptor field, int number)
     {
         if (field.EnumType.FindValueByNumber(number) is { } named)

@@ -3,23 +3,24 @@ using HarmonyDB.Server.Grpc;
 namespace HarmonyDB.Server.Rpc;
 
 /// <summary>
-/// What a caller may ask of the server for the length of a call, by a header. The call is refused, or ends, without it.
+/// A condition that a caller may require of the server, by a header, for the length of a call. The call is rejected, or
+/// ends, if it is not met.
 /// </summary>
 internal abstract class CallRequirement
 {
-    /// <summary>Whether the caller asks for it.</summary>
+    /// <summary>Whether the caller requires it.</summary>
     public abstract bool IsAskedFor(RpcCall call);
 
-    /// <summary>Looks once, before the call begins.</summary>
-    /// <param name="isLasting">Whether the call is one that lasts.</param>
+    /// <summary>Checks it once, before the call begins.</summary>
+    /// <param name="isLasting">Whether the call is long-lived.</param>
     /// <param name="cancellationToken">Gives up looking.</param>
     /// <exception cref="GrpcStatusException">It is not met.</exception>
     public abstract Task ThrowIfUnmetAsync(bool isLasting, CancellationToken cancellationToken);
 
-    /// <summary>Keeps an eye on it while a call lasts.</summary>
+    /// <summary>Monitors it during a long-lived call.</summary>
     /// <param name="onUnmet">
-    /// Is told once, on any thread, when it is no longer met, with what the call is to end with.
+    /// Called once, on any thread, when it is no longer met, with the status to end the call with.
     /// </param>
-    /// <returns>Ends it. What is under way then may still be told.</returns>
+    /// <returns>Ends the monitoring. A callback in progress may still run.</returns>
     public abstract IDisposable Watch(Action<GrpcStatus> onUnmet);
 }

@@ -4,18 +4,18 @@ using HarmonyDB.Server.Grpc;
 namespace HarmonyDB.Server.Rpc;
 
 /// <summary>
-/// What is kept of messages that have come in part, on all connections together, and how long one may take. A caller
-/// that does not go on holds memory that others need.
+/// Bounds the memory of partly received messages across all connections, and the time that one may take. A stalled
+/// caller holds memory that others need.
 /// </summary>
-/// <remarks>Safe for use from any thread.</remarks>
+/// <remarks>Thread-safe.</remarks>
 internal sealed class PartialMessageBudget
 {
     private readonly long _bytesMax;
     private long _bytes;
 
-    /// <param name="bytesMax">Most bytes together; one message may have more while there is no other.</param>
+    /// <param name="bytesMax">The total limit in bytes. A single message may exceed it while there is no other.</param>
     /// <param name="timeout">
-    /// How long a message may take once it has begun, and that of a call that has only one in any case.
+    /// How long a message may take once it has begun. For a call with only one message, the time starts with the call.
     /// </param>
     public PartialMessageBudget(long bytesMax, TimeSpan timeout)
     {
@@ -26,7 +26,7 @@ internal sealed class PartialMessageBudget
     /// <summary>How long a message may take.</summary>
     public TimeSpan Timeout { get; }
 
-    /// <summary>What a message that does not come in time is answered.</summary>
+    /// <summary>The status for a message that does not arrive in time.</summary>
     public GrpcStatusException Late() =>
         new(GrpcStatusCode.DeadlineExceeded, $"grpc: the message did not arrive within {Timeout.TotalSeconds:F0} s; "
             + "nothing was executed");
@@ -41,15 +41,15 @@ internal sealed class PartialMessageBudget
         }
     }
 
-    /// <summary>One message on its way, until it is disposed of. For one thread at a time.</summary>
-    /// <param name="all">Counts it; null for nobody.</param>
+    /// <summary>One incoming message, until it is disposed. For one thread at a time.</summary>
+    /// <param name="all">The budget that counts it; may be null.</param>
     /// <param name="cancellationToken">Ends the wait for it.</param>
     internal sealed class Message(PartialMessageBudget? all, CancellationToken cancellationToken) : IDisposable
     {
         private CancellationTokenSource? _late;
         private long _bytes;
 
-        /// <summary>What has come of a body, and more than the last time.</summary>
+        /// <summary>Waits for more of a body, and returns all of it that has arrived.</summary>
         /// <exception cref="GrpcStatusException">It takes too long.</exception>
         public async ValueTask<ReadResult> ReadAsync(PipeReader body)
         {
@@ -64,8 +64,8 @@ internal sealed class PartialMessageBudget
             }
         }
 
-        /// <summary>Counts what is kept of the message so far. Its time begins with the first of it.</summary>
-        /// <exception cref="GrpcStatusException">There is too much of all messages.</exception>
+        /// <summary>Counts the bytes of the message so far. Its timeout starts with the first of them.</summary>
+        /// <exception cref="GrpcStatusException">The budget is exhausted.</exception>
         public void Keep(long bytes)
         {
             if (all is null || bytes == _bytes)

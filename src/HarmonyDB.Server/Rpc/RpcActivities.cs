@@ -5,7 +5,7 @@ namespace HarmonyDB.Server.Rpc;
 
 /// <summary>
 /// Calls to the server as activities of the source <c>HarmonyDB</c>, with OpenTelemetry's attributes for RPCs; each
-/// continues the trace of its caller (W3C Trace Context). While nobody listens nothing is allocated for them.
+/// continues the trace of its caller (W3C Trace Context). Allocates nothing without a listener.
 /// </summary>
 internal static class RpcActivities
 {
@@ -22,7 +22,7 @@ internal static class RpcActivities
         "UNAUTHENTICATED",
     ];
 
-    /// <summary>Whether somebody listens.</summary>
+    /// <summary>Whether there is a listener.</summary>
     public static bool HasListeners => Source.HasListeners();
 
     /// <summary>Begins the activity of a call.</summary>
@@ -30,16 +30,14 @@ internal static class RpcActivities
     /// <param name="call">The call.</param>
     public static Activity? Start(string? path, RpcCall call)
     {
-        // What cannot be read is no parent, and no reason to refuse the call.
+        // An unreadable header gives no parent, and is no reason to reject the call.
         ActivityContext.TryParse(call.Header("traceparent"), call.Header("tracestate"), isRemote: true, out var parent);
         var method = path?.TrimStart('/') ?? OtherMethod;
         return Source.StartActivity(
             method, ActivityKind.Server, parent, [new("rpc.system.name", "grpc"), new("rpc.method", method)]);
     }
 
-    /// <summary>
-    /// Notes how the call ended. An error is what the server is to blame for; what its caller did wrong is none.
-    /// </summary>
+    /// <summary>Records the call's status. Only server faults count as errors; the caller's mistakes do not.</summary>
     public static void Ended(Activity activity, GrpcStatus status)
     {
         var name = (int)status.Code < CodeNames.Length ? CodeNames[(int)status.Code] : $"{(int)status.Code}";

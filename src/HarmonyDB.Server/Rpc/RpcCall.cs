@@ -7,8 +7,7 @@ using Microsoft.AspNetCore.Http;
 namespace HarmonyDB.Server.Rpc;
 
 /// <summary>
-/// One call, as a method sees it, however its messages are written: those that come, those that go, and when to give
-/// up.
+/// One call as a method sees it, in any wire format: its incoming and outgoing messages, and its cancellation.
 /// </summary>
 internal abstract class RpcCall
 {
@@ -22,7 +21,7 @@ internal abstract class RpcCall
         _arriving = arriving;
     }
 
-    /// <summary>The request that it came with.</summary>
+    /// <summary>Its HTTP request.</summary>
     public HttpContext Http { get; }
 
     /// <summary>
@@ -31,23 +30,22 @@ internal abstract class RpcCall
     /// </summary>
     public CancellationToken Cancellation { get; set; }
 
-    /// <summary>
-    /// Counts the calls that are worked on; null for nobody. Set by <see cref="RpcInvoker"/> as well.
-    /// </summary>
+    /// <summary>Counts the calls in progress; may be null. Also set by <see cref="RpcInvoker"/>.</summary>
     public RequestPacer? Pacer { private get; set; }
 
     /// <summary>
-    /// The call is worked on until this is disposed: its message is here, and its answer not yet on its way.
+    /// Counts the call as in progress until the result is disposed: its message has arrived, and its response is not
+    /// being sent yet.
     /// </summary>
     /// <param name="request">The message.</param>
     public RequestPacer.WorkedOn Work(IMessage request) => new(Pacer, request.CalculateSize());
 
-    /// <summary>What the caller said beside its messages; null for nothing.</summary>
+    /// <summary>A request header; null if it is absent.</summary>
     public abstract string? Header(string name);
 
-    /// <summary>The next message, or null when the caller has said its last.</summary>
+    /// <summary>The next message, or null when the caller has half-closed.</summary>
     /// <exception cref="GrpcStatusException">
-    /// What arrived is no message, or one that is over the limit; or the caller is gone.
+    /// The data is not a message or exceeds the limit, or the caller is gone.
     /// </exception>
     public async ValueTask<TMessage?> ReadAsync<TMessage>(
         MessageParser<TMessage> parser, CancellationToken cancellationToken)
@@ -59,20 +57,20 @@ internal abstract class RpcCall
         }
         catch (IOException exception) when (exception is not BadHttpRequestException)
         {
-            // The body of a caller that is gone fails before Cancellation tells so.
+            // A disconnected caller's body fails before Cancellation fires.
             throw new GrpcStatusException(GrpcStatus.CallerGone);
         }
     }
 
     /// <summary>
-    /// Begins an answer of any number of messages. In gRPC its headers leave now, for a caller that waits for them
-    /// before it says more.
+    /// Begins a streaming response. In gRPC the headers are sent now, for a caller that waits for them before it sends
+    /// more.
     /// </summary>
     public abstract ValueTask StartAsync();
 
     /// <summary>
-    /// Puts a message into the answer. It leaves with <see cref="FlushAsync()"/>, at the end of the call, or earlier if
-    /// the answer grows.
+    /// Adds a message to the response. It is sent by <see cref="FlushAsync()"/>, at the end of the call, or earlier if
+    /// the buffer grows.
     /// </summary>
     public abstract void Write(IMessage message);
 
@@ -84,9 +82,7 @@ internal abstract class RpcCall
 
     /// <summary>Sends a large message now.</summary>
     /// <param name="whole">The message.</param>
-    /// <param name="pieces">
-    /// Write the same, piece by piece: what protobuf reads as the whole. They may be left out.
-    /// </param>
+    /// <param name="pieces">Write the same message in pieces, which protobuf merges into the whole. Optional.</param>
     /// <returns>Once the connection has taken nearly all of it.</returns>
     public virtual async ValueTask WritePiecesAsync(IMessage whole, IEnumerable<Action<IBufferWriter<byte>>> pieces)
     {
@@ -96,7 +92,7 @@ internal abstract class RpcCall
 
     /// <summary>Sends the only message of a response, without holding its encoding in memory.</summary>
     /// <param name="message">The message.</param>
-    /// <param name="sendTimeout">How long the caller may take nothing before the call is aborted.</param>
+    /// <param name="sendTimeout">How long the caller may read nothing before the call is aborted.</param>
     public async Task SendAsync(PiecewiseMessage message, TimeSpan sendTimeout)
     {
         await BeginAsync(message);
@@ -113,7 +109,7 @@ internal abstract class RpcCall
         }
     }
 
-    /// <summary>Sends what was written, and aborts the call if the caller does not take it in time.</summary>
+    /// <summary>Sends what was written, and aborts the call if the caller does not read it in time.</summary>
     public async ValueTask FlushAsync(TimeSpan sendTimeout)
     {
         await using var timeout = new SendTimeout(sendTimeout, Abort, UnsentBytes);
@@ -125,12 +121,12 @@ internal abstract class RpcCall
     public abstract ValueTask FlushAsync();
 
     /// <summary>
-    /// Cuts the call off, with what it has not sent yet; <see cref="Cancellation"/> follows. Safe from any thread until
-    /// the call is over.
+    /// Aborts the call and drops its unsent data; <see cref="Cancellation"/> follows. Thread-safe until the call is
+    /// over.
     /// </summary>
     public abstract void Abort();
 
-    /// <summary>Tells the caller how the call ended, after all that was written.</summary>
+    /// <summary>Sends the call's status, after everything that was written.</summary>
     public abstract ValueTask EndAsync(GrpcStatus status);
 
     /// <inheritdoc cref="ReadAsync{TMessage}(MessageParser{TMessage}, CancellationToken)"/>
@@ -139,7 +135,9 @@ internal abstract class RpcCall
         => ReadAsync(parser, Cancellation);
 
     /// <summary>The one message of a call that has one.</summary>
-    /// <exception cref="GrpcStatusException">There is none, or more than one, or it takes too long to come.</exception>
+    /// <exception cref="GrpcStatusException">
+    /// There is none, or more than one, or it takes too long to arrive.
+    /// </exception>
     public virtual async ValueTask<TMessage> ReadOnlyMessageAsync<TMessage>(MessageParser<TMessage> parser)
         where TMessage : class, IMessage<TMessage>
     {
@@ -167,7 +165,7 @@ internal abstract class RpcCall
     /// <summary>Writes a message, and awaits <paramref name="afterValue"/> after each of its values.</summary>
     protected abstract ValueTask WriteAsync(PiecewiseMessage message, Func<ValueTask> afterValue);
 
-    /// <summary>The next message, or null when the caller has said its last.</summary>
+    /// <summary>The next message, or null when the caller has half-closed.</summary>
     /// <exception cref="IOException">The caller is gone.</exception>
     protected abstract ValueTask<TMessage?> ReadNextAsync<TMessage>(
         MessageParser<TMessage> parser, CancellationToken cancellationToken)

@@ -7,13 +7,14 @@ using Microsoft.Extensions.Logging;
 namespace HarmonyDB.Server.Rpc;
 
 /// <summary>
-/// Carries a call to its method, whatever form it came in: deadline, limits, and what became of it as a status.
+/// Invokes a call's method, in any wire format: applies the deadline and the limits, and turns the outcome into a
+/// status.
 /// </summary>
 internal sealed partial class RpcInvoker
 {
     private static readonly GrpcStatus Stopped = new(GrpcStatusCode.Unavailable, "etcdserver: server stopped");
 
-    // A smaller answer leaves with the end of its call, which spares it a flush.
+    // A smaller response is sent with the end of its call, which saves a flush.
     private const long FlushedFromBytes = 8 * 1024;
 
     private readonly Func<Exception, GrpcStatus?> _toStatus;
@@ -27,13 +28,13 @@ internal sealed partial class RpcInvoker
 
     /// <param name="methods">The methods served.</param>
     /// <param name="toStatus">The status for an exception that is part of the contract; null for any other.</param>
-    /// <param name="limits">What it takes at most.</param>
-    /// <param name="pacer">Counts the calls that are worked on.</param>
-    /// <param name="requirement">What callers may ask of the server for the length of a call.</param>
+    /// <param name="limits">The server's limits.</param>
+    /// <param name="pacer">Counts the calls in progress.</param>
+    /// <param name="requirement">The condition that callers may require for the length of a call.</param>
     /// <param name="stopping">
-    /// Cancelled when the server stops: calls that would last end, and new ones are refused.
+    /// Cancelled when the server stops. Long-lived calls then end, and new ones are rejected.
     /// </param>
-    /// <param name="logger">Told of faults only.</param>
+    /// <param name="logger">Logs faults only.</param>
     public RpcInvoker(
         RpcMethodTable methods,
         Func<Exception, GrpcStatus?> toStatus,
@@ -67,15 +68,15 @@ internal sealed partial class RpcInvoker
     /// <summary>Longest message of a caller, in bytes.</summary>
     public long MessageBytesMax => _limits.MessageBytesMax;
 
-    /// <summary>Bounds what has come of messages in part.</summary>
+    /// <summary>Bounds the partly received messages.</summary>
     public PartialMessageBudget Arriving { get; }
 
-    /// <summary>Makes a call and ends it. Whatever comes of it is a status.</summary>
+    /// <summary>Runs a call to its end. Every outcome becomes a status.</summary>
     /// <param name="call">The call.</param>
     /// <param name="path">The method.</param>
     public async Task AnswerAsync(RpcCall call, string path)
     {
-        // Each message has a limit of its own; the one on bodies would end calls that last.
+        // Each message has its own limit. The limit on bodies would end long-lived calls.
         if (call.Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } bodySize)
         {
             bodySize.MaxRequestBodySize = null;
@@ -114,13 +115,14 @@ internal sealed partial class RpcInvoker
             {
                 try
                 {
-                    // S22: refuse at once what cannot be held, rather than let everyone wait longer.
+                    // S22: reject the excess at once, rather than make every caller wait longer.
                     if (Interlocked.Increment(ref _calls) <= _limits.CallsMax)
                     {
                         await method.InvokeAsync(call);
                         if (call.UnsentBytes >= FlushedFromBytes)
                         {
-                            // The call counts until its response is taken: that of a write can be large, too (S1).
+                            // The call counts until its response is read, since a write's response can be large, too
+                            // (S1).
                             await call.FlushAsync(_limits.SendTimeout);
                         }
 
@@ -152,7 +154,7 @@ internal sealed partial class RpcInvoker
         await call.EndAsync(status);
     }
 
-    // Most callers of this machine set none: theirs are cancelled by the connection alone.
+    // Most local callers set no deadline, so only their connection cancels their calls.
     private static CancellationTokenSource? BeginDeadline(RpcCall call)
     {
         if (call.Header(GrpcTimeout.Header) is not { } text)
@@ -204,12 +206,12 @@ internal sealed partial class RpcInvoker
 
             try
             {
-                // Not here and now: what it sets off is not the watcher's to wait for.
+                // Cancel asynchronously, so that the monitor does not wait for the continuations.
                 end.CancelAfter(TimeSpan.Zero);
             }
             catch (ObjectDisposedException)
             {
-                // The call has just ended by itself. Others have still to be told.
+                // The call has just ended by itself. Other calls must still be notified.
             }
         }
     }
@@ -221,12 +223,13 @@ internal sealed partial class RpcInvoker
             OperationCanceledException or IOException when call.Http.RequestAborted.IsCancellationRequested =>
                 GrpcStatus.CallerGone,
 
-            // Before the next one, which says that nothing was written: what the deadline cut off may have been.
+            // This precedes the next case, which reports that nothing was written. A write that hit its deadline may
+            // have been applied.
             OperationCanceledException when deadline is { IsCancellationRequested: true } =>
                 new GrpcStatus(GrpcStatusCode.DeadlineExceeded, "context deadline exceeded"),
             OperationCanceledException when _stopping.IsCancellationRequested => Stopped,
 
-            // The body did not come as HTTP has it.
+            // The body is not valid HTTP.
             BadHttpRequestException bad =>
                 new GrpcStatus(GrpcStatusCode.Internal, $"grpc: the request could not be read: {bad.Message}"),
             _ => _toStatus(exception) ?? Fault(path, exception),

@@ -1,15 +1,15 @@
 namespace HarmonyDB.Server.Rpc;
 
-/// <summary>What a server takes at most.</summary>
+/// <summary>A server's limits.</summary>
 /// <param name="MessageBytesMax">Longest message of a caller, in bytes.</param>
-/// <param name="CallsMax">Most calls at a time that have one message each way.</param>
+/// <param name="CallsMax">The most concurrent unary calls.</param>
 /// <param name="StreamsMax">
-/// Most calls at a time that last: counted apart, because those who watch must not keep out those who write.
+/// The most concurrent long-lived calls. They are counted separately, so that watchers cannot lock out writers.
 /// </param>
 /// <param name="SendTimeout">
-/// How long a caller may take nothing of an answer before it is cut off; and, with a second more for each 64 KiB that a
-/// message may have, how long its own may take.
+/// How long a caller may read nothing of a response before the call is aborted. With one more second for each 64 KiB of
+/// the message limit, it is also the time to send a request.
 /// </param>
-/// <param name="ArrivingBytesMax">Most bytes of messages that have come in part.</param>
+/// <param name="ArrivingBytesMax">The most bytes of partly received messages.</param>
 internal sealed record RpcLimits(
     long MessageBytesMax, int CallsMax, int StreamsMax, TimeSpan SendTimeout, long ArrivingBytesMax);

@@ -13,21 +13,19 @@ internal abstract class RpcMethod
     /// <summary><c>/package.Service/Method</c>.</summary>
     public string Path { get; }
 
-    /// <summary>Whether it answers with any number of messages.</summary>
+    /// <summary>Whether it responds with any number of messages.</summary>
     public virtual bool IsStreaming => false;
 
     /// <summary>
-    /// Whether calls of it last for as long as the caller likes, so that they count apart and end when the server
-    /// stops.
+    /// Whether calls of it last for as long as the caller likes, so that they are counted separately and end when the
+    /// server stops.
     /// </summary>
     public virtual bool IsLongLived => IsStreaming;
 
     public abstract Task InvokeAsync(RpcCall call);
 }
 
-/// <summary>
-/// One message in, one message out, which is made of the handler's result here: a task less for each call.
-/// </summary>
+/// <summary>A unary method that converts the handler's result itself, which saves a task for each call.</summary>
 internal sealed class UnaryMethod<TRequest, TResult, TResponse> : RpcMethod
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>

@@ -3,7 +3,7 @@ using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Rpc;
 
-/// <summary>The methods of a server by path, and a clear refusal for every other path.</summary>
+/// <summary>The methods of a server by path, and a clear rejection for every other path.</summary>
 internal sealed class RpcMethodTable
 {
     private readonly Dictionary<string, RpcMethod> _served;
@@ -45,11 +45,11 @@ internal sealed class RpcMethodTable
     /// <summary>Whether a path belongs to the API, served or not.</summary>
     public bool IsDeclared(string path) => _declared.Contains(path);
 
-    /// <summary>Whether a path is that of a method that is served and answers with any number of messages.</summary>
+    /// <summary>Whether a path is that of a method that is served and responds with any number of messages.</summary>
     public bool IsStreaming(string path) => _served.TryGetValue(path, out var method) && method.IsStreaming;
 
     /// <exception cref="GrpcStatusException">
-    /// UNIMPLEMENTED, with a message that tells an unknown service from an unknown or not yet supported method.
+    /// UNIMPLEMENTED, with a message that distinguishes an unknown service from an unknown or not yet supported method.
     /// </exception>
     public RpcMethod Find(string path)
     {

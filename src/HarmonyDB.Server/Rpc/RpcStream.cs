@@ -3,10 +3,10 @@ using Google.Protobuf;
 
 namespace HarmonyDB.Server.Rpc;
 
-/// <summary>A call whose messages come and go at their own pace, as its method sees it.</summary>
+/// <summary>A streaming call, as its method sees it.</summary>
 /// <remarks>
-/// Reads are for one task at a time. Writes may come from several; each message goes out whole, in the order in which
-/// they asked.
+/// Reads are for one task at a time. Writes may come from several; each message goes out whole, in the order of the
+/// calls.
 /// </remarks>
 internal sealed class RpcStream<TRequest, TResponse> : IDisposable
     where TRequest : class, IMessage<TRequest>
@@ -26,10 +26,10 @@ internal sealed class RpcStream<TRequest, TResponse> : IDisposable
     public CancellationToken Cancellation => _call.Cancellation;
 
     /// <summary>
-    /// The next message, or null when the caller has said its last. What is not read stays with the caller: flow
-    /// control holds it back.
+    /// The next message, or null when the caller has half-closed. Flow control holds unread messages back at the
+    /// caller.
     /// </summary>
-    /// <exception cref="GrpcStatusException">What arrived is no message, or one that is over the limit.</exception>
+    /// <exception cref="GrpcStatusException">The data is not a message, or exceeds the limit.</exception>
     /// <exception cref="OperationCanceledException">
     /// The call is over, by <see cref="Cancellation"/> or by the token.
     /// </exception>
@@ -46,7 +46,7 @@ internal sealed class RpcStream<TRequest, TResponse> : IDisposable
 
     /// <summary>Sends a message now.</summary>
     /// <param name="message">The message.</param>
-    /// <param name="pieces">Of a large one the pieces that <see cref="RpcCall.WritePiecesAsync"/> takes.</param>
+    /// <param name="pieces">For a large message, the pieces for <see cref="RpcCall.WritePiecesAsync"/>.</param>
     /// <returns>
     /// Once the connection has taken it. A caller that does not read makes this wait: it is the stream's backpressure.
     /// </returns>

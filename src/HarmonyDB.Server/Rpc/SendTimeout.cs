@@ -1,19 +1,19 @@
 namespace HarmonyDB.Server.Rpc;
 
 /// <summary>
-/// Cuts a call off whose caller does not take its answer: the memory of the answer would be taken for as long as the
-/// caller likes (S1).
+/// Aborts a call whose caller does not read its response, which would otherwise hold the response's memory indefinitely
+/// (S1).
 /// </summary>
 internal sealed class SendTimeout : IAsyncDisposable
 {
-    // Of what is sent at once nothing shows that its caller reads, only slowly. So it has time for its size, too.
+    // A single large write shows no progress while its caller reads slowly, so the timeout grows with its size.
     private const double SlowestBytesPerSecond = 64 * 1024;
 
     private readonly TimeSpan _timeout;
     private readonly ITimer _timer;
 
-    /// <param name="timeout">How long the caller may take nothing.</param>
-    /// <param name="abort">Cuts the call off.</param>
+    /// <param name="timeout">How long the caller may read nothing.</param>
+    /// <param name="abort">Aborts the call.</param>
     /// <param name="bytes">How much is sent at once.</param>
     public SendTimeout(TimeSpan timeout, Action abort, long bytes = 0)
     {
@@ -22,14 +22,14 @@ internal sealed class SendTimeout : IAsyncDisposable
             _ => abort(), null, timeout + TimeFor(bytes), Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>The caller has taken something.</summary>
+    /// <summary>The caller has read something.</summary>
     /// <param name="bytes">How much is sent at once now.</param>
     public void Restart(long bytes) => _timer.Change(_timeout + TimeFor(bytes), Timeout.InfiniteTimeSpan);
 
     /// <summary>Ends the timeout.</summary>
-    /// <returns>Once the call is not cut off any more: what it ran on may serve another one then.</returns>
+    /// <returns>Completes once the call can no longer be aborted, so that its stream may serve another call.</returns>
     public ValueTask DisposeAsync() => _timer.DisposeAsync();
 
-    /// <summary>How much longer a caller may take for what is sent at once.</summary>
+    /// <summary>The extra time for a single write of this size.</summary>
     public static TimeSpan TimeFor(long bytes) => TimeSpan.FromSeconds(bytes / SlowestBytesPerSecond);
 }

@@ -96,7 +96,7 @@ internal sealed class ClusterService
                 Db.MembershipRefusal.BadAddress, "A member has exactly one peer URL, such as tcp://10.0.0.4:4053.");
         }
 
-        // A node without data passes the address on, and members of earlier releases take none with a scheme.
+        // A node without data passes the address on, and members of earlier releases accept none with a scheme.
         bool keepsScheme = url.Scheme is "http" or "https"
             && (await _database.StatusAsync(cancellationToken)).ClusterVersion >= Messages.ClusterVersion.V3;
         return keepsScheme ? $"{url.Scheme}://{AsWritten(url)}" : AsWritten(url);

@@ -14,9 +14,10 @@ namespace HarmonyDB.Server.Services;
 internal static class EtcdApi
 {
     /// <param name="database">What is served.</param>
-    /// <param name="answers">What the memory of answers to reads counts in.</param>
+    /// <param name="answers">The memory budget for the responses to reads.</param>
     /// <param name="sendTimeout">
-    /// How long a caller may take nothing of such an answer, of a snapshot or of a large revision before it is cut off.
+    /// How long a caller may read nothing of such a response, a snapshot or a large revision before the call is
+    /// aborted.
     /// </param>
     /// <param name="maxWatches">The most watches of all streams together.</param>
     /// <param name="auth">Tokens and password hashes; null for the defaults.</param>
@@ -35,8 +36,8 @@ internal static class EtcdApi
         IHarmonyDb trusted = database;
         database = access.Database;
 
-        // The node repeats what is written to the queue when a leader falls. All else is its caller's to repeat: an
-        // unlock that comes late would take the lock from whoever has it by then.
+        // The node retries writes to the queue after a failover. The caller must retry everything else: a late unlock
+        // would take the lock from its next holder.
         var turns = new WaiterQueue(database);
         var journal = new JournalService(database, sendTimeout);
         var peerScheme = (database as HarmonyDb)?.Settings.Peer.UrlScheme ?? "tcp";

@@ -6,7 +6,7 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// From the database's results to etcd's messages. Keys and values are handed over without a copy; neither side changes
+/// From the database's results to etcd's messages. Keys and values are passed on without a copy; neither side changes
 /// them.
 /// </summary>
 internal static class EtcdConversions

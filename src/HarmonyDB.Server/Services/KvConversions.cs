@@ -6,7 +6,7 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// Between the messages of etcd's KV service and the database's requests and results. Keys and values are handed over
+/// Between the messages of etcd's KV service and the database's requests and results. Keys and values are passed on
 /// without a copy.
 /// </summary>
 internal static class KvConversions
@@ -15,7 +15,7 @@ internal static class KvConversions
         Enum.IsDefined(request.SortOrder) && Enum.IsDefined(request.SortTarget)
             ? new Db.RangeRequest(request.Key.Memory, request.RangeEnd.Memory)
             {
-                // In etcd a limit or a revision below zero is as none.
+                // In etcd a limit or a revision below zero means none.
                 Limit = Math.Max(0, request.Limit),
                 Revision = Math.Max(0, request.Revision),
                 Serializable = request.Serializable,
@@ -87,7 +87,7 @@ internal static class KvConversions
         return response;
     }
 
-    // As in etcd the answers inside a transaction have only the revision in their headers, and those of transactions
+    // As in etcd, the responses inside a transaction have only the revision in their headers, and nested transactions
     // not even that.
     private static ResponseOp ToOperation(Db.TxnOperationResult result)
     {
@@ -112,7 +112,7 @@ internal static class KvConversions
         RequestOp.RequestOneofCase.RequestDeleteRange => operation.RequestDeleteRange.ToRequest(),
         RequestOp.RequestOneofCase.RequestTxn => operation.RequestTxn.ToRequest(),
 
-        // What etcd answers to an operation that is none.
+        // etcd's error for an empty operation.
         _ => throw new GrpcStatusException(GrpcStatusCode.InvalidArgument, "etcdserver: key not found"),
     };
 

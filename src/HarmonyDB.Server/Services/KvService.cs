@@ -7,7 +7,7 @@ namespace HarmonyDB.Server.Services;
 /// <summary>The service <c>etcdserverpb.KV</c>.</summary>
 internal sealed class KvService
 {
-    // A caller that reads slowly holds a page of its answer, no more.
+    // A caller that reads slowly holds a page of its response, no more.
     private const int PageBytesMax = 256 * 1024;
     private const int PageKeysMax = 1_000;
 
@@ -16,8 +16,10 @@ internal sealed class KvService
     private readonly TimeSpan _sendTimeout;
 
     /// <param name="database">What it serves.</param>
-    /// <param name="answers">What the memory of streamed answers counts in.</param>
-    /// <param name="sendTimeout">How long a caller may take nothing of a streamed answer before it is cut off.</param>
+    /// <param name="answers">The memory budget for streamed responses.</param>
+    /// <param name="sendTimeout">
+    /// How long a caller may read nothing of a streamed response before the call is aborted.
+    /// </param>
     public KvService(Db.IHarmonyDb database, Db.AnswerBudget answers, TimeSpan sendTimeout)
     {
         _database = database;
@@ -30,9 +32,9 @@ internal sealed class KvService
         (await _database.RangeAsync(request.ToRequest(share), cancellationToken)).ToWire();
 
     /// <summary>
-    /// The answer to a read in pieces, all of one revision, with one of them in memory at a time. As in etcd only the
-    /// last has header, count and <c>more</c>, so that the pieces merged are the answer of <see cref="RangeAsync"/>;
-    /// and what cannot be read in key order is refused.
+    /// Streams a read in pieces, all at one revision, with one in memory at a time. As in etcd, only the last has the
+    /// header, the count and <c>more</c>, so the merged pieces equal the response of <see cref="RangeAsync"/>. A read
+    /// that is not in key order is rejected.
     /// </summary>
     public async Task RangeStreamAsync(RangeRequest request, RpcStream<RangeRequest, RangeStreamResponse> stream)
     {
@@ -112,8 +114,8 @@ internal sealed class KvService
         (last.Header, last.More, last.Count) = (scanned.ToWire(), isCut, sent);
         if (isCut || read.Revision > 0)
         {
-            // The pages do not say how many keys they leave out, nor what the newest revision is when another was asked
-            // for. This node has applied theirs.
+            // The pages report neither the total count nor, for a read at an older revision, the newest revision. This
+            // node has applied the pages' revision.
             var all = await _database.RangeAsync(
                 read with { CountOnly = true, Serializable = true, Revision = scanned.Revision }, cancellationToken);
             last.Count = all.Count;

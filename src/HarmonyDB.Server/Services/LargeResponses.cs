@@ -5,16 +5,16 @@ using HarmonyDB.Server.Mvcc;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// The large responses that wait for callers of a node's watches (S2). A value counts once, however many are sent it.
-/// When there is too much, whoever has taken nothing for longest is cut off and has to resume: so nobody waits for one
-/// who does not read.
+/// Bounds the large watch responses that wait for their callers (S2). A value counts once, however many callers get it.
+/// Over the limit, the caller that has been idle longest is disconnected and must resume, so no caller waits for one
+/// that does not read.
 /// </summary>
 internal sealed class LargeResponses
 {
-    // The objects around an event, which each caller has of its own.
+    // An event's object overhead, which each caller has separately.
     private const long EventBytes = 256;
 
-    // Who reads is told why its stream ends.
+    // Enough time for a caller that reads to receive the reason why its stream ends.
     private static readonly TimeSpan Farewell = TimeSpan.FromMilliseconds(100);
 
     private readonly object _gate = new();
@@ -25,7 +25,7 @@ internal sealed class LargeResponses
     private long _bytes;
 
     /// <param name="bytesMax">Most bytes at a time.</param>
-    /// <param name="idle">Who has taken nothing for as long does not read; null for a second.</param>
+    /// <param name="idle">A caller that has read nothing for this long counts as idle; null for one second.</param>
     public LargeResponses(long bytesMax = 128 * 1024 * 1024, TimeSpan? idle = null)
     {
         _bytesMax = bytesMax;
@@ -34,7 +34,7 @@ internal sealed class LargeResponses
 
     /// <summary>Counts a response while it waits for its caller, or for its turn.</summary>
     /// <param name="response">The response.</param>
-    /// <param name="caller">Whose it is; its stream goes on for as long.</param>
+    /// <param name="caller">The receiver. Its stream stays open meanwhile.</param>
     /// <param name="isCopied">Whether the connection gets a copy of all of it at once, as JSON.</param>
     /// <param name="wait">Sends it, or waits until it can be.</param>
     public async ValueTask CountAsync(WatchResponse response, StreamCaller caller, bool isCopied, Func<ValueTask> wait)
@@ -61,7 +61,7 @@ internal sealed class LargeResponses
         {
             lock (_gate)
             {
-                // Those of who was cut off were given back at once.
+                // The bytes of a disconnected caller were released at once.
                 if (_responses.TryGetValue(caller, out var responses) && responses.Remove(parts))
                 {
                     Return(parts);
@@ -78,7 +78,7 @@ internal sealed class LargeResponses
     {
         if (!_responses.TryGetValue(caller, out var responses))
         {
-            // There was nothing large to take before.
+            // The caller had nothing large to read before, so it was not idle.
             caller.Take();
             _responses.Add(caller, responses = []);
         }
@@ -104,11 +104,11 @@ internal sealed class LargeResponses
             }
         }
 
-        // All others read. They may go on, or those that resume would cut each other off for ever.
+        // All other callers are reading. Let them continue, or resuming callers would disconnect each other forever.
         CutOff(last, Farewell);
     }
 
-    // Without the others there would be no more room.
+    // Disconnecting the others would not free enough.
     private bool HasLargeOfItsOwn(StreamCaller caller) =>
         _responses[caller].Any(
             parts => parts.Any(part => part.Bytes > WatchPieces.PieceBytes && _sharers[part.Part] == 1));

@@ -6,13 +6,13 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// Etcd's <c>hasleader</c>: a caller that sends it wants no answer from a node that is cut off. A call is refused while
-/// this node knows no leader, and one that lasts, a watch, ends once it has known none for a while, so that the caller
-/// goes on elsewhere. A call that lasts is told if that is because the node makes its store anew.
+/// etcd's <c>hasleader</c>: a caller that sends it wants no response from a partitioned node. A call is rejected while
+/// this node knows no leader. A long-lived call, such as a watch, ends once there has been none for a while, so that
+/// the caller fails over. Its status says so if the cause is a rebuild of the store.
 /// </summary>
 /// <remarks>
-/// While a call lasts that asks for it the node's status is looked at ten times a second, once for all. Safe for use
-/// from any thread.
+/// While such long-lived calls exist, the node's status is polled ten times a second, once for all of them.
+/// Thread-safe.
 /// </remarks>
 internal sealed class LeaderRequirement : CallRequirement
 {
@@ -21,8 +21,7 @@ internal sealed class LeaderRequirement : CallRequirement
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
-    // For as long a leader that was there is taken to be there still: callers who ask for one with each call would each
-    // have the whole status made.
+    // How long a known leader is cached. Otherwise every call that requires one would build the whole status.
     private static readonly TimeSpan Trust = TimeSpan.FromMilliseconds(10);
 
     private readonly Db.IHarmonyDb _database;
@@ -34,7 +33,9 @@ internal sealed class LeaderRequirement : CallRequirement
     private bool _isLooking;
 
     /// <param name="database">The node.</param>
-    /// <param name="patience">How long it may know no leader before calls end: an election takes some time.</param>
+    /// <param name="patience">
+    /// How long there may be no leader before calls end, since an election takes some time.
+    /// </param>
     /// <param name="time">The clock.</param>
     public LeaderRequirement(Db.IHarmonyDb database, TimeSpan patience, TimeProvider time)
     {
@@ -100,13 +101,13 @@ internal sealed class LeaderRequirement : CallRequirement
             told.ForEach(watcher => watcher.OnUnmet(lack!.Value));
             if (isDone)
             {
-                // Whoever comes now begins to look anew.
+                // The next call restarts the polling.
                 return;
             }
         }
     }
 
-    /// <returns>Why the call is to go elsewhere; null if there is a leader.</returns>
+    /// <returns>Why the call must fail over; null if there is a leader.</returns>
     private async Task<GrpcStatus?> LackAsync(bool isLasting, CancellationToken cancellationToken)
     {
         try
@@ -118,7 +119,7 @@ internal sealed class LeaderRequirement : CallRequirement
 
             if (isLasting)
             {
-                // A node that makes its store anew does not even tell its hash before it has heard from a leader.
+                // A node that is rebuilding its store does not even report its hash before it has heard from a leader.
                 await _database.HashAsync(cancellationToken);
             }
         }
@@ -128,7 +129,7 @@ internal sealed class LeaderRequirement : CallRequirement
         }
         catch (Db.TooManyRequestsException)
         {
-            // It would tell it a little later.
+            // The node is computing the hash, so it is not rebuilding.
         }
 
         return EtcdErrors.NoLeader;

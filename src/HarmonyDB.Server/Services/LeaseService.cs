@@ -9,13 +9,13 @@ namespace HarmonyDB.Server.Services;
 /// <summary>The service <c>etcdserverpb.Lease</c>.</summary>
 internal sealed class LeaseService
 {
-    // What a TimeSpan can hold is far more; what the database takes is less.
+    // Far below TimeSpan's range, and above the database's own limit.
     private const long TimeToLiveBound = 100_000_000_000;
 
     private const int RenewalsMax = 64;
 
-    // Half of what a lease takes in the list of all, which is there twice until it is sent: its id, its message, and
-    // its place in the lists.
+    // Half of a lease's size in the full list, which is in memory twice until it is sent: its id, its message, and its
+    // list slots.
     private const int ListedBytes = 40;
 
     private readonly Db.IHarmonyDb _database;
@@ -27,7 +27,7 @@ internal sealed class LeaseService
 
     public async Task<LeaseGrantResponse> GrantAsync(LeaseGrantRequest request, CancellationToken cancellationToken)
     {
-        // As in etcd, a time below the shortest one, zero and less too, is the shortest one.
+        // As in etcd, a time below the minimum, even zero or negative, means the minimum.
         var timeToLive = TimeSpan.FromSeconds(Math.Clamp(request.TTL, 0, TimeToLiveBound));
         var granted = await _database.GrantLeaseAsync(
             new Db.GrantLeaseRequest(timeToLive) { Id = request.ID }, cancellationToken);
@@ -63,7 +63,7 @@ internal sealed class LeaseService
         }
         catch (Db.LeaseException refused) when (refused.Reason == Db.LeaseRefusal.NotFound)
         {
-            // Etcd's way to say that it is not there.
+            // etcd's response for a missing lease.
             return new LeaseTimeToLiveResponse
             {
                 Header = await HeaderAsync(cancellationToken),
@@ -84,8 +84,8 @@ internal sealed class LeaseService
     }
 
     /// <summary>
-    /// Renews what the caller names, for as long as it does. Several renewals are under way at a time; the answers come
-    /// in the order of the requests.
+    /// Renews the leases that the caller names, for as long as it sends requests. Several renewals run concurrently;
+    /// the responses keep the order of the requests.
     /// </summary>
     public async Task KeepAliveAsync(RpcStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse> stream)
     {
@@ -101,11 +101,11 @@ internal sealed class LeaseService
         }
         catch (OperationCanceledException) when (!stream.Cancellation.IsCancellationRequested)
         {
-            // A renewal failed: its failure, below, is how the call ends. The caller renews the rest on another one.
+            // A renewal failed, and its failure ends the call below. The caller renews the rest on another call.
         }
         catch
         {
-            // How reading ended is how the call does; but nothing may be written to one that is over.
+            // The reader's outcome is the call's, but nothing may be written to a call that is over.
             await stop.CancelAsync();
             await answering.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;

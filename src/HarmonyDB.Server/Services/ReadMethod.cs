@@ -9,14 +9,14 @@ namespace HarmonyDB.Server.Services;
 /// A unary method whose response may be large. Its memory counts until the connection has taken it (S1).
 /// </summary>
 /// <remarks>
-/// A read that finds no room waits for it and runs again. One that would take more than an eighth of the budget runs
+/// A read that does not fit the budget waits and runs again. One that would take more than an eighth of the budget runs
 /// again with its ranges deferred, and is sent from its snapshot.
 /// </remarks>
 /// <param name="path">The path of the method.</param>
 /// <param name="parser">Reads the request.</param>
 /// <param name="answers">The budget for all responses.</param>
-/// <param name="sendTimeout">How long a caller may take nothing of a response before the call is aborted.</param>
-/// <param name="handler">Executes the request. It must have no effect if its share has too little room.</param>
+/// <param name="sendTimeout">How long a caller may read nothing of a response before the call is aborted.</param>
+/// <param name="handler">Executes the request. It must have no effect if its share is too small.</param>
 /// <param name="toPieces">
 /// Splits a large response; null if it can be sent only whole, and so is in memory twice.
 /// </param>
@@ -68,7 +68,7 @@ internal sealed class ReadMethod<TRequest, TResponse>(
             return;
         }
 
-        // A small response leaves with the end of its call, which spares it a flush.
+        // A small response is sent with the end of its call, which saves a flush.
         call.Write(response);
         if (share.Bytes >= AnswerBudget.MaxSmallBytes)
         {

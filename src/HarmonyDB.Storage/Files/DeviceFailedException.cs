@@ -1,6 +1,9 @@
 namespace HarmonyDB.Storage.Files;
 
-/// <summary>A write or flush failed for a reason other than space, or nothing of a file can be read. Nothing after it can be trusted to be durable: stop, and restart to recover.</summary>
+/// <summary>
+/// A write or flush failed for a reason other than space, or nothing of a file can be read. Nothing after it can be
+/// trusted to be durable: stop, and restart to recover.
+/// </summary>
 public sealed class DeviceFailedException : IOException
 {
     /// <summary>Creates the exception.</summary>

@@ -2,12 +2,14 @@ namespace HarmonyDB.Storage.Files;
 
 /// <summary>
 /// The seam between this library and the disk: everything that is written goes through it, the tree and the log alike.
-/// <see cref="SystemDisk"/> is the real one; <see cref="SimulatedDisk"/> keeps files in memory and can lose what was not flushed.
+/// <see cref="SystemDisk"/> is the real one; <see cref="SimulatedDisk"/> keeps files in memory and can lose what was
+/// not flushed.
 /// </summary>
 /// <remarks>
-/// Safe for use from several threads; a single <see cref="IDiskFile"/> has one writer at a time and any number of readers.
-/// After a failed flush or directory flush the disk latches: <see cref="Failure"/> is set and every later write or flush through
-/// this disk throws the same <see cref="DeviceFailedException"/>, because what the kernel dropped cannot be flushed again.
+/// Safe for use from several threads; a single <see cref="IDiskFile"/> has one writer at a time and any number of
+/// readers. After a failed flush or directory flush the disk latches: <see cref="Failure"/> is set and every later
+/// write or flush through this disk throws the same <see cref="DeviceFailedException"/>, because what the kernel
+/// dropped cannot be flushed again.
 /// </remarks>
 public abstract class Disk
 {
@@ -49,12 +51,19 @@ public abstract class Disk
     public abstract IReadOnlyList<string> ListFiles(string directory);
 
     /// <summary>Deletes a file; a missing one is no error. Durable only after <see cref="FlushDirectory"/>.</summary>
-    /// <exception cref="DiskFullException">The file system needs space for it and has none; nothing changed.</exception>
+    /// <exception cref="DiskFullException">
+    /// The file system needs space for it and has none; nothing changed.
+    /// </exception>
     /// <exception cref="DeviceFailedException">The device failed, or became read-only; the disk is latched.</exception>
     public abstract void Delete(string path);
 
-    /// <summary>Renames a file over another one, atomically. Durable only after <see cref="FlushDirectory"/> of both directories.</summary>
-    /// <exception cref="DiskFullException">The file system needs space for it and has none; nothing changed.</exception>
+    /// <summary>
+    /// Renames a file over another one, atomically. Durable only after <see cref="FlushDirectory"/> of both
+    /// directories.
+    /// </summary>
+    /// <exception cref="DiskFullException">
+    /// The file system needs space for it and has none; nothing changed.
+    /// </exception>
     /// <exception cref="DeviceFailedException">The device failed, or became read-only; the disk is latched.</exception>
     public abstract void Rename(string from, string to);
 

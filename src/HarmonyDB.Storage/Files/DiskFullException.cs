@@ -7,7 +7,8 @@ public sealed class DiskFullException : IOException
     /// <param name="path">The file that could not grow.</param>
     /// <param name="wantedBytes">The length that was asked for, in bytes.</param>
     public DiskFullException(string path, long wantedBytes)
-        : base($"No space is left on the device for '{path}' ({wantedBytes} bytes wanted). Free some space and try again.")
+        : base(
+            $"No space is left on the device for '{path}' ({wantedBytes} bytes wanted). Free some space and try again.")
     {
         Path = path;
         WantedBytes = wantedBytes;

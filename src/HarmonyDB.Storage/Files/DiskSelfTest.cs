@@ -3,8 +3,9 @@ using System.ComponentModel;
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// Tries on the file system in use what all else relies on: that a lock keeps a second holder out, and that a flush of a file and of a directory succeeds and
-/// what was written can be read back. Some file systems, network and overlay ones above all, only pretend. A few milliseconds.
+/// Tries on the file system in use what all else relies on: that a lock keeps a second holder out, and that a flush of
+/// a file and of a directory succeeds and what was written can be read back. Some file systems, network and overlay
+/// ones above all, only pretend. A few milliseconds.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DiskSelfTest
@@ -12,7 +13,9 @@ public static class DiskSelfTest
     private const int ProbeBytes = 4096;
     private const byte Pattern = 0xA5;
 
-    /// <summary>Name of the file that is written, flushed and deleted. One that a crash left over is replaced.</summary>
+    /// <summary>
+    /// Name of the file that is written, flushed and deleted. One that a crash left over is replaced.
+    /// </summary>
     public const string ProbeName = "selftest.tmp";
 
     /// <summary>Checks that a lock that the caller holds cannot be taken a second time.</summary>
@@ -36,7 +39,9 @@ public static class DiskSelfTest
     /// <summary>Writes, flushes, reads back and deletes a small file.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="directory">Full path of the directory, which the caller has locked.</param>
-    /// <returns>Null, or what is wrong, as a clause without a full stop. A full disk is not wrong: the test is left out then.</returns>
+    /// <returns>
+    /// Null, or what is wrong, as a clause without a full stop. A full disk is not wrong: the test is left out then.
+    /// </returns>
     /// <remarks>A flush that fails latches the disk, as ever.</remarks>
     public static string? FindFlushProblem(Disk disk, string directory)
     {
@@ -72,7 +77,8 @@ public static class DiskSelfTest
         disk.FlushDirectory(directory);
         using (var file = disk.Open(path, DiskFileMode.ReadOnly))
         {
-            if (file.LengthBytes != ProbeBytes || file.Read(0, read) != ProbeBytes || !read.AsSpan().SequenceEqual(written))
+            if (file.LengthBytes != ProbeBytes || file.Read(0, read) != ProbeBytes
+                || !read.AsSpan().SequenceEqual(written))
             {
                 return $"what was written to '{path}' could not be read back";
             }

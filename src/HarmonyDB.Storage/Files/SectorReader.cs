@@ -7,14 +7,23 @@ internal static class SectorReader
     public const int BlockBytes = 4096;
 
     private static readonly TimeSpan[] PausesBetweenTries =
-        [TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(400), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2.5)];
+    [
+        TimeSpan.FromMilliseconds(100),
+        TimeSpan.FromMilliseconds(400),
+        TimeSpan.FromSeconds(1),
+        TimeSpan.FromSeconds(2.5),
+    ];
 
-    /// <summary>How long to wait after each read that failed: a path of a SAN that fails over, or a cloud volume that moves, is back after seconds.</summary>
+    /// <summary>
+    /// How long to wait after each read that failed: a path of a SAN that fails over, or a cloud volume that moves, is
+    /// back after seconds.
+    /// </summary>
     public static ReadOnlySpan<TimeSpan> Pauses => PausesBetweenTries;
 
     /// <summary>
-    /// Reads like <see cref="IDiskFile.Read"/>, and where that fails again, block by block and several times over some seconds: a failure that passes was none of a
-    /// sector. The first block that keeps failing is where the damage is, if the device can read any other part of the file.
+    /// Reads like <see cref="IDiskFile.Read"/>, and where that fails again, block by block and several times over some
+    /// seconds: a failure that passes was none of a sector. The first block that keeps failing is where the damage is,
+    /// if the device can read any other part of the file.
     /// </summary>
     /// <param name="file">The file.</param>
     /// <param name="offset">Where to begin.</param>
@@ -22,8 +31,11 @@ internal static class SectorReader
     /// <param name="count">The number of bytes read, less than asked only at the end of the file.</param>
     /// <param name="unreadableAt">Where in the file the device cannot read.</param>
     /// <returns>Whether the device could read all of it.</returns>
-    /// <exception cref="DeviceFailedException">The device reads nothing of the file: that says nothing about what is in it.</exception>
-    public static bool TryRead(IDiskFile file, long offset, Span<byte> destination, out int count, out long unreadableAt)
+    /// <exception cref="DeviceFailedException">
+    /// The device reads nothing of the file: that says nothing about what is in it.
+    /// </exception>
+    public static bool TryRead(
+        IDiskFile file, long offset, Span<byte> destination, out int count, out long unreadableAt)
     {
         unreadableAt = -1;
         if (TryReadOnce(file, offset, destination, out count, out _))
@@ -55,7 +67,8 @@ internal static class SectorReader
         return true;
     }
 
-    private static bool TryReadPatiently(IDiskFile file, long offset, Span<byte> destination, out int count, out int error)
+    private static bool TryReadPatiently(
+        IDiskFile file, long offset, Span<byte> destination, out int count, out int error)
     {
         foreach (var pause in Pauses)
         {
@@ -71,8 +84,8 @@ internal static class SectorReader
     }
 
     /// <summary>
-    /// Looks at the first block and at ever greater distances from it: the beginning of a file has been written. Zeros prove nothing, for the system answers by itself
-    /// where nothing was written yet.
+    /// Looks at the first block and at ever greater distances from it: the beginning of a file has been written. Zeros
+    /// prove nothing, for the system answers by itself where nothing was written yet.
     /// </summary>
     private static bool IsDeviceReading(IDiskFile file, long unreadable)
     {

@@ -84,7 +84,8 @@ public sealed class SystemDisk : Disk
                 }
                 else
                 {
-                    Directory.CreateDirectory(full, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+                    Directory.CreateDirectory(
+                        full, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
                 }
             }
             catch (IOException exception)
@@ -183,7 +184,9 @@ public sealed class SystemDisk : Disk
         if (error != 0)
         {
             handle.Dispose();
-            throw SystemCalls.IsLocked(error) ? new FileLockedException(path) : new DeviceFailedException("flock", path, error);
+            throw SystemCalls.IsLocked(error)
+                ? new FileLockedException(path)
+                : new DeviceFailedException("flock", path, error);
         }
 
         return handle;
@@ -238,7 +241,10 @@ public sealed class SystemDisk : Disk
         throw Interlocked.CompareExchange(ref _failure, failure, null) ?? failure;
     }
 
-    /// <summary>Tells a full or failing device from a refusal that says nothing about it, such as missing rights or a file that exists.</summary>
+    /// <summary>
+    /// Tells a full or failing device from a refusal that says nothing about it, such as missing rights or a file that
+    /// exists.
+    /// </summary>
     private void ThrowIfDeviceRefused(string operation, string path, int error)
     {
         if (SystemCalls.IsDiskFull(error))

@@ -41,7 +41,9 @@ internal static class WindowsFiles
 
     /// <summary>Repeats a change of a name for some seconds while a virus scanner or an indexer has the file.</summary>
     /// <param name="change">Deletes or renames.</param>
-    /// <param name="isReplacing">Whether it may replace a file, which fails as "access denied" while that is open.</param>
+    /// <param name="isReplacing">
+    /// Whether it may replace a file, which fails as "access denied" while that is open.
+    /// </param>
     public static void WhileBusy(Action change, bool isReplacing)
     {
         foreach (TimeSpan pause in SectorReader.Pauses)

@@ -13,7 +13,8 @@ internal sealed unsafe class WindowsMapping : IDiskMapping
     public WindowsMapping(SafeFileHandle handle, long lengthBytes)
     {
         const MemoryMappedFileAccess access = MemoryMappedFileAccess.Read;
-        _file = MemoryMappedFile.CreateFromFile(handle, mapName: null, capacity: 0, access, HandleInheritability.None, leaveOpen: true);
+        _file = MemoryMappedFile.CreateFromFile(
+            handle, mapName: null, capacity: 0, access, HandleInheritability.None, leaveOpen: true);
         try
         {
             _view = _file.CreateViewAccessor(0, lengthBytes, access);

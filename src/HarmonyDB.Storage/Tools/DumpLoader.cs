@@ -139,7 +139,8 @@ internal sealed class DumpLoader
         _reader.Expect(' ');
         byte[] word = [];
         ReadOnlySpan<byte> expected = _reader.ReadWord(ref word, 8);
-        bool isNumber = System.Buffers.Text.Utf8Parser.TryParse(expected, out uint number, out int used, 'x') && used == 8;
+        bool isNumber = System.Buffers.Text.Utf8Parser.TryParse(expected, out uint number, out int used, 'x')
+            && used == 8;
         _reader.Expect('\n');
         if (treeCount != (ulong)trees || recordCount != (ulong)_records || !isNumber || number != checksum)
         {

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Storage.Tools;
 
-/// <summary>Reads the pieces of a dump. Values can be longer than a line that fits into a string, so everything is read byte by byte.</summary>
+/// <summary>
+/// Reads the pieces of a dump. Values can be longer than a line that fits into a string, so everything is read byte by
+/// byte.
+/// </summary>
 internal sealed class DumpReader
 {
     private const int NumberDigitsMaximum = 20;
@@ -74,7 +77,8 @@ internal sealed class DumpReader
     {
         if (Peek() != character)
         {
-            throw Fault(character == '\n' ? "something follows where the line should end" : $"'{character}' is missing");
+            throw Fault(
+                character == '\n' ? "something follows where the line should end" : $"'{character}' is missing");
         }
 
         Take();

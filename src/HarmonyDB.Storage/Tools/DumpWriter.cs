@@ -26,7 +26,9 @@ internal sealed class DumpWriter
         }
     }
 
-    /// <summary>Bytes that are visible characters of ASCII stand for themselves, but for the backslash; all others are escaped.</summary>
+    /// <summary>
+    /// Bytes that are visible characters of ASCII stand for themselves, but for the backslash; all others are escaped.
+    /// </summary>
     internal void WriteBytes(ReadOnlySpan<byte> bytes)
     {
         ReadOnlySpan<byte> digits = "0123456789abcdef"u8;

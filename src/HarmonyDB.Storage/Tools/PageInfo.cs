@@ -29,6 +29,9 @@ public enum PageKind
 /// <param name="Kind">What it is.</param>
 /// <param name="Level">Level above the leaves, of a branch.</param>
 /// <param name="EntryCount">Entries of a branch or leaf.</param>
-/// <param name="UsedBytes">Bytes in use of a branch or leaf, without its header; length in bytes of a large value.</param>
+/// <param name="UsedBytes">
+/// Bytes in use of a branch or leaf, without its header; length in bytes of a large value.
+/// </param>
 /// <param name="TxId">The transaction that wrote it.</param>
-public readonly record struct PageInfo(PageId Page, PageKind Kind, int Level, int EntryCount, long UsedBytes, TxId TxId);
+public readonly record struct PageInfo(
+    PageId Page, PageKind Kind, int Level, int EntryCount, long UsedBytes, TxId TxId);

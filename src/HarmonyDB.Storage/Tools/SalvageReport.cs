@@ -19,10 +19,15 @@ public sealed record SalvagedTree
     /// <summary>Records copied from the state that was salvaged.</summary>
     public required long CopiedRecords { get; init; }
 
-    /// <summary>Records copied from older versions of the tree, for keys in a lost range. Some of them may have been deleted or changed since.</summary>
+    /// <summary>
+    /// Records copied from older versions of the tree, for keys in a lost range. Some of them may have been deleted or
+    /// changed since.
+    /// </summary>
     public required long OlderRecords { get; init; }
 
-    /// <summary>What of the salvaged state could not be read, the first <see cref="StoreSalvage.LostRangesMaximum"/> ranges.</summary>
+    /// <summary>
+    /// What of the salvaged state could not be read, the first <see cref="StoreSalvage.LostRangesMaximum"/> ranges.
+    /// </summary>
     public required IReadOnlyList<LostRange> LostRanges { get; init; }
 
     /// <summary>Records of the salvaged state that were not read, null if that is not known.</summary>

@@ -3,7 +3,10 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Storage.Tools;
 
-/// <summary>A store file that need not open as a store: its pages, as far as each proves itself by its checksum, number and layout.</summary>
+/// <summary>
+/// A store file that need not open as a store: its pages, as far as each proves itself by its checksum, number and
+/// layout.
+/// </summary>
 internal sealed unsafe class SalvageSource : IDisposable
 {
     /// <summary>Pages that are looked at to find out the page size of a file without a meta page.</summary>
@@ -109,7 +112,9 @@ internal sealed unsafe class SalvageSource : IDisposable
         }
     }
 
-    /// <summary>Whether the device can read a page. To be asked before touching one that did not prove itself yet.</summary>
+    /// <summary>
+    /// Whether the device can read a page. To be asked before touching one that did not prove itself yet.
+    /// </summary>
     internal bool IsReadable(ulong pageId) => File.TryFetch(File.Mapping, pageId, 1, out _);
 
     /// <summary>Whether a page is a sound node; throws nothing, for most pages of a file may be none.</summary>
@@ -153,7 +158,9 @@ internal sealed unsafe class SalvageSource : IDisposable
         try
         {
             MetaPage?[] metas = RecoveredMetas.ReadBoth(file, out _);
-            return metas[1] is { } second && (metas[0] is null || second.TxId > metas[0]!.TxId) ? (second, metas[0]) : (metas[0], metas[1]);
+            return metas[1] is { } second && (metas[0] is null || second.TxId > metas[0]!.TxId)
+                ? (second, metas[0])
+                : (metas[0], metas[1]);
         }
         catch (StoreDamagedException)
         {
@@ -178,7 +185,8 @@ internal sealed unsafe class SalvageSource : IDisposable
                 fixed (byte* page = buffer)
                 {
                     // The checksum covers the whole page, so only the right size gives the right one.
-                    if (PageHeader.Id(page) == id && PageHeader.ComputeChecksum(page, size) == PageHeader.Checksum(page))
+                    if (PageHeader.Id(page) == id
+                        && PageHeader.ComputeChecksum(page, size) == PageHeader.Checksum(page))
                     {
                         return size;
                     }

@@ -4,8 +4,9 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>
-/// Which trees a damaged file holds, in which versions. Every commit that changes a tree writes a new root of the tree of trees, so each
-/// such page that is left in the file is a whole state of the store; leaves whose values all describe trees give them away.
+/// Which trees a damaged file holds, in which versions. Every commit that changes a tree writes a new root of the tree
+/// of trees, so each such page that is left in the file is a whole state of the store; leaves whose values all describe
+/// trees give them away.
 /// </summary>
 internal sealed unsafe class SalvageTrees
 {
@@ -22,14 +23,20 @@ internal sealed unsafe class SalvageTrees
     /// <summary>States, the one to salvage first, the others from new to old.</summary>
     internal List<State> States { get; } = [];
 
-    /// <summary>All sound leaves in the file, whatever tree or version they belong to, but for those that look like part of a tree of trees.</summary>
+    /// <summary>
+    /// All sound leaves in the file, whatever tree or version they belong to, but for those that look like part of a
+    /// tree of trees.
+    /// </summary>
     internal List<ulong> Leaves { get; } = [];
 
     /// <summary>Whether a meta page told which state to salvage.</summary>
     internal bool HasMeta { get; private set; }
 
-    /// <summary>Looks at what the meta pages say, and at every page only if that does not give the whole newest state.</summary>
-    internal static SalvageTrees Find(SalvageSource source, Action<CheckProgress>? progress, CancellationToken cancellation)
+    /// <summary>
+    /// Looks at what the meta pages say, and at every page only if that does not give the whole newest state.
+    /// </summary>
+    internal static SalvageTrees Find(
+        SalvageSource source, Action<CheckProgress>? progress, CancellationToken cancellation)
     {
         var trees = new SalvageTrees(source);
         foreach (MetaPage meta in new[] { source.Meta, source.OlderMeta }.OfType<MetaPage>())
@@ -47,7 +54,9 @@ internal sealed unsafe class SalvageTrees
     }
 
     internal bool IsComplete(State state) => state.IsComplete
-        && state.Trees.Values.All(record => SalvageWalk.Run(_source, record.Root, state.TxId) is { IsComplete: true } walk && walk.EntryCount == record.Count);
+        && state.Trees.Values.All(
+            record => SalvageWalk.Run(_source, record.Root, state.TxId) is { IsComplete: true } walk
+                && walk.EntryCount == record.Count);
 
     private void Scan(Action<CheckProgress>? progress, CancellationToken cancellation)
     {
@@ -81,7 +90,9 @@ internal sealed unsafe class SalvageTrees
         State[] found =
         [
             .. roots.OrderByDescending(static node => node.Transaction).ThenByDescending(static node => node.Level)
-                .DistinctBy(static node => node.Transaction).Take(StatesMaximum).Select(node => ReadState(node.Id, node.Transaction)),
+                .DistinctBy(static node => node.Transaction)
+                .Take(StatesMaximum)
+                .Select(node => ReadState(node.Id, node.Transaction)),
         ];
         found = [.. found.Where(state => States.TrueForAll(known => known.Root != state.Root))];
         if (!HasMeta && Array.Find(found, IsComplete) is { } whole)
@@ -96,7 +107,8 @@ internal sealed unsafe class SalvageTrees
     private State ReadState(ulong root, ulong txId)
     {
         SalvageWalk walk = SalvageWalk.Run(_source, root, txId);
-        var trees = new SortedDictionary<byte[], TreeRecord>(Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
+        var trees = new SortedDictionary<byte[], TreeRecord>(
+            Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
         bool isComplete = walk.IsComplete;
         foreach (ulong leafId in walk.Leaves)
         {
@@ -117,7 +129,10 @@ internal sealed unsafe class SalvageTrees
         return new State(root, txId, trees, isComplete);
     }
 
-    /// <summary>Whether all values of a node's first leaf look like descriptions of trees, and whether one of those trees is there.</summary>
+    /// <summary>
+    /// Whether all values of a node's first leaf look like descriptions of trees, and whether one of those trees is
+    /// there.
+    /// </summary>
     private bool FirstLeafDescribesTrees(NodePage node, out bool hasTrees)
     {
         hasTrees = false;
@@ -147,7 +162,8 @@ internal sealed unsafe class SalvageTrees
         return node.Count > 0;
     }
 
-    private bool IsNodeOf(ulong pageId, ulong transaction) => pageId >= PageHeader.FirstPageId && pageId < _source.PageCount && _source.IsNode(pageId)
+    private bool IsNodeOf(ulong pageId, ulong transaction) =>
+        pageId >= PageHeader.FirstPageId && pageId < _source.PageCount && _source.IsNode(pageId)
         && _source.TryGetNode(pageId, PageSource.AnyLevel, out NodePage node) && node.Transaction <= transaction;
 
     private bool TryReadRecord(NodePage leaf, int index, out TreeRecord record)
@@ -171,7 +187,8 @@ internal sealed unsafe class SalvageTrees
             return false;
         }
 
-        record = new TreeRecord(BinaryPrimitives.ReadUInt64LittleEndian(value), BinaryPrimitives.ReadInt64LittleEndian(value[8..]));
+        record = new TreeRecord(
+            BinaryPrimitives.ReadUInt64LittleEndian(value), BinaryPrimitives.ReadInt64LittleEndian(value[8..]));
         bool isEmpty = record is { Root: 0, Count: 0 };
         bool canBeTree = record.Root >= PageHeader.FirstPageId && record.Root < _source.PageCount && record.Count > 0;
         return (isEmpty || canBeTree) && BinaryPrimitives.ReadUInt64LittleEndian(value[16..]) == 0;
@@ -182,5 +199,6 @@ internal sealed unsafe class SalvageTrees
     /// <param name="TxId">The transaction.</param>
     /// <param name="Trees">The trees by name.</param>
     /// <param name="IsComplete">Whether all of the tree of trees was readable.</param>
-    internal sealed record State(ulong Root, ulong TxId, IReadOnlyDictionary<byte[], TreeRecord> Trees, bool IsComplete);
+    internal sealed record State(
+        ulong Root, ulong TxId, IReadOnlyDictionary<byte[], TreeRecord> Trees, bool IsComplete);
 }

@@ -3,8 +3,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>
-/// The readable leaves below a root and the ranges of keys that are not readable. Beside what the checksums tell, a page that is newer than
-/// its parent is not the parent's child any more: its place was reused.
+/// The readable leaves below a root and the ranges of keys that are not readable. Beside what the checksums tell, a
+/// page that is newer than its parent is not the parent's child any more: its place was reused.
 /// </summary>
 internal sealed class SalvageWalk
 {

@@ -3,7 +3,9 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Storage.Tools;
 
-/// <summary>Copies a snapshot record by record into a new store, which then has no free pages but those of its own making.</summary>
+/// <summary>
+/// Copies a snapshot record by record into a new store, which then has no free pages but those of its own making.
+/// </summary>
 public static class StoreCopy
 {
     /// <summary>Copies all trees and the mark; durable when this returns.</summary>
@@ -17,7 +19,12 @@ public static class StoreCopy
     /// <exception cref="IOException">The target exists already, or cannot be written.</exception>
     /// <exception cref="StoreDamagedException">A page of the source is corrupt.</exception>
     public static long Run(
-        Store store, ReadTransaction transaction, string targetPath, Disk disk, Action<long>? progress = null, CancellationToken cancellationToken = default)
+        Store store,
+        ReadTransaction transaction,
+        string targetPath,
+        Disk disk,
+        Action<long>? progress = null,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(transaction);
@@ -27,7 +34,8 @@ public static class StoreCopy
             throw new IOException($"'{targetPath}' exists already.");
         }
 
-        using var target = Store.Open(targetPath, new StoreOptions { Disk = disk, PageSizeBytes = store.PageSizeBytes, StoreId = store.StoreId });
+        using var target = Store.Open(
+            targetPath, new StoreOptions { Disk = disk, PageSizeBytes = store.PageSizeBytes, StoreId = store.StoreId });
         long records = 0;
         foreach (byte[] name in transaction.ListStoredTrees())
         {

@@ -8,8 +8,8 @@ namespace HarmonyDB.Storage.Tools;
 public readonly record struct DumpSummary(long TreeCount, long RecordCount);
 
 /// <summary>
-/// A store as text that any program can read, and back: for moving between format versions and page sizes, for comparing, for the
-/// last resort. Described in docs/format.md.
+/// A store as text that any program can read, and back: for moving between format versions and page sizes, for
+/// comparing, for the last resort. Described in docs/format.md.
 /// </summary>
 public static class StoreDump
 {
@@ -33,7 +33,11 @@ public static class StoreDump
     /// A page is corrupt; the text has no last line then, so it cannot be taken for whole.
     /// </exception>
     public static DumpSummary Write(
-        Store store, ReadTransaction transaction, Stream output, Action<long>? progress = null, CancellationToken cancellationToken = default)
+        Store store,
+        ReadTransaction transaction,
+        Stream output,
+        Action<long>? progress = null,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(transaction);
@@ -78,7 +82,8 @@ public static class StoreDump
     /// <exception cref="InvalidDataException">
     /// The text is not a dump, corrupt, or cut short. Part of it is in the store then.
     /// </exception>
-    public static DumpSummary Load(Store store, Stream input, Action<long>? progress = null, CancellationToken cancellationToken = default)
+    public static DumpSummary Load(
+        Store store, Stream input, Action<long>? progress = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(input);

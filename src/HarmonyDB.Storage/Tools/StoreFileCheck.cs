@@ -17,7 +17,8 @@ public static class StoreFileCheck
     /// <exception cref="FileNotFoundException">There is no such file.</exception>
     /// <exception cref="NotSupportedException">The file has a format version that this code does not know.</exception>
     /// <exception cref="OperationCanceledException">It was ended.</exception>
-    public static CheckReport Run(string path, Disk disk, Action<CheckProgress>? progress = null, CancellationToken cancellationToken = default)
+    public static CheckReport Run(
+        string path, Disk disk, Action<CheckProgress>? progress = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(disk);
         try
@@ -39,19 +40,27 @@ public static class StoreFileCheck
     /// <param name="path">The file. It must be closed, or the page cache could hide the device's error.</param>
     /// <param name="disk">The disk it lives on.</param>
     /// <param name="page">The page.</param>
-    /// <exception cref="DeviceFailedException">The device reads nothing of the file, for some seconds: that says nothing about what is in it.</exception>
+    /// <exception cref="DeviceFailedException">
+    /// The device reads nothing of the file, for some seconds: that says nothing about what is in it.
+    /// </exception>
     /// <exception cref="FileNotFoundException">There is no such file.</exception>
     public static bool IsReadable(string path, Disk disk, PageId page)
     {
         ArgumentNullException.ThrowIfNull(disk);
         using IDiskFile file = disk.Open(path, DiskFileMode.ReadOnly);
         byte[] bytes = new byte[SalvageSource.FindPageSize(file)];
-        return bytes.Length > 0 && SectorReader.TryRead(file, (long)page.Value * bytes.Length, bytes, out int count, out _) && count == bytes.Length;
+        return bytes.Length > 0
+            && SectorReader.TryRead(file, (long)page.Value * bytes.Length, bytes, out int count, out _)
+            && count == bytes.Length;
     }
 
     /// <summary>The store does not open. Walks its trees all the same, if a meta page tells where they are.</summary>
     private static CheckReport CheckWithoutOpening(
-        string path, Disk disk, StoreDamagedException damage, Action<CheckProgress>? progress, CancellationToken cancellationToken)
+        string path,
+        Disk disk,
+        StoreDamagedException damage,
+        Action<CheckProgress>? progress,
+        CancellationToken cancellationToken)
     {
         string problem = $"Page {damage.Page}: {damage.Reason}. The store does not open.";
         using SalvageSource? source = SalvageSource.TryOpen(path, disk);

@@ -31,7 +31,9 @@ public sealed unsafe class StorePages : IDisposable
             ?? throw new StoreDamagedException(path, new PageId(0), "the file has no recognizable store page"));
     }
 
-    /// <summary>Describes a page. A sound checksum is required for every kind but <see cref="PageKind.Unknown"/>.</summary>
+    /// <summary>
+    /// Describes a page. A sound checksum is required for every kind but <see cref="PageKind.Unknown"/>.
+    /// </summary>
     public PageInfo Describe(PageId page)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(page.Value, _source.PageCount, nameof(page));
@@ -51,18 +53,24 @@ public sealed unsafe class StorePages : IDisposable
         if (_source.IsNode(page.Value))
         {
             var node = new NodePage(bytes, PageSizeBytes);
-            return new PageInfo(page, node.IsLeaf ? PageKind.Leaf : PageKind.Branch, node.Level, node.Count, node.UsedBytes, new TxId(node.Transaction));
+            return new PageInfo(
+                page, node.IsLeaf ? PageKind.Leaf : PageKind.Branch, node.Level, node.Count, node.UsedBytes,
+                new TxId(node.Transaction));
         }
 
-        PageKind kind = PageHeader.Id(bytes) != page.Value ? PageKind.Unknown : (PageType)bytes[PageHeader.TypeOffset] switch
-        {
-            PageType.Overflow when IsOverflow(page.Value, bytes) => PageKind.Overflow,
-            PageType.SpaceMap when PageHeader.ComputeChecksum(bytes, PageSizeBytes) == PageHeader.Checksum(bytes) => PageKind.SpaceMap,
-            _ => PageKind.Unknown,
-        };
+        PageKind kind = PageHeader.Id(bytes) != page.Value
+            ? PageKind.Unknown
+            : (PageType)bytes[PageHeader.TypeOffset] switch
+            {
+                PageType.Overflow when IsOverflow(page.Value, bytes) => PageKind.Overflow,
+                PageType.SpaceMap when PageHeader.ComputeChecksum(bytes, PageSizeBytes) == PageHeader.Checksum(bytes) =>
+                    PageKind.SpaceMap,
+                _ => PageKind.Unknown,
+            };
         return kind == PageKind.Unknown
             ? new PageInfo(page, kind, 0, 0, 0, default)
-            : new PageInfo(page, kind, 0, 0, kind == PageKind.Overflow ? (long)PageHeader.Tail(bytes) : 0, new TxId(PageHeader.Transaction(bytes)));
+            : new PageInfo(page, kind, 0, 0, kind == PageKind.Overflow ? (long)PageHeader.Tail(bytes) : 0, new TxId(
+                PageHeader.Transaction(bytes)));
     }
 
     /// <summary>The bytes of a page, valid until this is disposed.</summary>
@@ -89,6 +97,7 @@ public sealed unsafe class StorePages : IDisposable
         ulong pageCount = (ulong)OverflowRun.PageCount((int)length, PageSizeBytes);
         return pageCount <= _source.PageCount - first
             && _source.File.TryFetch(_source.File.Mapping, first, pageCount, out _)
-            && OverflowRun.FindFault(run, new OverflowReference(first, PageHeader.Transaction(run)), (int)length) is null;
+            && OverflowRun.FindFault(
+                run, new OverflowReference(first, PageHeader.Transaction(run)), (int)length) is null;
     }
 }

@@ -5,13 +5,14 @@ namespace HarmonyDB.Storage.Tools;
 
 /// <summary>Copies whatever can be read of a corrupt store file into a new store, and says what was lost.</summary>
 /// <remarks>
-/// The state that the newest valid meta page names is copied as far as its pages are sound. Keys in a range that is not readable are filled
-/// in from older versions of the same tree that are still in the file, the newest first: from older states of the store that can be told by
-/// their trees of trees, and, if the store has a single tree, from any sound leaf. With no meta page the newest state that is whole is
-/// taken; a transaction that was written but never committed can be such a state. With no tree of trees either, all records go into one
-/// tree, the newest version of each key.
-/// <para>So what comes from older versions may have been deleted or changed since, and a file whose values imitate pages of a store can
-/// mislead the search; the salvaged state itself never contains a record that its pages did not prove by checksum.</para>
+/// The state that the newest valid meta page names is copied as far as its pages are sound. Keys in a range that is not
+/// readable are filled in from older versions of the same tree that are still in the file, the newest first: from older
+/// states of the store that can be told by their trees of trees, and, if the store has a single tree, from any sound
+/// leaf. With no meta page the newest state that is whole is taken; a transaction that was written but never committed
+/// can be such a state. With no tree of trees either, all records go into one tree, the newest version of each key.
+/// <para>So what comes from older versions may have been deleted or changed since, and a file whose values imitate
+/// pages of a store can mislead the search; the salvaged state itself never contains a record that its pages did not
+/// prove by checksum.</para>
 /// </remarks>
 public sealed class StoreSalvage
 {
@@ -26,7 +27,8 @@ public sealed class StoreSalvage
     private readonly Action<CheckProgress>? _progress;
     private long _pagesDone;
 
-    private StoreSalvage(SalvageSource source, Store target, Action<CheckProgress>? progress, CancellationToken cancellation)
+    private StoreSalvage(
+        SalvageSource source, Store target, Action<CheckProgress>? progress, CancellationToken cancellation)
     {
         _source = source;
         _target = target;
@@ -41,7 +43,9 @@ public sealed class StoreSalvage
     /// <param name="sourcePath">
     /// The corrupt file. It must not be open for writing elsewhere; the caller holds its lock.
     /// </param>
-    /// <param name="targetPath">The store to create; durable when this returns, and not to be used if it throws.</param>
+    /// <param name="targetPath">
+    /// The store to create; durable when this returns, and not to be used if it throws.
+    /// </param>
     /// <param name="disk">The disk both live on.</param>
     /// <param name="progress">Called periodically with the progress, on the calling thread.</param>
     /// <param name="cancellationToken">Ends the work.</param>
@@ -51,7 +55,11 @@ public sealed class StoreSalvage
     /// <exception cref="FileNotFoundException">There is no such source.</exception>
     /// <exception cref="NotSupportedException">The file has a format version that this code does not know.</exception>
     public static SalvageReport Run(
-        string sourcePath, string targetPath, Disk disk, Action<CheckProgress>? progress = null, CancellationToken cancellationToken = default)
+        string sourcePath,
+        string targetPath,
+        Disk disk,
+        Action<CheckProgress>? progress = null,
+        CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(targetPath);
         ArgumentNullException.ThrowIfNull(disk);
@@ -62,7 +70,12 @@ public sealed class StoreSalvage
 
         using SalvageSource source = SalvageSource.TryOpen(sourcePath, disk)
             ?? throw new StoreDamagedException(sourcePath, new PageId(0), "the file has no recognizable store page");
-        var options = new StoreOptions { Disk = disk, PageSizeBytes = source.PageSizeBytes, StoreId = source.Meta?.StoreId ?? Guid.Empty };
+        var options = new StoreOptions
+        {
+            Disk = disk,
+            PageSizeBytes = source.PageSizeBytes,
+            StoreId = source.Meta?.StoreId ?? Guid.Empty,
+        };
         using var target = Store.Open(targetPath, options);
         return new StoreSalvage(source, target, progress, cancellationToken).Run();
     }
@@ -183,7 +196,8 @@ public sealed class StoreSalvage
 
     /// <summary>Copies records into the target, a bounded batch at a time.</summary>
     /// <returns>How many keys the target's tree has gained.</returns>
-    private long CopyLeaves(byte[] name, List<ulong> leaves, IReadOnlyList<LostRange>? within, List<LostRange>? unreadable)
+    private long CopyLeaves(
+        byte[] name, List<ulong> leaves, IReadOnlyList<LostRange>? within, List<LostRange>? unreadable)
     {
         long gained = 0;
         for (int next = 0; next < leaves.Count || next == 0;)
@@ -198,7 +212,8 @@ public sealed class StoreSalvage
                 bytes += CopyLeaf(tree, _source.Pages.GetNode(leaves[next], 0), within, unreadable);
                 if (++_pagesDone % CheckProgress.Interval == 0)
                 {
-                    _progress?.Invoke(new CheckProgress(Math.Min(_pagesDone, (long)_source.PageCount), (long)_source.PageCount));
+                    _progress?.Invoke(
+                        new CheckProgress(Math.Min(_pagesDone, (long)_source.PageCount), (long)_source.PageCount));
                 }
             }
 

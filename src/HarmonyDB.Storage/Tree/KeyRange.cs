@@ -2,7 +2,10 @@ using System.Buffers;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>The entries of a range of keys, in ascending or descending order, for <c>foreach</c>. Enumerate it once, and dispose it (foreach does).</summary>
+/// <summary>
+/// The entries of a range of keys, in ascending or descending order, for <c>foreach</c>. Enumerate it once, and dispose
+/// it (foreach does).
+/// </summary>
 /// <remarks>
 /// Allocates nothing. Over a write transaction the tree may change meanwhile; the enumeration continues from the key it
 /// was on.
@@ -44,7 +47,8 @@ public ref struct KeyRange
                 return new Entry(_cursor.Key, _cursor.Value);
             }
 
-            // Whoever disposes the transaction between a step and this must not be led to pages that may be unmapped (B19).
+            // Whoever disposes the transaction between a step and this must not be led to pages that may be unmapped
+            // (B19).
             _cursor.ThrowIfEnded();
             return new Entry(_cursor.KeyAt(_run.Index), _cursor.ValueAt(_run.Index));
         }
@@ -119,7 +123,9 @@ public ref struct KeyRange
         return !_end.IsEmpty && _cursor.SeekCeiling(_end) ? _cursor.Previous() : _cursor.SeekLast();
     }
 
-    /// <summary>The shortest key above all that begin with the prefix; there is none if it is nothing but 0xFF.</summary>
+    /// <summary>
+    /// The shortest key above all that begin with the prefix; there is none if it is nothing but 0xFF.
+    /// </summary>
     private void SetEndOfPrefix()
     {
         int length = _start.LastIndexOfAnyExcept((byte)0xFF) + 1;
@@ -145,7 +151,9 @@ public ref struct KeyRange
         /// <summary>The key, valid until the enumeration moves on.</summary>
         public ReadOnlySpan<byte> Key { get; }
 
-        /// <summary>The value, valid until the read transaction is disposed, or the next change in the write transaction.</summary>
+        /// <summary>
+        /// The value, valid until the read transaction is disposed, or the next change in the write transaction.
+        /// </summary>
         public ReadOnlySpan<byte> Value { get; }
     }
 }

@@ -11,7 +11,10 @@ public sealed class MappingFailedException : IOException
     /// <param name="lengthBytes">Number of bytes that were to be mapped.</param>
     /// <param name="cause">The OS error.</param>
     public MappingFailedException(string path, long lengthBytes, Exception cause)
-        : base($"The first {lengthBytes} bytes of '{path}' cannot be mapped: {cause.Message} Raise the limit (ulimit -v, vm.max_map_count), then try again.", cause)
+        : base(
+            $"The first {lengthBytes} bytes of '{path}' cannot be mapped: {cause.Message} Raise the limit (ulimit -v, "
+                + $"vm.max_map_count), then try again.",
+            cause)
     {
         Path = path;
         LengthBytes = lengthBytes;

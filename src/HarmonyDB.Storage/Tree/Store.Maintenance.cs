@@ -2,7 +2,8 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <content>What is done to a store while it is in use: checks, compaction, backups, readers that stay too long.</content>
+/// <content>What is done to a store while it is in use: checks, compaction, backups, readers that stay too
+/// long.</content>
 public sealed partial class Store
 {
     /// <summary>
@@ -28,7 +29,8 @@ public sealed partial class Store
                 {
                     pending.Add(page, 1, 0);
                 }
-                checker = new Checker(_file, reader.Snapshot, free, pending, _freelist.PageCount, progress, cancellationToken);
+                checker = new Checker(
+                    _file, reader.Snapshot, free, pending, _freelist.PageCount, progress, cancellationToken);
             }
         }
 
@@ -46,8 +48,12 @@ public sealed partial class Store
     /// <param name="rest">
     /// Blocks the calling thread for the given time, like <see cref="Thread.Sleep(TimeSpan)"/>.
     /// </param>
-    /// <param name="restMaximum">How long it may rest in all: a log that the store is behind cannot be shortened meanwhile.</param>
-    /// <exception cref="DiskFullException">No space is left. Nothing has changed and the store stays usable.</exception>
+    /// <param name="restMaximum">
+    /// How long it may rest in all: a log that the store is behind cannot be shortened meanwhile.
+    /// </param>
+    /// <exception cref="DiskFullException">
+    /// No space is left. Nothing has changed and the store stays usable.
+    /// </exception>
     /// <exception cref="StoreFailedException">A write or flush failed, now or earlier.</exception>
     /// <exception cref="StoreDamagedException">
     /// A page of the commit that the store was opened with is corrupt.
@@ -67,8 +73,9 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// Makes the next use of a reader throw <see cref="ReaderOustedException"/>. The pages it kept come back when it is disposed, which a
-    /// <c>using</c> does as the exception passes: not earlier, because its owner may still hold spans of them.
+    /// Makes the next use of a reader throw <see cref="ReaderOustedException"/>. The pages it kept come back when it is
+    /// disposed, which a <c>using</c> does as the exception passes: not earlier, because its owner may still hold spans
+    /// of them.
     /// </summary>
     /// <param name="id">The reader, as <see cref="Statistics"/> lists it.</param>
     /// <returns>False if it has ended.</returns>
@@ -83,12 +90,16 @@ public sealed partial class Store
     /// Moves some pages from the end of the file into free pages, and truncates the file if its end is unused, in one
     /// flushed write transaction. Readers continue, and so does the writer between steps.
     /// </summary>
-    /// <param name="maximumPages">About how many pages to move at most, at least 1. No more than 1,024 leaves are looked at in any case.</param>
+    /// <param name="maximumPages">
+    /// About how many pages to move at most, at least 1. No more than 1,024 leaves are looked at in any case.
+    /// </param>
     /// <param name="isFirst">
     /// Whether this step begins a compaction, which discards the state of an earlier, abandoned one.
     /// </param>
     /// <returns>How far it has come. Call again until <see cref="CompactionProgress.IsFinished"/>.</returns>
-    /// <exception cref="InvalidOperationException">A write transaction is open, or the store was opened read-only.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// A write transaction is open, or the store was opened read-only.
+    /// </exception>
     /// <exception cref="DiskFullException">No space is left, not even to move pages. Nothing has changed.</exception>
     /// <exception cref="StoreFailedException">A write or flush failed, now or earlier.</exception>
     /// <exception cref="StoreDamagedException">A page is corrupt. Nothing has changed.</exception>
@@ -103,13 +114,21 @@ public sealed partial class Store
     }
 
     /// <summary>Compacts the file step by step, until it is as short as readers allow.</summary>
-    /// <param name="maximumPagesPerStep">Most pages that one step moves; between steps other writers get their turn.</param>
+    /// <param name="maximumPagesPerStep">
+    /// Most pages that one step moves; between steps other writers get their turn.
+    /// </param>
     /// <param name="progress">Called after each step.</param>
     /// <param name="cancellationToken">Ends the work between two steps.</param>
-    /// <returns>The last progress. <see cref="CompactionProgress.IsFinished"/> is false if readers still keep the end of the file.</returns>
+    /// <returns>
+    /// The last progress. <see cref="CompactionProgress.IsFinished"/> is false if readers still keep the end of the
+    /// file.
+    /// </returns>
     /// <inheritdoc cref="CompactStep" path="/exception"/>
     /// <exception cref="OperationCanceledException">The work was cancelled; the store is whole.</exception>
-    public CompactionProgress Compact(int maximumPagesPerStep = 1024, IProgress<CompactionProgress>? progress = null, CancellationToken cancellationToken = default)
+    public CompactionProgress Compact(
+        int maximumPagesPerStep = 1024,
+        IProgress<CompactionProgress>? progress = null,
+        CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maximumPagesPerStep, 1);
         lock (_compaction.Gate)
@@ -130,7 +149,8 @@ public sealed partial class Store
     /// <exception cref="ReaderOustedException">The backup's reader was ousted.</exception>
     /// <exception cref="TooManyReadersException">All readers are in use.</exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
-    public BackupSummary Backup(Stream destination, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
+    public BackupSummary Backup(
+        Stream destination, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(destination);
         using ReadTransaction reader = BeginRead(nameof(Backup));
@@ -138,8 +158,10 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// Writes the state that a reader sees to a stream, as <see cref="Backup(Stream, IProgress{long}, CancellationToken)"/> does with the newest. The same state gives
-    /// the same bytes each time, whether it is in the file yet or waits in memory, so a copy that broke off can be gone on with.
+    /// Writes the state that a reader sees to a stream, as
+    /// <see cref="Backup(Stream, IProgress{long}, CancellationToken)"/> does with the newest. The same state gives the
+    /// same bytes each time, whether it is in the file yet or waits in memory, so a copy that broke off can be gone on
+    /// with.
     /// </summary>
     /// <param name="state">The state to back up. The caller owns it, and keeps it open until the end.</param>
     /// <param name="destination">Receives the copy; need not seek. Neither flushed to a device nor closed.</param>
@@ -149,7 +171,11 @@ public sealed partial class Store
     /// <exception cref="StoreDamagedException">A page is corrupt.</exception>
     /// <exception cref="ReaderOustedException">The reader was ousted.</exception>
     /// <exception cref="ObjectDisposedException">The reader or the store was disposed.</exception>
-    public BackupSummary Backup(ReadTransaction state, Stream destination, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
+    public BackupSummary Backup(
+        ReadTransaction state,
+        Stream destination,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(destination);
@@ -162,7 +188,8 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// The highest page in use, the page from which on a file without gaps would have none, and the number of free pages: for the compaction.
+    /// The highest page in use, the page from which on a file without gaps would have none, and the number of free
+    /// pages: for the compaction.
     /// </summary>
     internal (ulong Highest, ulong Target, long Free) MeasureTail()
     {
@@ -170,7 +197,10 @@ public sealed partial class Store
         {
             // The maps of both durable states, and one to come.
             ulong mapPages = 3 * (ulong)_durable.MapPages.Count();
-            return (_freelist.HighestUsed, PageHeader.FirstPageId + (ulong)_freelist.UsedCount + mapPages, _freelist.FreeCount);
+            return (
+                _freelist.HighestUsed,
+                PageHeader.FirstPageId + (ulong)_freelist.UsedCount + mapPages,
+                _freelist.FreeCount);
         }
     }
 
@@ -183,7 +213,10 @@ public sealed partial class Store
         }
     }
 
-    /// <summary>Cuts the file behind the last page that a durable state counts, but for what is kept for deleting on a full disk, once no reader can reach beyond.</summary>
+    /// <summary>
+    /// Cuts the file behind the last page that a durable state counts, but for what is kept for deleting on a full
+    /// disk, once no reader can reach beyond.
+    /// </summary>
     /// <returns>Whether nothing is left to cut.</returns>
     internal bool TryShrink()
     {
@@ -322,8 +355,8 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// For a transaction that the file has no room for: makes the newest commit durable in both meta pages, so that no place is kept for the states before it, and
-    /// none for what every commit replaces.
+    /// For a transaction that the file has no room for: makes the newest commit durable in both meta pages, so that no
+    /// place is kept for the states before it, and none for what every commit replaces.
     /// </summary>
     private void MakeRoom()
     {
@@ -342,13 +375,17 @@ public sealed partial class Store
         }
     }
 
-    /// <summary>Transactions leave places for the space map; a checkpoint that went before may have taken them, and left those of older maps.</summary>
+    /// <summary>
+    /// Transactions leave places for the space map; a checkpoint that went before may have taken them, and left those
+    /// of older maps.
+    /// </summary>
     private void MakeRoomForMap()
     {
         ulong pageCount;
         lock (StateLock)
         {
-            pageCount = _freelist.PageCount + (ulong)Math.Max(0, _freelist.KeptCount(addsEntries: false) - _freelist.FreeCount);
+            pageCount = _freelist.PageCount
+                + (ulong)Math.Max(0, _freelist.KeptCount(addsEntries: false) - _freelist.FreeCount);
         }
 
         try

@@ -12,7 +12,10 @@ public static class StoreLimits
     /// <summary>Largest value, in bytes: 1 GiB.</summary>
     public const int ValueBytesMaximum = 1 << 30;
 
-    /// <summary>Most levels a tree can have. Reaching it takes more entries than a file can hold; it bounds what a damaged file can make a reader do.</summary>
+    /// <summary>
+    /// Most levels a tree can have. Reaching it takes more entries than a file can hold; it bounds what a damaged file
+    /// can make a reader do.
+    /// </summary>
     internal const int DepthMaximum = 40;
 
     /// <summary>
@@ -40,6 +43,8 @@ public static class StoreLimits
     /// <param name="pageSizeBytes">The page size of the store.</param>
     public static int MaxInlineKeyBytes(int pageSizeBytes) => pageSizeBytes / 16 * 5;
 
-    /// <summary>Largest leaf cell whose value is kept in the leaf; a larger one moves its value to an overflow run.</summary>
+    /// <summary>
+    /// Largest leaf cell whose value is kept in the leaf; a larger one moves its value to an overflow run.
+    /// </summary>
     internal static int InlineCellBytesMaximum(int pageSizeBytes) => (pageSizeBytes - PageHeader.SizeBytes) / 4;
 }

@@ -11,13 +11,19 @@ public sealed class StoreOptions
     /// </summary>
     public Disk Disk { get; init; } = new SystemDisk();
 
-    /// <summary>Page size in bytes of a store that is created: a power of two from 4,096 (the default) to 65,536. An existing store keeps its own.</summary>
+    /// <summary>
+    /// Page size in bytes of a store that is created: a power of two from 4,096 (the default) to 65,536. An existing
+    /// store keeps its own.
+    /// </summary>
     public int PageSizeBytes { get; init; } = StoreLimits.PageBytesMinimum;
 
     /// <summary>Most read transactions that can be open at once, from 1 to 65,536.</summary>
     public int MaximumReaders { get; init; } = 1024;
 
-    /// <summary>Identity that a created store carries. <see cref="Guid.Empty"/> draws a random one. Opening an existing store does not compare it.</summary>
+    /// <summary>
+    /// Identity that a created store carries. <see cref="Guid.Empty"/> draws a random one. Opening an existing store
+    /// does not compare it.
+    /// </summary>
     public Guid StoreId { get; init; }
 
     /// <summary>
@@ -27,42 +33,48 @@ public sealed class StoreOptions
     public bool ReadOnly { get; init; }
 
     /// <summary>
-    /// The caller holds <c>Disk.Lock(path + ".lock")</c> itself, because it opens one store after another under the same name; opening takes no lock then.
+    /// The caller holds <c>Disk.Lock(path + ".lock")</c> itself, because it opens one store after another under the
+    /// same name; opening takes no lock then.
     /// </summary>
     public bool IsLockedByCaller { get; init; }
 
-    /// <summary>For tests: whether disposing the store checks all of it first, and throws if something is not in order.</summary>
+    /// <summary>
+    /// For tests: whether disposing the store checks all of it first, and throws if something is not in order.
+    /// </summary>
     internal bool ChecksOnDispose { get; init; }
 
     /// <summary>
     /// Longest the file may become, in bytes; no limit unless set. A commit that would make it longer fails with
-    /// <see cref="StoreSizeLimitException"/>. A file that is longer already is not cut. A store of fewer than 40 pages may have no room for a single entry.
+    /// <see cref="StoreSizeLimitException"/>. A file that is longer already is not cut. A store of fewer than 40 pages
+    /// may have no room for a single entry.
     /// </summary>
     public long MaximumBytes { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// Space in bytes that only transactions without a <see cref="TreeWriter.Put"/> may use, so that one can still delete when the disk, or
-    /// <see cref="MaximumBytes"/>, is full. It is allocated with the first commit that writes, and a compaction leaves it. There is always enough to delete an entry, or a
-    /// range, in a transaction of its own, once no reader keeps the space of what was deleted before; set more to delete scattered entries in larger transactions.
+    /// Space in bytes that only transactions without a <see cref="TreeWriter.Put"/> may use, so that one can still
+    /// delete when the disk, or <see cref="MaximumBytes"/>, is full. It is allocated with the first commit that writes,
+    /// and a compaction leaves it. There is always enough to delete an entry, or a range, in a transaction of its own,
+    /// once no reader keeps the space of what was deleted before; set more to delete scattered entries in larger
+    /// transactions.
     /// </summary>
     public long ReserveBytes { get; init; }
 
     /// <summary>
-    /// Age from which a read transaction is ousted when a write transaction begins: its next use throws <see cref="ReaderOustedException"/>.
-    /// Never, unless set.
+    /// Age from which a read transaction is ousted when a write transaction begins: its next use throws
+    /// <see cref="ReaderOustedException"/>. Never, unless set.
     /// </summary>
     public TimeSpan MaximumReaderAge { get; init; } = TimeSpan.MaxValue;
 
     /// <summary>
-    /// Space in bytes that read transactions may keep from being reused. Beyond it the oldest are ousted when a write transaction begins. No
-    /// limit unless set.
+    /// Space in bytes that read transactions may keep from being reused. Beyond it the oldest are ousted when a write
+    /// transaction begins. No limit unless set.
     /// </summary>
     public long MaximumPinnedBytes { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// Memory in bytes for pages of deferred commits that are not written to the file yet; 256 MiB unless set. A commit that finds more writes them first, without
-    /// flushing. With memory that is kept for the next pages it may be a quarter more; <see cref="MaxDirtyBytes"/>
-    /// comes on top, and what readers may have seen before it was written.
+    /// Memory in bytes for pages of deferred commits that are not written to the file yet; 256 MiB unless set. A commit
+    /// that finds more writes them first, without flushing. With memory that is kept for the next pages it may be a
+    /// quarter more; <see cref="MaxDirtyBytes"/> comes on top, and what readers may have seen before it was written.
     /// </summary>
     public long MaximumUnwrittenBytes { get; init; } = 256L << 20;
 

@@ -26,7 +26,10 @@ public sealed record StoreStatistics
     /// <summary>Pages that can be written at once.</summary>
     public required long FreePageCount { get; init; }
 
-    /// <summary>Pages that are out of the newest state but still needed by a reader or a durable state, and those of the map of used pages.</summary>
+    /// <summary>
+    /// Pages that are out of the newest state but still needed by a reader or a durable state, and those of the map of
+    /// used pages.
+    /// </summary>
     public required long PendingPageCount { get; init; }
 
     /// <summary>The newest committed transaction.</summary>

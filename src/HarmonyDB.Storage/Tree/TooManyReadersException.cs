@@ -8,7 +8,9 @@ public sealed class TooManyReadersException : InvalidOperationException
     /// <summary>Creates the exception.</summary>
     /// <param name="maximum">The number of readers allowed.</param>
     public TooManyReadersException(int maximum)
-        : base($"All {maximum} readers of the store are in use. Dispose read transactions sooner, or raise {nameof(StoreOptions.MaximumReaders)}.")
+        : base(
+            $"All {maximum} readers of the store are in use. Dispose read transactions sooner, "
+            + $"or raise {nameof(StoreOptions.MaximumReaders)}.")
     {
     }
 }

@@ -10,7 +10,8 @@ public sealed partial class TreeWriter
     /// A page on the way is corrupt; the transaction can only be disposed.
     /// </exception>
     /// <exception cref="HarmonyDB.Storage.Files.DiskFullException">
-    /// No space is left to copy the pages on the way; the transaction can only be disposed. See <see cref="StoreOptions.ReserveBytes"/>.
+    /// No space is left to copy the pages on the way; the transaction can only be disposed. See
+    /// <see cref="StoreOptions.ReserveBytes"/>.
     /// </exception>
     /// <exception cref="StoreSizeLimitException">The same, because the file may not grow any more.</exception>
     public bool Delete(ReadOnlySpan<byte> key)
@@ -32,7 +33,9 @@ public sealed partial class TreeWriter
         }
     }
 
-    /// <summary>Removes all entries of a range. Takes time in proportion to its leaves, which are read and not written.</summary>
+    /// <summary>
+    /// Removes all entries of a range. Takes time in proportion to its leaves, which are read and not written.
+    /// </summary>
     /// <param name="start">First key of the range; empty to begin with the first there is.</param>
     /// <param name="end">First key after the range; empty to go to the end.</param>
     /// <returns>How many were removed.</returns>
@@ -40,7 +43,8 @@ public sealed partial class TreeWriter
     /// A page of the range is corrupt; the transaction can only be disposed.
     /// </exception>
     /// <exception cref="HarmonyDB.Storage.Files.DiskFullException">
-    /// No space is left to copy the pages on the way; the transaction can only be disposed. See <see cref="StoreOptions.ReserveBytes"/>.
+    /// No space is left to copy the pages on the way; the transaction can only be disposed. See
+    /// <see cref="StoreOptions.ReserveBytes"/>.
     /// </exception>
     /// <exception cref="StoreSizeLimitException">The same, because the file may not grow any more.</exception>
     public long DeleteRange(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
@@ -96,7 +100,9 @@ public sealed partial class TreeWriter
         NoteChange();
         Root = SubtreeRemover.Remove(_pages, Root, first, end, out long removed);
         EntryCount -= removed;
-        for (isOnEntry = cursor.SeekCeiling(first); isOnEntry && !IsAtOrAbove(cursor.Key, end); isOnEntry = cursor.Next())
+        for (isOnEntry = cursor.SeekCeiling(first);
+            isOnEntry && !IsAtOrAbove(cursor.Key, end);
+            isOnEntry = cursor.Next())
         {
             DeleteInLeaf(cursor.Key, end);
         }
@@ -113,7 +119,8 @@ public sealed partial class TreeWriter
         return before - EntryCount;
     }
 
-    private static bool IsAtOrAbove(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) => !end.IsEmpty && key.SequenceCompareTo(end) >= 0;
+    private static bool IsAtOrAbove(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) =>
+        !end.IsEmpty && key.SequenceCompareTo(end) >= 0;
 
     /// <summary>Merges nodes on the way to a key, one end of a range whose subtrees were taken out.</summary>
     private void MendBranches(ReadOnlySpan<byte> key)

@@ -1,7 +1,9 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>A named tree within a write transaction: reads see what the transaction wrote.</summary>
-/// <remarks>Belongs to the thread that uses the transaction, and is dead once that is committed or disposed (B31).</remarks>
+/// <remarks>
+/// Belongs to the thread that uses the transaction, and is dead once that is committed or disposed (B31).
+/// </remarks>
 public sealed partial class TreeWriter
 {
     private const int ReferenceBytes = sizeof(uint) + OverflowReference.SizeBytes;
@@ -10,11 +12,16 @@ public sealed partial class TreeWriter
     private readonly UncommittedPages _pages;
     private TreeWriterMemory? _memory;
 
-    /// <summary>The <see cref="Version"/> at which <see cref="Path"/> led to the place behind the last entry; -1 if it does not.</summary>
+    /// <summary>
+    /// The <see cref="Version"/> at which <see cref="Path"/> led to the place behind the last entry; -1 if it does not.
+    /// </summary>
     private long _endVersion = -1;
     private bool _isAtEnd;
 
-    /// <summary>The <see cref="Version"/> at which <see cref="Path"/> led to the key at the start of <see cref="Input"/>, of so many bytes, for <see cref="TryGetForPut"/>.</summary>
+    /// <summary>
+    /// The <see cref="Version"/> at which <see cref="Path"/> led to the key at the start of <see cref="Input"/>, of so
+    /// many bytes, for <see cref="TryGetForPut"/>.
+    /// </summary>
     private long _soughtVersion = -1;
     private int _soughtBytes;
     private bool _isSoughtFound;
@@ -64,7 +71,9 @@ public sealed partial class TreeWriter
 
     /// <summary>Reads a value.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="value">The value, valid until the next change in this transaction or its end; empty if there is none.</param>
+    /// <param name="value">
+    /// The value, valid until the next change in this transaction or its end; empty if there is none.
+    /// </param>
     /// <returns>Whether the key exists; an empty value is a value (B35).</returns>
     /// <exception cref="ObjectDisposedException">The transaction has ended.</exception>
     /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
@@ -83,9 +92,14 @@ public sealed partial class TreeWriter
         }
     }
 
-    /// <summary>Reads a value that is about to be replaced: a <see cref="Put"/> of the same key, if it is the next change of this tree, needs no descent of its own then.</summary>
+    /// <summary>
+    /// Reads a value that is about to be replaced: a <see cref="Put"/> of the same key, if it is the next change of
+    /// this tree, needs no descent of its own then.
+    /// </summary>
     /// <param name="key">From 1 to <see cref="KeyBytesMaximum"/> bytes.</param>
-    /// <param name="value">The value, valid until the next change in this transaction or its end; empty if there is none.</param>
+    /// <param name="value">
+    /// The value, valid until the next change in this transaction or its end; empty if there is none.
+    /// </param>
     /// <returns>Whether the key exists.</returns>
     /// <inheritdoc cref="Put" path="/exception"/>
     public bool TryGetForPut(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
@@ -123,14 +137,23 @@ public sealed partial class TreeWriter
 
     /// <summary>Writes a value, replacing the one that exists. Key and value are copied.</summary>
     /// <remarks>
-    /// Keys that come in ascending order, each behind the last one of the tree, are noticed: they fill their pages, and need no descent.
+    /// Keys that come in ascending order, each behind the last one of the tree, are noticed: they fill their pages, and
+    /// need no descent.
     /// </remarks>
     /// <param name="key">From 1 to <see cref="KeyBytesMaximum"/> bytes.</param>
     /// <param name="value">From 0 to <see cref="StoreLimits.ValueBytesMaximum"/> bytes.</param>
-    /// <exception cref="ArgumentOutOfRangeException">The key is empty or too long, or the value too long. Nothing has changed.</exception>
-    /// <exception cref="HarmonyDB.Storage.Files.DiskFullException">No space is left to grow the file; the transaction can only be disposed.</exception>
-    /// <exception cref="StoreSizeLimitException">The file may not grow any more; the transaction can only be disposed.</exception>
-    /// <exception cref="MappingFailedException">The grown file cannot be mapped; the transaction can only be disposed.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">
+    /// The key is empty or too long, or the value too long. Nothing has changed.
+    /// </exception>
+    /// <exception cref="HarmonyDB.Storage.Files.DiskFullException">
+    /// No space is left to grow the file; the transaction can only be disposed.
+    /// </exception>
+    /// <exception cref="StoreSizeLimitException">
+    /// The file may not grow any more; the transaction can only be disposed.
+    /// </exception>
+    /// <exception cref="MappingFailedException">
+    /// The grown file cannot be mapped; the transaction can only be disposed.
+    /// </exception>
     /// <exception cref="StoreFailedException">A write failed; the transaction can only be disposed.</exception>
     /// <exception cref="StoreDamagedException">
     /// A page on the way is corrupt; the transaction can only be disposed.
@@ -193,7 +216,10 @@ public sealed partial class TreeWriter
         }
     }
 
-    /// <summary>Opens a cursor over the tree as the transaction sees it. It stays right while the tree changes under it (B10, B12).</summary>
+    /// <summary>
+    /// Opens a cursor over the tree as the transaction sees it. It stays right while the tree changes under it (B10,
+    /// B12).
+    /// </summary>
     public Cursor OpenCursor()
     {
         _transaction.ThrowIfEnded();
@@ -203,12 +229,14 @@ public sealed partial class TreeWriter
     /// <summary>Enumerates a range of keys in ascending order.</summary>
     /// <param name="start">First key of the range; empty to begin with the first there is.</param>
     /// <param name="end">First key after the range; empty to go to the end.</param>
-    public KeyRange Range(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) => new(OpenCursor(), start, end, isDescending: false);
+    public KeyRange Range(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        new(OpenCursor(), start, end, isDescending: false);
 
     /// <summary>Enumerates the same range in descending order.</summary>
     /// <param name="start">Last key to come; empty to go to the first there is.</param>
     /// <param name="end">The key before which to begin; empty to begin with the last there is.</param>
-    public KeyRange RangeDescending(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) => new(OpenCursor(), start, end, isDescending: true);
+    public KeyRange RangeDescending(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        new(OpenCursor(), start, end, isDescending: true);
 
     /// <summary>Enumerates the keys that begin with a prefix in ascending order.</summary>
     /// <param name="prefix">The prefix; empty for all keys.</param>
@@ -228,7 +256,9 @@ public sealed partial class TreeWriter
         return cursor.CountTo(start, end);
     }
 
-    /// <summary>Makes the leaf of a key, and every page above it, this transaction's own, without changing an entry.</summary>
+    /// <summary>
+    /// Makes the leaf of a key, and every page above it, this transaction's own, without changing an entry.
+    /// </summary>
     /// <returns>The path, until the next change.</returns>
     internal TreePath CopyPath(ReadOnlySpan<byte> key)
     {
@@ -294,7 +324,9 @@ public sealed partial class TreeWriter
     private bool IsBehindLast(NodePage leaf, ReadOnlySpan<byte> key) =>
         _pages.LowerBound(leaf, key, Math.Max(0, leaf.Count - 1), out _) == leaf.Count;
 
-    /// <summary>Whether the path, left at the end of the tree by the change before this one, is also the path of a key.</summary>
+    /// <summary>
+    /// Whether the path, left at the end of the tree by the change before this one, is also the path of a key.
+    /// </summary>
     private bool TryStayAtEnd(ReadOnlySpan<byte> key)
     {
         if (_endVersion != Version)

@@ -1,7 +1,11 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>What a lookup of many keys says about one of them; <see cref="TreeReader.ValueOf"/> makes it a value.</summary>
-/// <remarks>Valid until the read transaction it came from is disposed. The default says that there is no such key.</remarks>
+/// <summary>
+/// What a lookup of many keys says about one of them; <see cref="TreeReader.ValueOf"/> makes it a value.
+/// </summary>
+/// <remarks>
+/// Valid until the read transaction it came from is disposed. The default says that there is no such key.
+/// </remarks>
 public readonly struct ValueReference
 {
     private readonly nint _pointer;

@@ -32,7 +32,9 @@ public sealed class WriteTransaction : IDisposable
         MaxKeyBytes = store.KeyBytesMaximum;
     }
 
-    /// <summary>The application's mark, stored with the commit: HarmonyDB keeps the index of the last applied log entry here.</summary>
+    /// <summary>
+    /// The application's mark, stored with the commit: HarmonyDB keeps the index of the last applied log entry here.
+    /// </summary>
     /// <exception cref="ObjectDisposedException">The transaction has ended.</exception>
     public ulong Mark
     {
@@ -110,12 +112,22 @@ public sealed class WriteTransaction : IDisposable
     /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public IReadOnlyList<byte[]> ListTrees() => NamesAfter([]).FindAll(name => !NestedName.IsReserved(name));
 
-    /// <summary>Makes the changes visible to new readers, all or nothing, and ends the transaction whatever happens.</summary>
+    /// <summary>
+    /// Makes the changes visible to new readers, all or nothing, and ends the transaction whatever happens.
+    /// </summary>
     /// <param name="durability">When they survive power loss.</param>
-    /// <exception cref="DiskFullException">No space is left. Nothing has changed and the store stays usable.</exception>
-    /// <exception cref="StoreSizeLimitException">The store's own limit is reached. Nothing has changed and the store stays usable.</exception>
-    /// <exception cref="MappingFailedException">The grown file cannot be mapped. Nothing has changed and the store stays usable.</exception>
-    /// <exception cref="StoreFailedException">A write or flush failed. Whether a flushed commit is durable is known only after reopening.</exception>
+    /// <exception cref="DiskFullException">
+    /// No space is left. Nothing has changed and the store stays usable.
+    /// </exception>
+    /// <exception cref="StoreSizeLimitException">
+    /// The store's own limit is reached. Nothing has changed and the store stays usable.
+    /// </exception>
+    /// <exception cref="MappingFailedException">
+    /// The grown file cannot be mapped. Nothing has changed and the store stays usable.
+    /// </exception>
+    /// <exception cref="StoreFailedException">
+    /// A write or flush failed. Whether a flushed commit is durable is known only after reopening.
+    /// </exception>
     /// <exception cref="InvalidOperationException">An earlier operation of this transaction failed (B27).</exception>
     /// <exception cref="ObjectDisposedException">The transaction has ended.</exception>
     public void Commit(Durability durability)
@@ -150,12 +162,16 @@ public sealed class WriteTransaction : IDisposable
         }
     }
 
-    /// <summary>Ends the transaction because the store is disposed, perhaps by another thread: after the change or commit that is under way.</summary>
+    /// <summary>
+    /// Ends the transaction because the store is disposed, perhaps by another thread: after the change or commit that
+    /// is under way.
+    /// </summary>
     internal void EndWithStore()
     {
         Volatile.Write(ref _isEnded, true);
 
-        // In place of a barrier in each operation: it has begun and is waited for, or sees that the transaction has ended.
+        // In place of a barrier in each operation: it has begun and is waited for, or sees that the transaction has
+        // ended.
         Interlocked.MemoryBarrierProcessWide();
         SpinWait.SpinUntil(() => Volatile.Read(ref _operations) == 0);
         End(isCommitted: false);
@@ -211,12 +227,15 @@ public sealed class WriteTransaction : IDisposable
         ThrowIfEnded();
         if (_broken is not null)
         {
-            throw new InvalidOperationException("An earlier operation of this transaction failed; it can only be disposed.", _broken);
+            throw new InvalidOperationException(
+                "An earlier operation of this transaction failed; it can only be disposed.", _broken);
         }
     }
 
     /// <summary>Notes that the transaction is broken half way.</summary>
-    /// <exception cref="StoreFailedException">The reason is a failed write, so the store has failed with it.</exception>
+    /// <exception cref="StoreFailedException">
+    /// The reason is a failed write, so the store has failed with it.
+    /// </exception>
     internal void Break(Exception exception)
     {
         _broken ??= exception;

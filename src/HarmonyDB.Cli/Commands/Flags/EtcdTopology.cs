@@ -104,7 +104,9 @@ internal static class EtcdTopology
         foreach (string item in flags.List(Cluster).Order(StringComparer.Ordinal))
         {
             // etcdctl member add prints no name for a member that has not started. A joining node only needs addresses.
-            string named = item.StartsWith('=') && flags[State] == "existing" ? $"unstarted-{members.Count}{item}" : item;
+            string named = item.StartsWith('=') && flags[State] == "existing"
+                ? $"unstarted-{members.Count}{item}"
+                : item;
             if (named.Split('=', 2) is not [{ Length: > 0 } name, string text] || EtcdUrl.Parse(text) is not { } url)
             {
                 flags.Reject(Cluster, $"\"{item}\" must be NAME=http://host:port or NAME=https://host:port");

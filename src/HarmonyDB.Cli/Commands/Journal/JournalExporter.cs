@@ -95,8 +95,9 @@ internal sealed class JournalExporter(IEventStreams streams, JournalStatistics s
         {
             // If it was deleted meanwhile, a newer one has usually taken its place.
             StreamSnapshot? s = await LoadAsync(new() { MinSequenceNumber = number, MaxSequenceNumber = number })
-                ?? (number == snapshots[0].SequenceNumber ? await LoadAsync(
-                    new() { MinSequenceNumber = number }) : null);
+                ?? (number == snapshots[0].SequenceNumber
+                    ? await LoadAsync(new() { MinSequenceNumber = number })
+                    : null);
             if (s is not null)
             {
                 _snapshots++;

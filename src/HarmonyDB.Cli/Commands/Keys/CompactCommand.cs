@@ -49,8 +49,11 @@ internal sealed class CompactCommand : ICommand
     {
         using var client = _globals.Connect(arguments);
         var revision = arguments.GetValue(_revision);
-        var result = await client.CompactAsync(new CompactRequest(revision) { Physical = arguments.GetValue(_physical) }, cancellationToken);
-        _host.Terminal.WriteLine(_globals.Format(arguments) == OutputFormat.Json ? JsonReport.Done(result.Header) : $"compacted revision {revision}");
+        var result = await client.CompactAsync(
+            new CompactRequest(revision) { Physical = arguments.GetValue(_physical) }, cancellationToken);
+        _host.Terminal.WriteLine(_globals.Format(arguments) == OutputFormat.Json
+            ? JsonReport.Done(result.Header)
+            : $"compacted revision {revision}");
         return ExitCode.Success;
     }
 }

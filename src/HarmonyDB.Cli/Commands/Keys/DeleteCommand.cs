@@ -44,8 +44,9 @@ internal sealed class DeleteCommand : ICommand
         var request = new DeleteRangeRequest(key, arguments.GetValue(_prefix) ? RangeEnd.OfPrefix(key) : default);
         var result = await client.DeleteRangeAsync(request, cancellationToken);
         var deleted = result.Deleted == 1 ? "1 key" : $"{ByteText.Number(result.Deleted)} keys";
-        _host.Terminal.WriteLine(
-            _globals.Format(arguments) == OutputFormat.Json ? JsonReport.Delete(result) : $"{deleted} deleted, revision {result.Header.Revision}");
+        _host.Terminal.WriteLine(_globals.Format(arguments) == OutputFormat.Json
+            ? JsonReport.Delete(result)
+            : $"{deleted} deleted, revision {result.Header.Revision}");
         return ExitCode.Success;
     }
 }

@@ -38,7 +38,9 @@ internal sealed class KeyArguments
         }
         else if (!ByteText.TryParse(text, IsHex(result), out _))
         {
-            result.AddError($"{argument.Name} '{text}' is not hexadecimal: an even number of digits 0-9 and a-f is needed with --hex.");
+            result.AddError(
+                $"{argument.Name} '{text}' is not hexadecimal: an even number of digits 0-9 and a-f is "
+                + $"needed with --hex.");
         }
     });
 

@@ -26,7 +26,8 @@ internal sealed class RangeCommand : ICommand
     }
 
     /// <inheritdoc/>
-    public string[] Examples => ["harmony range unicode/0041 unicode/005B", "harmony range unicode/ --keys-only --limit 20"];
+    public string[] Examples =>
+        ["harmony range unicode/0041 unicode/005B", "harmony range unicode/ --keys-only --limit 20"];
 
     /// <inheritdoc/>
     public Command Describe()
@@ -43,7 +44,8 @@ internal sealed class RangeCommand : ICommand
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         var to = _keys.Bytes(arguments, _to);
-        var request = _options.Request(arguments, _keys.Bytes(arguments, _from), to.Length == 0 ? RangeEnd.ToLastKey : to);
+        var request = _options.Request(
+            arguments, _keys.Bytes(arguments, _from), to.Length == 0 ? RangeEnd.ToLastKey : to);
         using var client = _globals.Connect(arguments);
         var read = await PagedRead.StartAsync(client, request, cancellationToken);
         var printer = new KeyValuePrinter(_host, _globals.Format(arguments), arguments.GetValue(_keys.Hex));

@@ -50,12 +50,13 @@ internal sealed class ReadOptions
     }
 
     /// <summary>A request for a range with these options.</summary>
-    public RangeRequest Request(ParseResult result, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> rangeEnd) => new(key, rangeEnd)
-    {
-        Limit = result.GetValue(_limit),
-        Revision = result.GetValue(_revision),
-        Serializable = result.GetValue(_serializable),
-        KeysOnly = result.GetValue(_keysOnly),
-        CountOnly = result.GetValue(_countOnly),
-    };
+    public RangeRequest Request(ParseResult result, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> rangeEnd) =>
+        new(key, rangeEnd)
+        {
+            Limit = result.GetValue(_limit),
+            Revision = result.GetValue(_revision),
+            Serializable = result.GetValue(_serializable),
+            KeysOnly = result.GetValue(_keysOnly),
+            CountOnly = result.GetValue(_countOnly),
+        };
 }

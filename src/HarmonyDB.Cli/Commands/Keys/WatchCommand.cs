@@ -7,13 +7,16 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Keys;
 
-/// <summary><c>harmony watch</c>: prints each change of a key, or of all keys with a prefix, until it is interrupted.</summary>
+/// <summary>
+/// <c>harmony watch</c>: prints each change of a key, or of all keys with a prefix, until it is interrupted.
+/// </summary>
 internal sealed class WatchCommand : ICommand
 {
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
     private readonly KeyArguments _keys = new();
-    private readonly Argument<string> _key = new("KEY") { Description = "The key, or the prefix with --prefix; \"\" with --prefix is every key." };
+    private readonly Argument<string> _key =
+        new("KEY") { Description = "The key, or the prefix with --prefix; \"\" with --prefix is every key." };
     private readonly Option<bool> _prefix = new("--prefix") { Description = "Watch all keys that begin with KEY." };
     private readonly Option<long> _revision = new("--rev")
     {
@@ -28,7 +31,8 @@ internal sealed class WatchCommand : ICommand
     }
 
     /// <inheritdoc/>
-    public string[] Examples => ["harmony watch greeting", "harmony watch --prefix orders/ --rev 120", "harmony watch --prefix \"\" -w json"];
+    public string[] Examples =>
+        ["harmony watch greeting", "harmony watch --prefix orders/ --rev 120", "harmony watch --prefix \"\" -w json"];
 
     /// <inheritdoc/>
     public bool Lasts => true;
@@ -55,7 +59,8 @@ internal sealed class WatchCommand : ICommand
         var key = _keys.Bytes(arguments, _key);
         var isHex = arguments.GetValue(_keys.Hex);
         var isJson = _globals.Format(arguments) == OutputFormat.Json;
-        var request = new WatchRequest(key.Length == 0 ? RangeEnd.FirstKey : key, arguments.GetValue(_prefix) ? RangeEnd.OfPrefix(key) : default)
+        var request = new WatchRequest(
+            key.Length == 0 ? RangeEnd.FirstKey : key, arguments.GetValue(_prefix) ? RangeEnd.OfPrefix(key) : default)
         {
             StartRevision = arguments.GetValue(_revision),
         };
@@ -87,7 +92,8 @@ internal sealed class WatchCommand : ICommand
 
     private static string Line(WatchEvent change, bool isHex)
     {
-        string Text(ReadOnlyMemory<byte> bytes) => isHex ? Convert.ToHexStringLower(bytes.Span) : ByteText.ForLine(bytes.Span);
+        string Text(ReadOnlyMemory<byte> bytes) =>
+            isHex ? Convert.ToHexStringLower(bytes.Span) : ByteText.ForLine(bytes.Span);
         return change.Type == WatchEventType.Delete
             ? $"DELETE\t{Text(change.KeyValue.Key)}"
             : $"PUT\t{Text(change.KeyValue.Key)}\t{Text(change.KeyValue.Value)}";

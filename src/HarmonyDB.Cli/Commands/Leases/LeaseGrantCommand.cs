@@ -28,7 +28,11 @@ internal sealed class LeaseGrantCommand(CommandHost host, GlobalOptions globals)
     private protected override async Task RunAsync(
         IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
-        var granted = await client.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.FromSeconds(arguments.GetValue(_seconds))), cancellationToken);
-        Print(arguments, $"lease {LeaseId.Text(granted.Id)} granted with TTL({(long)granted.TimeToLive.TotalSeconds}s)", () => JsonReport.Lease(granted));
+        var granted = await client.GrantLeaseAsync(
+            new GrantLeaseRequest(TimeSpan.FromSeconds(arguments.GetValue(_seconds))), cancellationToken);
+        Print(
+            arguments,
+            $"lease {LeaseId.Text(granted.Id)} granted with TTL({(long)granted.TimeToLive.TotalSeconds}s)",
+            () => JsonReport.Lease(granted));
     }
 }

@@ -18,7 +18,8 @@ internal static class LeaseId
     };
 
     /// <summary>An option that is one, 0 if it is not given.</summary>
-    public static Option<long> Option(string name, string description) => new(name) { Description = description, HelpName = "ID", CustomParser = Parse };
+    public static Option<long> Option(string name, string description) =>
+        new(name) { Description = description, HelpName = "ID", CustomParser = Parse };
 
     private static long Parse(ArgumentResult result)
     {

@@ -21,7 +21,8 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
     private readonly Option<bool> _once = new("--once") { Description = "Renew it once instead of until interrupted." };
 
     /// <inheritdoc/>
-    public override string[] Examples => ["harmony lease keep-alive 694d81417acd4754", "harmony lease keep-alive --once 694d81417acd4754"];
+    public override string[] Examples =>
+        ["harmony lease keep-alive 694d81417acd4754", "harmony lease keep-alive --once 694d81417acd4754"];
 
     /// <inheritdoc/>
     public override bool Lasts => true;
@@ -68,7 +69,10 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
     }
 
     private void Print(ParseResult arguments, LeaseResult renewed) =>
-        Print(arguments, $"lease {LeaseId.Text(renewed.Id)} keepalived with TTL({(long)renewed.TimeToLive.TotalSeconds})", () => JsonReport.Lease(renewed));
+        Print(
+            arguments,
+            $"lease {LeaseId.Text(renewed.Id)} keepalived with TTL({(long)renewed.TimeToLive.TotalSeconds})",
+            () => JsonReport.Lease(renewed));
 
     /// <summary>Prints a renewal if the output takes it. The lease is not to end for a full disk.</summary>
     private bool TryPrint(ParseResult arguments, LeaseResult renewed, bool isUnheard)

@@ -18,6 +18,7 @@ internal sealed class LeaseListCommand(CommandHost host, GlobalOptions globals) 
         IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var all = await client.LeasesAsync(cancellationToken);
-        Print(arguments, string.Join('\n', all.Ids.Select(LeaseId.Text).Prepend($"found {all.Ids.Count} leases")), () => JsonReport.Leases(all));
+        Print(arguments, string.Join('\n', all.Ids.Select(LeaseId.Text).Prepend($"found {all.Ids.Count} leases")), () =>
+            JsonReport.Leases(all));
     }
 }

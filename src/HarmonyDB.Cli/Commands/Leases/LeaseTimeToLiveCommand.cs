@@ -23,10 +23,13 @@ internal sealed class LeaseTimeToLiveCommand(CommandHost host, GlobalOptions glo
         var hasKeys = arguments.GetValue(_keys);
         var request = new TimeToLiveRequest(arguments.GetValue(_id)) { Keys = hasKeys };
         var found = await ExistingAsync(request.Id, client.TimeToLiveAsync(request, cancellationToken));
-        var keys = hasKeys ? $", attached keys([{string.Join(' ', found.Keys.Select(key => ByteText.ForLine(key.Span)))}])" : "";
+        var keys = hasKeys
+            ? $", attached keys([{string.Join(' ', found.Keys.Select(key => ByteText.ForLine(key.Span)))}])"
+            : "";
         Print(
             arguments,
-            $"lease {LeaseId.Text(found.Id)} granted with TTL({(long)found.Granted.TotalSeconds}s), remaining({(long)found.Remaining.TotalSeconds}s){keys}",
+            $"lease {LeaseId.Text(found.Id)} granted with TTL({(long)found.Granted.TotalSeconds}s), "
+                + $"remaining({(long)found.Remaining.TotalSeconds}s){keys}",
             () => JsonReport.TimeToLive(found));
     }
 }

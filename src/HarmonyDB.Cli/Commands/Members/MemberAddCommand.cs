@@ -8,7 +8,8 @@ namespace HarmonyDB.Cli.Commands.Members;
 internal sealed class MemberAddCommand : MemberChangeCommand
 {
     private readonly Argument<string> _address = AddressArgument();
-    private readonly Option<bool> _learner = new("--learner") { Description = "Keep it a learner until 'harmony member promote'." };
+    private readonly Option<bool> _learner =
+        new("--learner") { Description = "Keep it a learner until 'harmony member promote'." };
 
     public MemberAddCommand(CommandHost host, GlobalOptions globals)
         : base(host, globals)
@@ -16,7 +17,8 @@ internal sealed class MemberAddCommand : MemberChangeCommand
     }
 
     /// <inheritdoc/>
-    public override string[] Examples => ["harmony member add 10.0.0.4:4053", "harmony member add 10.0.0.4:4053 --learner"];
+    public override string[] Examples =>
+        ["harmony member add 10.0.0.4:4053", "harmony member add 10.0.0.4:4053 --learner"];
 
     /// <inheritdoc/>
     public override string Notes =>
@@ -35,7 +37,11 @@ internal sealed class MemberAddCommand : MemberChangeCommand
         var added = await client.MemberAddAsync(
             MemberLists.Adding(address, arguments.GetValue(_learner)), cancellationToken);
         var (id, members) = (added.Member.ID, added.Members.ToMembers());
-        Print(arguments, $"member {MemberId.Text(id)} added; now start its node with harmony.cluster.join = on and raft-address {address}", members);
+        Print(
+            arguments,
+            $"member {MemberId.Text(id)} added; now start its node with harmony.cluster.join = on and "
+                + $"raft-address {address}",
+            members);
         return ExitCode.Success;
     }
 }

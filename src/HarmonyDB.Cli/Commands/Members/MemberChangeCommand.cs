@@ -6,7 +6,10 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Members;
 
-/// <summary>What the commands that change the members share: how an address is written, and how the members are printed afterwards.</summary>
+/// <summary>
+/// What the commands that change the members share: how an address is written, and how the members are printed
+/// afterwards.
+/// </summary>
 internal abstract class MemberChangeCommand : ICommand
 {
     private protected MemberChangeCommand(CommandHost host, GlobalOptions globals)
@@ -41,7 +44,8 @@ internal abstract class MemberChangeCommand : ICommand
         CustomParser = result =>
         {
             string text = result.Tokens[0].Value;
-            if (Uri.TryCreate("tcp://" + text, UriKind.Absolute, out Uri? url) && url.Port > 0 && url.AbsolutePath == "/" && url.Authority.Equals(text, StringComparison.OrdinalIgnoreCase))
+            if (Uri.TryCreate("tcp://" + text, UriKind.Absolute, out Uri? url) && url.Port > 0
+                && url.AbsolutePath == "/" && url.Authority.Equals(text, StringComparison.OrdinalIgnoreCase))
             {
                 return text;
             }

@@ -26,7 +26,10 @@ internal sealed class MemberListCommand : ICommand
 
     /// <summary>A member in such a table.</summary>
     public static IReadOnlyList<string> Row(Member member) =>
-        [MemberId.Text(member.Id), member.Name, member.RaftAddress, string.Join(',', member.ClientUrls), member.IsLearner ? "no, learner" : "yes"];
+    [
+        MemberId.Text(member.Id), member.Name, member.RaftAddress, string.Join(',', member.ClientUrls),
+        member.IsLearner ? "no, learner" : "yes",
+    ];
 
     /// <inheritdoc/>
     public Command Describe() => new("list", "List the members of the cluster.");

@@ -7,7 +7,10 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.Commands.Members;
 
-/// <summary><c>harmony member replace</c>: a new node takes the place of a member; the old one goes as the new one gets its vote, in one change.</summary>
+/// <summary>
+/// <c>harmony member replace</c>: a new node takes the place of a member; the old one goes as the new one gets its
+/// vote, in one change.
+/// </summary>
 internal sealed class MemberReplaceCommand : MemberChangeCommand
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
@@ -44,7 +47,8 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
         string address = arguments.GetRequiredValue(_address);
         if (!Durations.TryParse(arguments.GetValue(_wait) ?? "", out TimeSpan patience))
         {
-            throw new CommandException(ExitCode.Usage, $"--wait '{arguments.GetValue(_wait)}' is not a duration", "--wait 10m");
+            throw new CommandException(
+                ExitCode.Usage, $"--wait '{arguments.GetValue(_wait)}' is not a duration", "--wait 10m");
         }
 
         using var client = Globals.ConnectEtcd(arguments);
@@ -52,7 +56,8 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
         ulong old = MemberId.Resolve(arguments.GetRequiredValue(_id), members, Host.Terminal);
         if (members.All(m => m.Id != old))
         {
-            throw new CommandException(ExitCode.NotFound, $"there is no member {MemberId.Text(old)}", "harmony member list");
+            throw new CommandException(
+                ExitCode.NotFound, $"there is no member {MemberId.Text(old)}", "harmony member list");
         }
 
         // A member's address has the scheme of its peer URL, unless that is tcp.
@@ -63,14 +68,17 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
             throw new CommandException(
                 ExitCode.Failed, $"member {MemberId.Text(replacement.Id)} at {address} is already a voter, so it "
                     + "cannot replace another; nothing was changed",
-                $"the address of a new node; or harmony member remove {MemberId.Text(old)}, if the cluster is to have one voter less");
+                $"the address of a new node; or harmony member remove {MemberId.Text(old)}, "
+                    + $"if the cluster is to have one voter less");
         }
 
         ulong id = replacement?.Id
             ?? (await client.MemberAddAsync(MemberLists.Adding(address, isLearner: true), cancellationToken)).Member.ID;
         if (Globals.Format(arguments) == OutputFormat.Table)
         {
-            Host.Terminal.WriteLine($"member {MemberId.Text(id)} added; waiting for its node (harmony.cluster.join = on, raft-address {address})");
+            Host.Terminal.WriteLine(
+                $"member {MemberId.Text(id)} added; waiting for its node (harmony.cluster.join = on, "
+                + $"raft-address {address})");
         }
 
         IReadOnlyList<Member> after = await ReplaceAsync(client, old, id, patience, cancellationToken);

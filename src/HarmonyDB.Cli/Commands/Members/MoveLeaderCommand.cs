@@ -44,14 +44,18 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
         }
         else
         {
-            Host.Terminal.WriteLine($"leadership went from {MemberId.Text(leader)} to {(target == 0 ? "another member" : MemberId.Text(target))}");
+            Host.Terminal.WriteLine(
+                $"leadership went from {MemberId.Text(leader)} to "
+                + $"{(target == 0 ? "another member" : MemberId.Text(target))}");
         }
 
         return ExitCode.Success;
     }
 
-    // An endpoint that leads comes first: what members call themselves may mean nothing here, as with containers behind forwarded ports.
-    private async Task<(Uri Endpoint, ulong Id)> FindLeaderAsync(ParseResult arguments, CancellationToken cancellationToken)
+    // An endpoint that leads comes first: what members call themselves may mean nothing here, as with containers behind
+    // forwarded ports.
+    private async Task<(Uri Endpoint, ulong Id)> FindLeaderAsync(
+        ParseResult arguments, CancellationToken cancellationToken)
     {
         IReadOnlyList<Uri> endpoints = Globals.Endpoints(arguments);
         EndpointReport[] reports = await Task.WhenAll(
@@ -63,7 +67,9 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
         if (newest is null)
         {
             throw new CommandException(
-                ExitCode.Unavailable, reports.All(report => report.Status is null) ? reports[0].Error! : "the cluster has no leader", "harmony status");
+                ExitCode.Unavailable,
+                reports.All(report => report.Status is null) ? reports[0].Error! : "the cluster has no leader",
+                "harmony status");
         }
 
         ulong id = newest.Status!.Leader;

@@ -89,10 +89,12 @@ internal abstract class ProjectionCommand(CommandHost host, GlobalOptions global
         ProjectionStatus[] found = await catalog.ListAsync(cancellationToken)
             .Where(status => status.Name == name && (number == 0 || status.Version == number))
             .ToArrayAsync(cancellationToken);
-        return found is not [] ? found : throw new CommandException(
-            ExitCode.NotFound,
-            $"there is no projection '{ByteText.ForLine(name)}'{(number == 0 ? "" : $" of version {number}")}",
-            "harmony projections list");
+        return found is not []
+            ? found
+            : throw new CommandException(
+                ExitCode.NotFound,
+                $"there is no projection '{ByteText.ForLine(name)}'{(number == 0 ? "" : $" of version {number}")}",
+                "harmony projections list");
     }
 
     /// <summary>Prints that something was done to a version.</summary>

@@ -71,7 +71,9 @@ internal static class SnapshotFiles
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new CommandException(ExitCode.Failed, exception.Message, "files that this user may read and write, and space for them", exception);
+            throw new CommandException(
+                ExitCode.Failed, exception.Message, "files that this user may read and write, and space for them",
+                exception);
         }
     }
 }

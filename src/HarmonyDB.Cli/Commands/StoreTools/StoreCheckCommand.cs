@@ -11,7 +11,8 @@ namespace HarmonyDB.Cli.Commands.StoreTools;
 internal sealed class StoreCheckCommand(CommandHost host, GlobalOptions globals) : StoreToolCommand(host, globals)
 {
     /// <inheritdoc/>
-    public override string[] Examples => ["harmony store check data/store.hdb", "harmony store check data/store.hdb -w json"];
+    public override string[] Examples =>
+        ["harmony store check data/store.hdb", "harmony store check data/store.hdb -w json"];
 
     /// <inheritdoc/>
     public override string Notes =>
@@ -25,7 +26,8 @@ internal sealed class StoreCheckCommand(CommandHost host, GlobalOptions globals)
     /// <inheritdoc/>
     protected override async Task<int> RunAsync(string path, ParseResult arguments, CancellationToken cancellationToken)
     {
-        var report = await WithPagesAsync("checking", path, progress => StoreFileCheck.Run(path, Disk, progress, cancellationToken));
+        var report = await WithPagesAsync(
+            "checking", path, progress => StoreFileCheck.Run(path, Disk, progress, cancellationToken));
         if (IsJson(arguments))
         {
             Terminal.WriteLine(Json(report));

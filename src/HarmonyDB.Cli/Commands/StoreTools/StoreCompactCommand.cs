@@ -7,7 +7,9 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Cli.Commands.StoreTools;
 
-/// <summary><c>harmony store compact</c>: makes a store file as short as its contents allow, in one of three ways.</summary>
+/// <summary>
+/// <c>harmony store compact</c>: makes a store file as short as its contents allow, in one of three ways.
+/// </summary>
 internal sealed class StoreCompactCommand(CommandHost host, GlobalOptions globals) : StoreToolCommand(host, globals)
 {
     private readonly Option<bool> _inPlace = new("--in-place")
@@ -51,7 +53,8 @@ internal sealed class StoreCompactCommand(CommandHost host, GlobalOptions global
         {
             return output is null
                 ? await CompactInPlaceAsync(path, IsJson(arguments), cancellationToken)
-                : throw new CommandException(ExitCode.Usage, "--in-place and --output exclude each other", "one of the two");
+                : throw new CommandException(
+                    ExitCode.Usage, "--in-place and --output exclude each other", "one of the two");
         }
 
         var target = output is null ? path : FullPathOfNewFile(output);
@@ -63,8 +66,10 @@ internal sealed class StoreCompactCommand(CommandHost host, GlobalOptions global
             {
                 using var store = OpenReadOnly(path);
                 using var reader = store.BeginRead();
-                var total = reader.ListStoredTrees().Sum(name => reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0);
-                return await WithRecordsAsync("compacting", total, progress => StoreCopy.Run(store, reader, temporary, Disk, progress, cancellationToken));
+                var total = reader.ListStoredTrees()
+                    .Sum(name => reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0);
+                return await WithRecordsAsync("compacting", total, progress =>
+                    StoreCopy.Run(store, reader, temporary, Disk, progress, cancellationToken));
             },
             replaces: output is null);
         Print(before, new FileInfo(target).Length, records, "records", IsJson(arguments));
@@ -81,7 +86,8 @@ internal sealed class StoreCompactCommand(CommandHost host, GlobalOptions global
                 "compacting",
                 0,
                 report => store.Compact(
-                    progress: new Reports<CompactionProgress>(step => report(step.MovedPages)), cancellationToken: cancellationToken));
+                    progress: new Reports<CompactionProgress>(step => report(step.MovedPages)),
+                    cancellationToken: cancellationToken));
         }
 
         Print(before, new FileInfo(path).Length, result.MovedPages, "pages moved", isJson);

@@ -16,7 +16,11 @@ internal sealed class StoreGetCommand(CommandHost host, GlobalOptions globals) :
 
     /// <inheritdoc/>
     public override string[] Examples =>
-        ["harmony store get my.hdb users alice", "harmony store get my.hdb --hex 7573657273 616c696365", "harmony store get my.hdb users alice -w json"];
+    [
+        "harmony store get my.hdb users alice",
+        "harmony store get my.hdb --hex 7573657273 616c696365",
+        "harmony store get my.hdb users alice -w json",
+    ];
 
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile()
@@ -36,12 +40,14 @@ internal sealed class StoreGetCommand(CommandHost host, GlobalOptions globals) :
         using var reader = store.BeginRead();
         if (!reader.TryOpenTree(name, out TreeReader tree))
         {
-            throw new CommandException(ExitCode.NotFound, $"there is no tree {ByteText.ForLine(name)}", $"harmony store stat {path}");
+            throw new CommandException(
+                ExitCode.NotFound, $"there is no tree {ByteText.ForLine(name)}", $"harmony store stat {path}");
         }
 
         if (!tree.TryGet(key, out var value))
         {
-            throw new CommandException(ExitCode.NotFound, $"there is no key {ByteText.ForLine(key)} in the tree {ByteText.ForLine(name)}");
+            throw new CommandException(
+                ExitCode.NotFound, $"there is no key {ByteText.ForLine(key)} in the tree {ByteText.ForLine(name)}");
         }
 
         if (IsJson(arguments))
@@ -56,7 +62,8 @@ internal sealed class StoreGetCommand(CommandHost host, GlobalOptions globals) :
         }
         else
         {
-            Terminal.WriteLine(arguments.GetValue(_keys.Hex) ? Convert.ToHexStringLower(value) : ByteText.ForWhole(value));
+            Terminal.WriteLine(
+                arguments.GetValue(_keys.Hex) ? Convert.ToHexStringLower(value) : ByteText.ForWhole(value));
         }
 
         return Task.FromResult(ExitCode.Success);

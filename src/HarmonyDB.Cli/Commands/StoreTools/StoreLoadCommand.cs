@@ -26,7 +26,8 @@ internal sealed class StoreLoadCommand(CommandHost host, GlobalOptions globals) 
     };
 
     /// <inheritdoc/>
-    public override string[] Examples => ["harmony store load new.hdb store.txt", "zcat store.txt.gz | harmony store load new.hdb - --page-size 16384"];
+    public override string[] Examples =>
+        ["harmony store load new.hdb store.txt", "zcat store.txt.gz | harmony store load new.hdb - --page-size 16384"];
 
     /// <inheritdoc/>
     public override string Notes => "FILE must not exist; it appears when the whole dump has been read and verified.";
@@ -60,12 +61,15 @@ internal sealed class StoreLoadCommand(CommandHost host, GlobalOptions globals) 
         var pageSizeBytes = arguments.GetValue(_pageSize) is > 0 and var given ? given : PageSize(input);
         var summary = await StoreReplacement.WriteAsync(Disk, path, async temporary =>
         {
-            using var store = Store.Open(temporary, new StoreOptions { Disk = Disk, PageSizeBytes = pageSizeBytes, MaximumReaders = 4 });
-            return await WithRecordsAsync("loading", 0, progress => StoreDump.Load(store, input, progress, cancellationToken));
+            using var store = Store.Open(
+                temporary, new StoreOptions { Disk = Disk, PageSizeBytes = pageSizeBytes, MaximumReaders = 4 });
+            return await WithRecordsAsync(
+                "loading", 0, progress => StoreDump.Load(store, input, progress, cancellationToken));
         });
         Terminal.WriteLine(IsJson(arguments)
             ? Json(summary)
-            : $"{ByteText.Number(summary.RecordCount)} records of {ByteText.Number(summary.TreeCount)} trees loaded into {path}");
+            : $"{ByteText.Number(summary.RecordCount)} records of {ByteText.Number(summary.TreeCount)} trees "
+                + $"loaded into {path}");
         return ExitCode.Success;
     }
 

@@ -20,11 +20,16 @@ internal sealed class StorePagesCommand(CommandHost host, GlobalOptions globals)
         HelpName = "N",
         DefaultValueFactory = _ => 1000,
     };
-    private readonly Option<long> _page = new("--page") { Description = "Print the bytes of this page instead.", HelpName = "PAGE" };
+    private readonly Option<long> _page =
+        new("--page") { Description = "Print the bytes of this page instead.", HelpName = "PAGE" };
 
     /// <inheritdoc/>
     public override string[] Examples =>
-        ["harmony store pages data/store.hdb", "harmony store pages data/store.hdb --from 1000 --limit 50 -w json", "harmony store pages data/store.hdb --page 17"];
+    [
+        "harmony store pages data/store.hdb",
+        "harmony store pages data/store.hdb --from 1000 --limit 50 -w json",
+        "harmony store pages data/store.hdb --page 17",
+    ];
 
     /// <inheritdoc/>
     public override string Notes =>
@@ -38,7 +43,8 @@ internal sealed class StorePagesCommand(CommandHost host, GlobalOptions globals)
         _from.Expect(from => from >= 0, "--from must be 0 or more.");
         _limit.Expect(limit => limit >= 1, "--limit must be 1 or more.");
         _page.Expect(page => page >= 0, "--page must be 0 or more.");
-        return new Command("pages", "List the pages of a store file, even of one that does not open.") { _from, _limit, _page };
+        return new Command(
+            "pages", "List the pages of a store file, even of one that does not open.") { _from, _limit, _page };
     }
 
     /// <inheritdoc/>
@@ -74,7 +80,8 @@ internal sealed class StorePagesCommand(CommandHost host, GlobalOptions globals)
         Terminal.WriteTable(
             [">page", "kind", ">level", ">entries", ">bytes", ">transaction"],
             listed.Select(info => (IReadOnlyList<string>)[
-                $"{info.Page}", Name(info.Kind), $"{info.Level}", ByteText.Number(info.EntryCount), ByteText.Number(info.UsedBytes), $"{info.TxId}",
+                $"{info.Page}", Name(info.Kind), $"{info.Level}", ByteText.Number(info.EntryCount),
+                ByteText.Number(info.UsedBytes), $"{info.TxId}",
             ]));
         return Task.FromResult(ExitCode.Success);
     }

@@ -3,16 +3,24 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Cli.Commands.StoreTools;
 
-/// <summary>Writes a file under another name and renames it when it is whole, so that there is never half of one under its own name.</summary>
+/// <summary>
+/// Writes a file under another name and renames it when it is whole, so that there is never half of one under its own
+/// name.
+/// </summary>
 internal static class StoreReplacement
 {
     /// <summary>Writes a file, durably.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="path">The name it gets.</param>
-    /// <param name="write">Writes, flushes and closes the file whose path it is given. If it fails, nothing is left of that.</param>
-    /// <param name="replaces">Whether a file that has the name is replaced; otherwise it stays, even if it came while this one was written.</param>
+    /// <param name="write">
+    /// Writes, flushes and closes the file whose path it is given. If it fails, nothing is left of that.
+    /// </param>
+    /// <param name="replaces">
+    /// Whether a file that has the name is replaced; otherwise it stays, even if it came while this one was written.
+    /// </param>
     /// <exception cref="CommandException">Somebody made a file of that name meanwhile, or writes one now.</exception>
-    public static async Task<T> WriteAsync<T>(Disk disk, string path, Func<string, Task<T>> write, bool replaces = false)
+    public static async Task<T> WriteAsync<T>(
+        Disk disk, string path, Func<string, Task<T>> write, bool replaces = false)
     {
         var temporary = path + ".rewrite";
         var lockPath = path + ".rewriting";
@@ -35,7 +43,8 @@ internal static class StoreReplacement
         {
             DeleteStore(disk, temporary);
 
-            // While it is held, so that it is nobody else's. Windows keeps what is open: there it stays, empty, and keeps nobody out.
+            // While it is held, so that it is nobody else's. Windows keeps what is open: there it stays, empty, and
+            // keeps nobody out.
             if (!OperatingSystem.IsWindows())
             {
                 disk.Delete(lockPath);

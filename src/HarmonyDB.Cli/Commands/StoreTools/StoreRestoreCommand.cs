@@ -15,7 +15,8 @@ internal sealed class StoreRestoreCommand(CommandHost host, GlobalOptions global
     };
 
     /// <inheritdoc/>
-    public override string[] Examples => ["harmony store restore new.hdb monday.backup", "zcat monday.backup.gz | harmony store restore new.hdb -"];
+    public override string[] Examples =>
+        ["harmony store restore new.hdb monday.backup", "zcat monday.backup.gz | harmony store restore new.hdb -"];
 
     /// <inheritdoc/>
     public override string Notes =>

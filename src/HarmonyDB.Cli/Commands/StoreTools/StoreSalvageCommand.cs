@@ -38,7 +38,8 @@ internal sealed class StoreSalvageCommand(CommandHost host, GlobalOptions global
         var report = await StoreReplacement.WriteAsync(
             Disk,
             target,
-            temporary => WithPagesAsync("salvaging", path, progress => StoreSalvage.Run(path, temporary, Disk, progress, cancellationToken)));
+            temporary => WithPagesAsync(
+                "salvaging", path, progress => StoreSalvage.Run(path, temporary, Disk, progress, cancellationToken)));
         if (IsJson(arguments))
         {
             Terminal.WriteLine(Json(report));
@@ -86,12 +87,16 @@ internal sealed class StoreSalvageCommand(CommandHost host, GlobalOptions global
         {
             foreach (var range in tree.LostRanges.Take(RangesShown))
             {
-                Terminal.Error.WriteLine($"  {ByteText.ForLine(tree.Name)}: from {Key(range.From, "the first key")} to below {Key(range.To, "the end")}");
+                Terminal.Error.WriteLine(
+                    $"  {ByteText.ForLine(tree.Name)}: from {Key(range.From, "the first key")} to below "
+                    + $"{Key(range.To, "the end")}");
             }
 
             if (tree.LostRanges.Count > RangesShown)
             {
-                Terminal.Error.WriteLine($"  {ByteText.ForLine(tree.Name)}: and {tree.LostRanges.Count - RangesShown} more; -w json lists them");
+                Terminal.Error.WriteLine(
+                    $"  {ByteText.ForLine(tree.Name)}: and {tree.LostRanges.Count - RangesShown} more; "
+                    + $"-w json lists them");
             }
         }
     }

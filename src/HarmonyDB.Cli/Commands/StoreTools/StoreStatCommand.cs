@@ -10,7 +10,8 @@ namespace HarmonyDB.Cli.Commands.StoreTools;
 internal sealed class StoreStatCommand(CommandHost host, GlobalOptions globals) : StoreToolCommand(host, globals)
 {
     /// <inheritdoc/>
-    public override string[] Examples => ["harmony store stat data/store.hdb", "harmony store stat data/store.hdb -w json"];
+    public override string[] Examples =>
+        ["harmony store stat data/store.hdb", "harmony store stat data/store.hdb -w json"];
 
     /// <inheritdoc/>
     protected override Command DescribeBeyondFile() => new("stat", "Print the size, state and trees of a store file.");
@@ -21,7 +22,9 @@ internal sealed class StoreStatCommand(CommandHost host, GlobalOptions globals) 
         using var store = OpenReadOnly(path);
         var statistics = store.Statistics;
         using var reader = store.BeginRead();
-        var trees = reader.ListStoredTrees().Select(name => (Name: name, Count: reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0)).ToList();
+        var trees = reader.ListStoredTrees()
+            .Select(name => (Name: name, Count: reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0))
+            .ToList();
         if (IsJson(arguments))
         {
             Terminal.WriteLine(Json(store, statistics, reader, trees));
@@ -38,29 +41,33 @@ internal sealed class StoreStatCommand(CommandHost host, GlobalOptions globals) 
             ["transaction", $"{statistics.TxId}"],
             ["mark", $"{reader.Mark}"],
         ]);
-        Terminal.WriteTable(["tree", ">entries"], trees.Select(tree => (IReadOnlyList<string>)[ByteText.ForLine(tree.Name), ByteText.Number(tree.Count)]));
+        Terminal.WriteTable(
+            ["tree", ">entries"],
+            trees.Select(tree => (IReadOnlyList<string>)[ByteText.ForLine(tree.Name), ByteText.Number(tree.Count)]));
         return Task.FromResult(ExitCode.Success);
     }
 
-    private static string Json(Store store, StoreStatistics statistics, ReadTransaction reader, List<(byte[] Name, long Count)> trees) => JsonReport.Write(json =>
-    {
-        json.WriteString("store_id", store.StoreId);
-        JsonReport.Number(json, "page_size", statistics.PageSizeBytes);
-        JsonReport.Number(json, "file_size", statistics.FileBytes);
-        JsonReport.Number(json, "pages", statistics.PageCount);
-        JsonReport.Number(json, "free_pages", statistics.FreePageCount);
-        JsonReport.Number(json, "pending_pages", statistics.PendingPageCount);
-        JsonReport.Number(json, "transaction", statistics.TxId.Value);
-        JsonReport.Number(json, "mark", reader.Mark);
-        json.WriteStartArray("trees");
-        foreach (var (name, count) in trees)
+    private static string Json(
+        Store store, StoreStatistics statistics, ReadTransaction reader, List<(byte[] Name, long Count)> trees) =>
+        JsonReport.Write(json =>
         {
-            json.WriteStartObject();
-            json.WriteBase64String("name", name);
-            JsonReport.Number(json, "entries", count);
-            json.WriteEndObject();
-        }
+            json.WriteString("store_id", store.StoreId);
+            JsonReport.Number(json, "page_size", statistics.PageSizeBytes);
+            JsonReport.Number(json, "file_size", statistics.FileBytes);
+            JsonReport.Number(json, "pages", statistics.PageCount);
+            JsonReport.Number(json, "free_pages", statistics.FreePageCount);
+            JsonReport.Number(json, "pending_pages", statistics.PendingPageCount);
+            JsonReport.Number(json, "transaction", statistics.TxId.Value);
+            JsonReport.Number(json, "mark", reader.Mark);
+            json.WriteStartArray("trees");
+            foreach (var (name, count) in trees)
+            {
+                json.WriteStartObject();
+                json.WriteBase64String("name", name);
+                JsonReport.Number(json, "entries", count);
+                json.WriteEndObject();
+            }
 
-        json.WriteEndArray();
-    });
+            json.WriteEndArray();
+        });
 }

@@ -9,7 +9,9 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Cli.Commands.StoreTools;
 
-/// <summary>A command that works on a store file which nobody else has open: its lock is held from the beginning to the end.</summary>
+/// <summary>
+/// A command that works on a store file which nobody else has open: its lock is held from the beginning to the end.
+/// </summary>
 internal abstract class StoreToolCommand : ICommand
 {
     private readonly Argument<string> _file = new("FILE") { Description = "The store file, such as DATA/store.hdb." };
@@ -58,8 +60,11 @@ internal abstract class StoreToolCommand : ICommand
                     "the store.hdb in a node's data directory");
             }
 
-            // A file that has no lock beside it was never opened for writing by anybody; a look at it leaves nothing behind.
-            using var held = !OpensForWriting(arguments) && File.Exists(path + ".lock") ? Disk.Lock(path + ".lock") : null;
+            // A file that has no lock beside it was never opened for writing by anybody; a look at it leaves nothing
+            // behind.
+            using var held = !OpensForWriting(arguments) && File.Exists(path + ".lock")
+                ? Disk.Lock(path + ".lock")
+                : null;
             return await RunAsync(path, arguments, cancellationToken);
         }
         catch (FileLockedException exception)
@@ -98,16 +103,21 @@ internal abstract class StoreToolCommand : ICommand
     {
         path = Path.GetFullPath(path);
         return File.Exists(path)
-            ? throw new CommandException(ExitCode.Usage, $"{path} exists already", "the name of a file that does not exist")
+            ? throw new CommandException(
+                ExitCode.Usage, $"{path} exists already", "the name of a file that does not exist")
             : path;
     }
 
-    /// <summary>Opens what a store is made of: a file, or the standard input for -, which an interruption ends even while nothing comes.</summary>
+    /// <summary>
+    /// Opens what a store is made of: a file, or the standard input for -, which an interruption ends even while
+    /// nothing comes.
+    /// </summary>
     protected InputBuffer OpenSource(string source, CancellationToken cancellationToken) =>
         new(source == "-" ? Host.OpenInput() : File.OpenRead(source), cancellationToken);
 
     /// <summary>Opens the file without ever writing to it.</summary>
-    protected Store OpenReadOnly(string path) => Store.Open(path, new StoreOptions { Disk = Disk, ReadOnly = true, MaximumReaders = 4 });
+    protected Store OpenReadOnly(string path) =>
+        Store.Open(path, new StoreOptions { Disk = Disk, ReadOnly = true, MaximumReaders = 4 });
 
     /// <summary>Runs long work off the terminal's thread, showing how far it is in pages.</summary>
     protected Task<T> WithPagesAsync<T>(string title, string path, Func<Action<CheckProgress>, T> work)
@@ -118,7 +128,9 @@ internal abstract class StoreToolCommand : ICommand
             title,
             bytes,
             report => Task.Run(() => work(progress => report(
-                new TransferProgress(progress.PagesDone, (long)((double)progress.PagesDone / Math.Max(1, progress.PagesTotal) * bytes))))),
+                new TransferProgress(
+                    progress.PagesDone,
+                    (long)((double)progress.PagesDone / Math.Max(1, progress.PagesTotal) * bytes))))),
             "pages");
     }
 
@@ -126,13 +138,16 @@ internal abstract class StoreToolCommand : ICommand
     /// <param name="title">What is going on.</param>
     /// <param name="total">Pages there are, 0 if unknown.</param>
     /// <param name="work">The work.</param>
-    protected Task<T> WithPagesAsync<T>(string title, long total, Func<Action<long>, T> work) => ProgressDisplay.RunAsync(
-        Terminal, title, total, report => Task.Run(() => work(pages => report(new TransferProgress(pages, pages)))), "pages");
+    protected Task<T> WithPagesAsync<T>(string title, long total, Func<Action<long>, T> work) =>
+        ProgressDisplay.RunAsync(
+            Terminal, title, total, report => Task.Run(() => work(pages => report(new TransferProgress(pages, pages)))),
+            "pages");
 
     /// <summary>Runs long work off the terminal's thread, showing how far it is in records.</summary>
     /// <param name="title">What is going on.</param>
     /// <param name="total">Records there are, 0 if unknown.</param>
     /// <param name="work">The work.</param>
-    protected Task<T> WithRecordsAsync<T>(string title, long total, Func<Action<long>, T> work) => ProgressDisplay.RunAsync(
-        Terminal, title, total, report => Task.Run(() => work(records => report(new TransferProgress(records, records)))));
+    protected Task<T> WithRecordsAsync<T>(string title, long total, Func<Action<long>, T> work) =>
+        ProgressDisplay.RunAsync(Terminal, title, total, report =>
+            Task.Run(() => work(records => report(new TransferProgress(records, records)))));
 }

@@ -8,7 +8,9 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Txn;
 
-/// <summary><c>harmony txn</c>: comparisons and what depends on them, in one step, read from the standard input.</summary>
+/// <summary>
+/// <c>harmony txn</c>: comparisons and what depends on them, in one step, read from the standard input.
+/// </summary>
 internal sealed class TxnCommand : ICommand
 {
     private readonly CommandHost _host;

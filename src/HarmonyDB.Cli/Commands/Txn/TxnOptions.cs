@@ -4,7 +4,10 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Txn;
 
-/// <summary>The words of an operation after its name: options, anywhere among them, and the rest in order. Each option is taken once; what nobody takes is refused.</summary>
+/// <summary>
+/// The words of an operation after its name: options, anywhere among them, and the rest in order. Each option is taken
+/// once; what nobody takes is refused.
+/// </summary>
 internal sealed class TxnOptions
 {
     private readonly string _line;
@@ -59,7 +62,10 @@ internal sealed class TxnOptions
         ? Encoding.UTF8.GetBytes(key)
         : throw TxnWords.Problem(_line, "a non-empty key is expected");
 
-    /// <summary>A key without an end, those from the first word to the second one, or those with a prefix, which are all if it is empty.</summary>
+    /// <summary>
+    /// A key without an end, those from the first word to the second one, or those with a prefix, which are all if it
+    /// is empty.
+    /// </summary>
     public (ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> End) Range()
     {
         var isPrefix = TakeFlag("--prefix");

@@ -6,7 +6,8 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Cli.Commands.Txn;
 
 /// <summary>
-/// A transaction as etcdctl reads it: lines with what must hold, an empty line, lines with what is done if all of it does, an empty line, lines with what is done if not.
+/// A transaction as etcdctl reads it: lines with what must hold, an empty line, lines with what is done if all of it
+/// does, an empty line, lines with what is done if not.
 /// </summary>
 internal static class TxnScript
 {
@@ -16,7 +17,9 @@ internal static class TxnScript
     /// <summary>Reads a transaction.</summary>
     /// <param name="input">The lines; read to the end of the third part.</param>
     /// <param name="begin">Is told which part begins.</param>
-    /// <exception cref="CommandException">A line is none of a transaction, or the input ends before the empty line after the third part.</exception>
+    /// <exception cref="CommandException">
+    /// A line is none of a transaction, or the input ends before the empty line after the third part.
+    /// </exception>
     public static TxnRequest Read(TxnInput input, Action<string> begin)
     {
         begin("compares:");
@@ -34,7 +37,8 @@ internal static class TxnScript
         var lines = new List<string>();
         while (input.ReadLine() is { Length: > 0 } line)
         {
-            lines.Add(lines.Count < LinesMax ? line : throw TxnWords.Problem(line, $"a part has more than {LinesMax} lines"));
+            lines.Add(
+                lines.Count < LinesMax ? line : throw TxnWords.Problem(line, $"a part has more than {LinesMax} lines"));
         }
 
         return lines;
@@ -129,7 +133,10 @@ internal static class TxnScript
     {
         var lease = options.Take("--lease");
         return options.Words.Count == 2
-            ? new PutRequest(options.Key(), Encoding.UTF8.GetBytes(options.Words[1])) { Lease = lease is null ? 0 : Lease(line, lease) }
+            ? new PutRequest(options.Key(), Encoding.UTF8.GetBytes(options.Words[1]))
+            {
+                Lease = lease is null ? 0 : Lease(line, lease),
+            }
             : throw TxnWords.Problem(line, "put takes a key and a value; quote them if they have spaces");
     }
 
@@ -146,14 +153,22 @@ internal static class TxnScript
         var keysOnly = options.TakeFlag("--keys-only");
         var countOnly = options.TakeFlag("--count-only");
         var (key, end) = options.Range();
-        return new RangeRequest(key, end) { Limit = limit, Revision = revision, KeysOnly = keysOnly, CountOnly = countOnly };
+        return new RangeRequest(key, end)
+        {
+            Limit = limit,
+            Revision = revision,
+            KeysOnly = keysOnly,
+            CountOnly = countOnly,
+        };
     }
 
-    private static long Number(string line, string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-        ? number
-        : throw TxnWords.Problem(line, $"'{text}' is not a number");
+    private static long Number(string line, string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : throw TxnWords.Problem(line, $"'{text}' is not a number");
 
-    private static long Lease(string line, string text) => long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
-        ? id
-        : throw TxnWords.Problem(line, $"'{text}' is not a hexadecimal lease ID");
+    private static long Lease(string line, string text) =>
+        long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
+            ? id
+            : throw TxnWords.Problem(line, $"'{text}' is not a hexadecimal lease ID");
 }

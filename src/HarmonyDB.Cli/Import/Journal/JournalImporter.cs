@@ -124,10 +124,12 @@ internal sealed class JournalImporter(IEventStreams streams, TimeProvider time, 
             // An attempt whose outcome was unknown may have stored it.
             if (!result.Succeeded && !(attempts > 1 && result.Position == through))
             {
-                throw result.Position != _position ? OtherEvents(result.Position) : new CommandException(
-                    ExitCode.Failed,
-                    $"an event at the offsets {_position + 1} to {through} repeats a sequence number of its id",
-                    "check the file's events at these offsets, and that the journal was empty");
+                throw result.Position != _position
+                    ? OtherEvents(result.Position)
+                    : new CommandException(
+                        ExitCode.Failed,
+                        $"an event at the offsets {_position + 1} to {through} repeats a sequence number of its id",
+                        "check the file's events at these offsets, and that the journal was empty");
             }
         }
 

@@ -62,7 +62,8 @@ internal static class DelimiterDetector
             sample => sample.HasValidQuotes,
             sample => sample.IsRegular,
             sample => options.Extension == ".csv" && sample.Delimiter is "," or ";",
-            sample => !(sample.Delimiter == "," && readings.Any(other => other != sample && other.HasOnlyDecimalCommas)),
+            sample =>
+                !(sample.Delimiter == "," && readings.Any(other => other != sample && other.HasOnlyDecimalCommas)),
         ];
         TableSample[] left = evidence.Aggregate(readings, Narrow);
         TableSample[] best = Narrow(left, sample => !sample.IsPunctuation);

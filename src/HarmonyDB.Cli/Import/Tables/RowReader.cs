@@ -71,7 +71,8 @@ internal sealed class RowReader
 
     private static ReadOnlySpan<byte> Unpad(ReadOnlySpan<byte> field) => field.TrimStart((byte)' ');
 
-    // One line with spaces before opening quotes, as people write CSV. RFC 4180, and so the library, has no such fields.
+    // One line with spaces before opening quotes, as people write CSV. RFC 4180, and so the library, has no such
+    // fields.
     private Row? ParsePadded(byte[] line)
     {
         var fields = new List<byte[]>();

@@ -72,7 +72,8 @@ internal sealed record TableLayout(Row? Header, int KeyField, int? ValueField)
             int index = Number(field)!.Value - 1;
             if (header is not null && Find(header, field) is [int other] && other != index)
             {
-                warnings.Add($"{field} is read as the number of a field; the field named {field} has number {other + 1}");
+                warnings.Add(
+                    $"{field} is read as the number of a field; the field named {field} has number {other + 1}");
             }
 
             return index;

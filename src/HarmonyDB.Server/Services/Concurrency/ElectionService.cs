@@ -20,7 +20,7 @@ internal sealed class ElectionService
     }
 
     /// <summary>Waits until the caller is elected.</summary>
-    /// <exception cref="Db.LeaseException">The lease is not there, or ended while it waited.</exception>
+    /// <exception cref="Db.LeaseException">The lease does not exist, or ended during the wait.</exception>
     public async Task<CampaignResponse> CampaignAsync(CampaignRequest request, CancellationToken cancellationToken)
     {
         var place = await _turns.JoinAsync(request.Name.Memory, request.Lease, request.Value.Memory, cancellationToken);
@@ -33,7 +33,7 @@ internal sealed class ElectionService
             }
             catch
             {
-                // It would be in everybody's way for as long as the lease lives. The caller does not wait for that.
+                // Remove the entry, or it blocks others until its lease expires. The caller does not wait for that.
                 _ = LeaveAsync(place, changing);
                 throw;
             }
@@ -74,8 +74,8 @@ internal sealed class ElectionService
     }
 
     /// <summary>
-    /// Tells who leads, and every value that the leader proclaims, until the caller gives it up. Leaders that were soon
-    /// gone may be left out.
+    /// Streams the leader and every value that it proclaims, until the caller cancels. Short-lived leaders may be
+    /// skipped.
     /// </summary>
     public async Task ObserveAsync(LeaderRequest request, RpcStream<LeaderRequest, LeaderResponse> stream)
     {
@@ -128,7 +128,7 @@ internal sealed class ElectionService
             throw Refuse(EtcdErrors.NotElected);
         }
 
-        // Its turn may have come meanwhile, and an earlier call for the same lease have been elected.
+        // The entry may have become first meanwhile, and an earlier call for the same lease may have been elected.
         var isFirst = ((Db.RangeResult)changed.Results[^1]).KeyValues[0].Key.Span.SequenceEqual(place.Own.Key.Span);
         return place with
         {
@@ -147,10 +147,10 @@ internal sealed class ElectionService
         catch (Exception exception)
             when (exception is Db.HarmonyException or GrpcStatusException or OperationCanceledException)
         {
-            // It is as it was, or gone; or nobody knows, and it ends with its lease.
+            // The entry is unchanged or gone; or the outcome is unknown, and it ends with its lease.
         }
 
-        // One that has its turn is held by an earlier call for the same lease.
+        // An entry that is first is held by an earlier call for the same lease.
         if (!place.IsFirst)
         {
             await _turns.LeaveQuietlyAsync(place);
@@ -174,7 +174,7 @@ internal sealed class ElectionService
         return proclaimed.Succeeded ? proclaimed.Header : throw Refuse(EtcdErrors.NotElected);
     }
 
-    /// <summary>Tells what becomes of a leader's key until it is gone.</summary>
+    /// <summary>Streams the changes of a leader's key until it is deleted.</summary>
     private async Task FollowAsync(
         ReadOnlyMemory<byte> key, long revision, RpcStream<LeaderRequest, LeaderResponse> stream)
     {
@@ -196,7 +196,7 @@ internal sealed class ElectionService
         }
         catch (Db.CompactedRevisionException)
         {
-            // So much has happened since that the leader has to be read anew.
+            // The history was compacted, so read the leader again.
         }
     }
 }

@@ -3,7 +3,7 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>Bounds the large events and snapshots that a server holds for its callers. Thread-safe.</summary>
-/// <remarks>Takes a transfer of any size while less than the limit is in use, so the largest snapshot fits.</remarks>
+/// <remarks>Admits a transfer of any size while less than the limit is in use, so the largest snapshot fits.</remarks>
 internal sealed class TransferBudget
 {
     private const long MaxBytes = 256 << 20;

@@ -20,12 +20,12 @@ internal sealed class RunningWatch
 
     public Task Completion { get; set; } = Task.CompletedTask;
 
-    /// <summary>Done when the caller was told that the watch is created, or will not be told.</summary>
+    /// <summary>Completes when the caller was sent the watch's creation, or never will be.</summary>
     public TaskCompletionSource Answered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Up to where the caller was told everything.</summary>
+    /// <summary>The revision up to which everything was sent.</summary>
     public long Revision { get; set; }
 
-    /// <summary>That of the last event that the caller was told.</summary>
+    /// <summary>The revision of the last event that was sent.</summary>
     public long EventRevision { get; set; }
 }

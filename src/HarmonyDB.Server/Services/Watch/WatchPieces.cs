@@ -6,12 +6,12 @@ using HarmonyDB.Server.Mvcc;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// Writes a large response piece by piece, and its values from where they are: many callers who are sent the same one
-/// have no copies of it that wait for them (S2).
+/// Writes a large response in pieces, with its values in place, so that many callers of the same response need no
+/// copies of it (S2).
 /// </summary>
 internal static class WatchPieces
 {
-    /// <summary>How much is written at a time, about.</summary>
+    /// <summary>The approximate size of a piece.</summary>
     public const int PieceBytes = 64 * 1024;
 
     /// <summary>The pieces, in order.</summary>
@@ -21,7 +21,7 @@ internal static class WatchPieces
     /// </param>
     public static IEnumerable<Action<IBufferWriter<byte>>> Of(WatchResponse whole, Action<long> restart)
     {
-        // Protobuf merges what it reads one after the other, so the pieces' bytes in a row are a message's.
+        // Protobuf merges consecutive messages, so the concatenated pieces parse as one message.
         var piece = new WatchResponse { Header = whole.Header, WatchId = whole.WatchId, Fragment = whole.Fragment };
         var bytes = 0;
         foreach (var next in whole.Events)
@@ -52,7 +52,8 @@ internal static class WatchPieces
         yield return piece.WriteTo;
     }
 
-    // As the field of a response. Its values come last in what they belong to, which is as good as any order.
+    // Encodes an event as a field of a response. Values are written last in their messages, since protobuf accepts any
+    // order.
     private static IEnumerable<ReadOnlyMemory<byte>> Slices(Event large, int size)
     {
         using var buffer = new MemoryStream();

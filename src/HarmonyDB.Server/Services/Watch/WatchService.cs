@@ -14,7 +14,7 @@ internal sealed class WatchService
 
     /// <param name="database">What it serves.</param>
     /// <param name="sendTimeout">
-    /// How long a caller may take nothing of a revision that others wait for before it is cut off.
+    /// How long a caller may read nothing of a revision that others wait for before the call is aborted.
     /// </param>
     /// <param name="maxWatches">The most watches of all streams together.</param>
     public WatchService(Db.IHarmonyDb database, TimeSpan sendTimeout, int maxWatches)
@@ -25,7 +25,7 @@ internal sealed class WatchService
     }
 
     /// <summary>
-    /// Any number of watches over one stream, until the caller is gone, or has said its last and has no watch any more.
+    /// Any number of watches over one stream, until the caller is gone, or has half-closed and has no watch left.
     /// </summary>
     public async Task WatchAsync(RpcStream<WatchRequest, WatchResponse> stream)
     {

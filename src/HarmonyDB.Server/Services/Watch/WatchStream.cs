@@ -7,8 +7,7 @@ namespace HarmonyDB.Server.Services;
 
 /// <summary>
 /// The watches of one stream. Requests are read by one task; each watch has a task that writes its responses, so that a
-/// watch that has much to tell delays the others by no more than one response, or one revision if that comes in
-/// fragments.
+/// busy watch delays the others by no more than one response, or one revision if that comes in fragments.
 /// </summary>
 internal sealed class WatchStream : IDisposable
 {
@@ -30,16 +29,16 @@ internal sealed class WatchStream : IDisposable
     private readonly Dictionary<long, RunningWatch> _watches = [];
     private readonly HashSet<RunningWatch> _ending = [];
 
-    // The watches that the answer to a request for progress waits for.
+    // The watches that the response to a progress request waits for.
     private readonly HashSet<RunningWatch> _progressAwaited = [];
 
-    // As in etcd a watch that a compaction ended keeps its id until the caller cancels it, which is answered.
+    // As in etcd, a watch that a compaction ended keeps its id until the caller cancels it, which gets a response.
     private readonly HashSet<long> _compacted = [];
     private long _nextId;
     private bool _isProgressAsked;
 
-    // What a watch was told before the request for progress that is being answered says too little for it. A newer
-    // request is answered after that one.
+    // A watch's progress from before the current progress request is too old for it. A newer request is served after
+    // that one.
     private long _progressFrom;
     private long _progressNext;
     private ResponseHeader? _progressHeader;
@@ -66,13 +65,13 @@ internal sealed class WatchStream : IDisposable
     }
 
     /// <summary>
-    /// Serves until the caller gives the stream up, or has said its last and has no watch any more. As in etcd its
-    /// watches outlive its last word: some clients say it at once, and then listen. Others (jetcd) cancel their watch
-    /// with it, and never give the stream up.
+    /// Serves until the caller cancels the stream, or has half-closed and has no watch left. As in etcd, watches
+    /// outlive the half-close: some clients half-close at once and then listen. Others (jetcd) cancel their watch with
+    /// it, and never cancel the stream.
     /// </summary>
-    /// <exception cref="OperationCanceledException">The caller gave it up.</exception>
-    /// <exception cref="Db.HarmonyException">A watch ended for a reason that is the node's.</exception>
-    /// <exception cref="GrpcStatusException">The node makes its store anew: the caller is to resume.</exception>
+    /// <exception cref="OperationCanceledException">The caller cancelled the stream.</exception>
+    /// <exception cref="Db.HarmonyException">A watch ended because of the node.</exception>
+    /// <exception cref="GrpcStatusException">The node is rebuilding its store; the caller must resume.</exception>
     public async Task RunAsync()
     {
         try
@@ -162,7 +161,7 @@ internal sealed class WatchStream : IDisposable
             _progress.Request();
         }
 
-        // The order of the answers is all that tells a caller which of its requests got which id.
+        // Only the order of the responses tells a caller which request got which id.
         await watch.Answered.Task;
     }
 
@@ -193,7 +192,7 @@ internal sealed class WatchStream : IDisposable
         RunningWatch? watch;
         lock (_gate)
         {
-            // Not here and now: what it sets off takes the same lock.
+            // Cancel asynchronously, since the continuations take the same lock.
             _watches.TryGetValue(id, out watch);
             watch?.Cancellation.CancelAfter(TimeSpan.Zero);
         }
@@ -249,8 +248,8 @@ internal sealed class WatchStream : IDisposable
         IAsyncEnumerator<Db.WatchResponse>? responses = null;
         try
         {
-            // Off the reader's task: what can be told at once must not keep the next request waiting. The watch itself
-            // begins here and now.
+            // The watch begins synchronously, but its responses are read off the reader's task, so that available
+            // events do not delay the next request.
             responses = _database.WatchAsync(ToRequest(watch.Request), watch.Cancellation.Token)
                 .GetAsyncEnumerator(watch.Cancellation.Token);
             var next = responses.MoveNextAsync();
@@ -265,7 +264,7 @@ internal sealed class WatchStream : IDisposable
         }
         catch (OperationCanceledException) when (watch.Cancellation.IsCancellationRequested)
         {
-            // The caller wants no more of it, or the stream ends.
+            // The caller cancelled the watch, or the stream is ending.
             if (!_end.IsCancellationRequested)
             {
                 await TellCanceledAsync(watch);
@@ -290,7 +289,7 @@ internal sealed class WatchStream : IDisposable
         }
         catch (Exception exception)
         {
-            // It is the node that cannot go on, so the whole stream ends with the reason.
+            // The node itself cannot continue, so the whole stream ends with the reason.
             _failure ??= exception;
             await _end.CancelAsync();
         }
@@ -327,7 +326,7 @@ internal sealed class WatchStream : IDisposable
     }
 
     /// <summary>
-    /// What the answer to a request for progress says, if all watches have had their say; under the lock.
+    /// The response to a progress request, once all watches have reported. The caller holds the lock.
     /// </summary>
     private ResponseHeader? TakeProgress()
     {
@@ -339,7 +338,7 @@ internal sealed class WatchStream : IDisposable
         var header = _progressHeader;
         if (header is not null && _watches.Count > 0)
         {
-            // All watches of the stream are at least as far as the one that is least far.
+            // Every watch of the stream has reached at least the lowest revision.
             header.Revision = _watches.Values.Min(watch => watch.Revision);
         }
 
@@ -353,9 +352,9 @@ internal sealed class WatchStream : IDisposable
     }
 
     /// <summary>
-    /// Answers a request for progress: as in etcd with one revision for all watches. Clients go on from there after a
-    /// break, so that it must not be before an event that one of them was told meanwhile; if it would be, each watch
-    /// has an answer of its own.
+    /// Responds to a progress request, as etcd does, with one revision for all watches. Clients resume from it after a
+    /// disconnect, so it must not precede an event that was sent meanwhile. If it would, each watch gets its own
+    /// response.
     /// </summary>
     private async Task AnswerProgressAsync(ResponseHeader header)
     {
@@ -377,11 +376,10 @@ internal sealed class WatchStream : IDisposable
     {
         lock (_gate)
         {
-            // A watch that has failed is not there any more, and may have events to come: its caller would go on behind
-            // them.
+            // A failed watch has been removed and may have undelivered events, which its caller would skip on resuming.
             _end.Token.ThrowIfCancellationRequested();
 
-            // A watch that was created since has had no say.
+            // A watch that was created since has not reported.
             var least = _watches.Values.Min(watch => (long?)watch.Revision) ?? header.Revision;
             return least >= header.Revision && _watches.Values.All(watch => watch.EventRevision <= least)
                 ? [Answer(NoWatch, least)]
@@ -401,8 +399,8 @@ internal sealed class WatchStream : IDisposable
     /// lose events when anything else comes in between.
     /// </summary>
     /// <param name="response">The response.</param>
-    /// <param name="watch">Whose it is; null for all of the stream.</param>
-    /// <param name="restart">For a large one: called with the size of each piece before it is written.</param>
+    /// <param name="watch">The watch; null for the whole stream.</param>
+    /// <param name="restart">For a large response: called with the size of each piece before it is written.</param>
     private async ValueTask SendAsync(WatchResponse response, RunningWatch? watch = null, Action<long>? restart = null)
     {
         if (watch is null || watch != _speaker)
@@ -448,7 +446,7 @@ internal sealed class WatchStream : IDisposable
         }
         catch (OperationCanceledException) when (_end.IsCancellationRequested)
         {
-            // The stream ends; there is nobody to tell.
+            // The stream is ending, so there is no caller to notify.
         }
         catch (Exception exception)
         {
@@ -458,8 +456,8 @@ internal sealed class WatchStream : IDisposable
     }
 
     /// <summary>
-    /// To be called while the watch may still have the turn: etcd's clients forget the fragments they have only by this
-    /// answer.
+    /// Call it while the watch may still have the turn: only this response makes etcd's clients drop the fragments they
+    /// hold.
     /// </summary>
     private Task TellCanceledAsync(RunningWatch watch, long compactRevision = 0) => TryAsync(async () =>
     {
@@ -521,11 +519,11 @@ internal sealed class WatchStream : IDisposable
         _large.CountAsync(response, _caller, isCopied: !_stream.SendsPieces, () =>
             UnlessCutOff(() => SendAsync(response, watch, _ => _caller.Take())));
 
-    // What comes after that counts for nobody, and as JSON all of it would be copied.
+    // After a disconnect the data is no longer in the budget, and JSON would copy all of it.
     private ValueTask UnlessCutOff(Func<ValueTask> wait) =>
         _caller.IsCutOff ? throw new GrpcStatusException(EtcdErrors.WatchWithoutRoom) : wait();
 
-    /// <summary>Sends a revision that comes in parts to a caller that does not take them.</summary>
+    /// <summary>Sends a fragmented revision whole, to a caller that does not accept fragments.</summary>
     private async ValueTask TellWholeAsync(RunningWatch watch, IAsyncEnumerator<Db.WatchResponse> parts)
     {
         var first = new WatchResponse { Events = { parts.Current.Events.Select(EtcdConversions.ToWire) } };
@@ -573,7 +571,7 @@ internal sealed class WatchStream : IDisposable
         Progress = _progress,
     };
 
-    /// <summary>All that may still write, also those that have just ended.</summary>
+    /// <summary>All watches that may still write, including those that have just ended.</summary>
     private List<RunningWatch> Running()
     {
         lock (_gate)

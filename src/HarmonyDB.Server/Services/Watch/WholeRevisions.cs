@@ -5,19 +5,19 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// Puts revisions together that come in parts, for callers that take no fragments. Each is in memory as a whole until
-/// its caller has taken it, so there are few at a time (S1); whoever waits has no more than the first part.
+/// Reassembles fragmented revisions for callers that accept no fragments. Each is in memory whole until its caller has
+/// read it, so only few exist at a time (S1). A waiting watch holds only the first fragment.
 /// </summary>
 internal sealed class WholeRevisions
 {
-    /// <summary>How many there are at a time.</summary>
+    /// <summary>The maximum number at a time.</summary>
     public const int Max = 16;
 
     private readonly SemaphoreSlim _places = new(Max);
     private readonly TimeSpan _sendTimeout;
 
     /// <param name="sendTimeout">
-    /// How long a caller may take, beside the time for the size, before it is cut off.
+    /// How long a caller may take, beyond the allowance for the size, before the call is aborted.
     /// </param>
     public WholeRevisions(TimeSpan sendTimeout)
     {
@@ -25,8 +25,8 @@ internal sealed class WholeRevisions
     }
 
     /// <summary>
-    /// Waits for a place and for the turn of a stream: so a stream has one whole revision at most, and can send it.
-    /// Whoever waits for one of the two does not keep the other.
+    /// Waits for a slot and for the stream's turn, so a stream has at most one whole revision, and can send it. While
+    /// it waits for one of the two, it does not hold the other.
     /// </summary>
     public async ValueTask EnterAsync(SemaphoreSlim turn, CancellationToken cancellationToken)
     {
@@ -46,15 +46,15 @@ internal sealed class WholeRevisions
     }
 
     /// <summary>
-    /// Sends the revision whose first part is the current one, and gives the place of <see cref="EnterAsync"/> back.
+    /// Sends the revision whose first fragment is the current one, and releases the slot of <see cref="EnterAsync"/>.
     /// </summary>
-    /// <param name="watchId">Whose it is.</param>
-    /// <param name="parts">What the watch is told; at the last part of the revision afterwards.</param>
+    /// <param name="watchId">The watch's id.</param>
+    /// <param name="parts">The watch's responses. Afterwards it is on the revision's last fragment.</param>
     /// <param name="send">
-    /// Sends the whole, and says how much is sent at once whenever the caller has taken something. It must not wait for
-    /// anyone but the caller: others wait for the place.
+    /// Sends the whole revision, and reports the size of each write as the caller reads. It must wait only for the
+    /// caller, since others wait for the slot.
     /// </param>
-    /// <param name="abort">Cuts the caller off.</param>
+    /// <param name="abort">Aborts the call.</param>
     public async ValueTask SendAsync(
         long watchId,
         IAsyncEnumerator<Db.WatchResponse> parts,
@@ -77,7 +77,7 @@ internal sealed class WholeRevisions
 
             whole.Header = parts.Current.Header.ToWire();
 
-            // For all of it, as others wait for the place, and for each piece.
+            // One timeout for the whole revision, since others wait for the slot, and one for each piece.
             await using var timeout = new SendTimeout(_sendTimeout, abort, whole.CalculateSize());
             await using var idle = new SendTimeout(_sendTimeout, abort, whole.CalculateSize());
             await send(whole, idle.Restart);

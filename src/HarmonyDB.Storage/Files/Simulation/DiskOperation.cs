@@ -31,7 +31,9 @@ public enum DiskOperationKind
     Rename,
 }
 
-/// <summary>One change asked of a <see cref="SimulatedDisk"/>, in the order of <see cref="SimulatedDisk.Operations"/>.</summary>
+/// <summary>
+/// One change asked of a <see cref="SimulatedDisk"/>, in the order of <see cref="SimulatedDisk.Operations"/>.
+/// </summary>
 /// <param name="Kind">What was asked.</param>
 /// <param name="Path">Full path of the file or directory.</param>
 /// <param name="Offset">First byte of a write, else 0.</param>
@@ -43,17 +45,25 @@ public readonly record struct DiskOperation(DiskOperationKind Kind, string Path,
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DiskFault
 {
-    /// <summary>The operation fails with an I/O error and the disk latches. What a failed flush left unflushed is lost at the next power cut even if a later flush succeeds.</summary>
+    /// <summary>
+    /// The operation fails with an I/O error and the disk latches. What a failed flush left unflushed is lost at the
+    /// next power cut even if a later flush succeeds.
+    /// </summary>
     DeviceError,
 
     /// <summary>No space is left; a write leaves a part of its bytes behind.</summary>
     DiskFull,
 
-    /// <summary>The power goes: the operation is started but not flushed, and everything throws <see cref="PowerCutException"/> until <see cref="SimulatedDisk.Crash"/>.</summary>
+    /// <summary>
+    /// The power goes: the operation is started but not flushed, and everything throws <see cref="PowerCutException"/>
+    /// until <see cref="SimulatedDisk.Crash"/>.
+    /// </summary>
     PowerCut,
 }
 
-/// <summary>What a read of a file on a <see cref="SimulatedDisk"/> does wrong when an injected fault comes due.</summary>
+/// <summary>
+/// What a read of a file on a <see cref="SimulatedDisk"/> does wrong when an injected fault comes due.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DiskReadFault
 {
@@ -75,8 +85,8 @@ public enum CrashKind
     PowerLost,
 
     /// <summary>
-    /// The power went while the device was writing: a random subset of the unflushed 512-byte sectors, either length of each file, and a
-    /// random first part of the unflushed directory changes arrived.
+    /// The power went while the device was writing: a random subset of the unflushed 512-byte sectors, either length of
+    /// each file, and a random first part of the unflushed directory changes arrived.
     /// </summary>
     PowerLostTorn,
 }
@@ -88,4 +98,5 @@ public enum CrashKind
 /// <param name="DirectoryFlushes">Number of directory flushes.</param>
 /// <param name="Operations">Number of all operations of any <see cref="DiskOperationKind"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct DiskCounters(long Writes, long WrittenBytes, long Flushes, long DirectoryFlushes, long Operations);
+public readonly record struct DiskCounters(
+    long Writes, long WrittenBytes, long Flushes, long DirectoryFlushes, long Operations);

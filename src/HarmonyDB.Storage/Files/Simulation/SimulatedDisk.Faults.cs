@@ -62,8 +62,9 @@ public sealed partial class SimulatedDisk
     }
 
     /// <summary>
-    /// Changes what the device holds of a 512-byte sector, as decay or a write to the wrong place does. What was read before is still in the cache: the change shows
-    /// after the next power cut, or <see cref="DropCaches"/>, unless the sector is written and flushed again before that.
+    /// Changes what the device holds of a 512-byte sector, as decay or a write to the wrong place does. What was read
+    /// before is still in the cache: the change shows after the next power cut, or <see cref="DropCaches"/>, unless the
+    /// sector is written and flushed again before that.
     /// </summary>
     /// <param name="path">The file.</param>
     /// <param name="sector">Which sector, from 0.</param>
@@ -79,8 +80,8 @@ public sealed partial class SimulatedDisk
     }
 
     /// <summary>
-    /// Makes a 512-byte sector one that the device cannot read: every read of it fails until it is written again. What is read through a mapping is not, where a
-    /// real one would end the process.
+    /// Makes a 512-byte sector one that the device cannot read: every read of it fails until it is written again. What
+    /// is read through a mapping is not, where a real one would end the process.
     /// </summary>
     /// <param name="path">The file.</param>
     /// <param name="sector">Which sector, from 0.</param>

@@ -4,12 +4,13 @@ using System.Diagnostics.CodeAnalysis;
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// A disk in memory that keeps apart what was written and what was flushed, so that a crash can take the difference away.
-/// Deterministic: the same seed and the same calls give the same disk.
+/// A disk in memory that keeps apart what was written and what was flushed, so that a crash can take the difference
+/// away. Deterministic: the same seed and the same calls give the same disk.
 /// </summary>
 /// <remarks>
-/// Directories are durable at once; files, their entries and their contents only once flushed, each by itself: flushing a file does not
-/// make its name durable. After <see cref="Crash"/> every file opened before is useless and every lock is free, as after a restart.
+/// Directories are durable at once; files, their entries and their contents only once flushed, each by itself: flushing
+/// a file does not make its name durable. After <see cref="Crash"/> every file opened before is useless and every lock
+/// is free, as after a restart.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class SimulatedDisk : Disk, IDisposable
@@ -152,7 +153,9 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         }
     }
 
-    /// <summary>The 512-byte sectors of a file that a power cut at this moment may or may not change, by number.</summary>
+    /// <summary>
+    /// The 512-byte sectors of a file that a power cut at this moment may or may not change, by number.
+    /// </summary>
     public IReadOnlyList<long> ListUnflushedSectors(string path)
     {
         lock (Gate)
@@ -162,8 +165,8 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
     }
 
     /// <summary>
-    /// A disk that holds nothing but one file, as a power cut at this moment leaves it that lets exactly some of its unflushed sectors arrive:
-    /// for tests that try all of them.
+    /// A disk that holds nothing but one file, as a power cut at this moment leaves it that lets exactly some of its
+    /// unflushed sectors arrive: for tests that try all of them.
     /// </summary>
     /// <param name="path">The file.</param>
     /// <param name="arrives">Whether an unflushed sector reached the device.</param>
@@ -174,7 +177,8 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         lock (Gate)
         {
             SimulatedDisk copy = CopyWithoutFiles(seed: 0);
-            copy._names.Link(Path.GetFullPath(path), Find(path).AfterPowerCut(_maximumFileBytes, arrives, lengthArrives));
+            copy._names.Link(
+                Path.GetFullPath(path), Find(path).AfterPowerCut(_maximumFileBytes, arrives, lengthArrives));
             copy._names.Flush(Path.GetDirectoryName(Path.GetFullPath(path))!);
             return copy;
         }
@@ -236,7 +240,9 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         {
             ThrowIfPowerCut();
             ThrowIfFailed();
-            for (var directory = Path.GetFullPath(path); directory is not null; directory = Path.GetDirectoryName(directory))
+            for (var directory = Path.GetFullPath(path);
+                directory is not null;
+                directory = Path.GetDirectoryName(directory))
             {
                 _directories.Add(Path.TrimEndingDirectorySeparator(directory));
             }
@@ -327,7 +333,9 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         }
     }
 
-    /// <summary>Frees the memory of all files that are neither open nor mapped; the others when they are closed.</summary>
+    /// <summary>
+    /// Frees the memory of all files that are neither open nor mapped; the others when they are closed.
+    /// </summary>
     public void Dispose()
     {
         lock (Gate)
@@ -337,7 +345,9 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
         }
     }
 
-    /// <summary>Counts an operation and says which fault comes due with it. Throws when the disk is latched or without power.</summary>
+    /// <summary>
+    /// Counts an operation and says which fault comes due with it. Throws when the disk is latched or without power.
+    /// </summary>
     internal DiskFault? Begin(DiskOperation operation)
     {
         ThrowIfFailed();
@@ -391,7 +401,8 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
 
     internal bool CanGrow(SimulatedInode inode, long lengthBytes)
     {
-        return lengthBytes <= inode.LengthBytes || CapacityBytes == long.MaxValue || _names.TotalBytes + (lengthBytes - inode.LengthBytes) <= CapacityBytes;
+        return lengthBytes <= inode.LengthBytes || CapacityBytes == long.MaxValue
+            || _names.TotalBytes + (lengthBytes - inode.LengthBytes) <= CapacityBytes;
     }
 
     [DoesNotReturn]
@@ -450,7 +461,8 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
     private DiskFault? BeginMetadata(string call, DiskOperation operation)
     {
         var fault = Begin(operation);
-        var isRefused = CopiesOnWrite && operation.Kind is (DiskOperationKind.Delete or DiskOperationKind.Rename) && _names.TotalBytes >= CapacityBytes;
+        var isRefused = CopiesOnWrite && operation.Kind is (DiskOperationKind.Delete or DiskOperationKind.Rename)
+            && _names.TotalBytes >= CapacityBytes;
         if (fault == DiskFault.DiskFull || isRefused)
         {
             throw new DiskFullException(operation.Path, 0);

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Storage.Files;
 
-/// <summary>An open file of a <see cref="SimulatedDisk"/>; useless after the disk crashed, like a descriptor of a process that ended.</summary>
+/// <summary>
+/// An open file of a <see cref="SimulatedDisk"/>; useless after the disk crashed, like a descriptor of a process that
+/// ended.
+/// </summary>
 internal sealed class SimulatedFile : IDiskFile
 {
     private readonly SimulatedDisk _disk;
@@ -41,7 +44,9 @@ internal sealed class SimulatedFile : IDiskFile
             var fault = _disk.BeginRead();
             return (_inode.IsReadable(offset, destination.Length) ? fault : DiskReadFault.DeviceError) switch
             {
-                DiskReadFault.DeviceError => throw new IOException($"Input/output error while reading '{Path}'.", SimulatedDisk.InputOutputError),
+                DiskReadFault.DeviceError =>
+                    throw new IOException(
+                        $"Input/output error while reading '{Path}'.", SimulatedDisk.InputOutputError),
                 DiskReadFault.Misdirected => ReadMisdirected(offset, destination),
                 _ => _inode.Read(offset, destination),
             };

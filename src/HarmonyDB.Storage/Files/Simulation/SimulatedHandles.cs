@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// The open files and the mappings of a <see cref="SimulatedDisk"/>, and what Windows refuses because of them. These are
-/// its strictest rules, those of file systems without POSIX semantics. Guarded by the disk's lock.
+/// The open files and the mappings of a <see cref="SimulatedDisk"/>, and what Windows refuses because of them. These
+/// are its strictest rules, those of file systems without POSIX semantics. Guarded by the disk's lock.
 /// </summary>
 internal sealed class SimulatedHandles
 {

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// The content of a simulated file, now and as the device has it: beside the current bytes, each sector written since the last flush
-/// keeps what the device still holds.
+/// The content of a simulated file, now and as the device has it: beside the current bytes, each sector written since
+/// the last flush keeps what the device still holds.
 /// </summary>
 internal sealed class SimulatedInode
 {
@@ -49,7 +49,8 @@ internal sealed class SimulatedInode
     /// <summary>Whether the device can give back all of a range.</summary>
     public bool IsReadable(long offset, long count)
     {
-        return Unreadable.Count == 0 || !Unreadable.Any(sector => sector * SectorBytes < offset + count && offset < (sector + 1) * SectorBytes);
+        return Unreadable.Count == 0
+            || !Unreadable.Any(sector => sector * SectorBytes < offset + count && offset < (sector + 1) * SectorBytes);
     }
 
     public void Write(long offset, ReadOnlySpan<byte> source)
@@ -62,7 +63,8 @@ internal sealed class SimulatedInode
 
         if (end > Memory.LengthBytes)
         {
-            throw new InvalidOperationException($"A simulated file may have {Memory.LengthBytes} bytes; ask for more when creating the disk.");
+            throw new InvalidOperationException(
+                $"A simulated file may have {Memory.LengthBytes} bytes; ask for more when creating the disk.");
         }
 
         KeepDurable(offset, end);
@@ -98,7 +100,10 @@ internal sealed class SimulatedInode
         _durableLengthBytes = LengthBytes;
     }
 
-    /// <summary>What a kernel does when a flush fails: the data counts as clean from now on, although the device never got it (W8).</summary>
+    /// <summary>
+    /// What a kernel does when a flush fails: the data counts as clean from now on, although the device never got it
+    /// (W8).
+    /// </summary>
     public void DropUnflushed()
     {
         _anyDropped = true;
@@ -122,7 +127,9 @@ internal sealed class SimulatedInode
         return true;
     }
 
-    /// <summary>Forgets what is cached of sectors that count as flushed: what the device has is read from now on.</summary>
+    /// <summary>
+    /// Forgets what is cached of sectors that count as flushed: what the device has is read from now on.
+    /// </summary>
     public void DropCaches()
     {
         if (!_anyDropped)
@@ -156,13 +163,17 @@ internal sealed class SimulatedInode
         return survivor;
     }
 
-    /// <summary>The power goes: what was not flushed is lost, or arrived in part. Whoever had the file open or mapped has nothing to do with it any more.</summary>
+    /// <summary>
+    /// The power goes: what was not flushed is lost, or arrived in part. Whoever had the file open or mapped has
+    /// nothing to do with it any more.
+    /// </summary>
     /// <param name="random">Chooses what arrived, or null when nothing did.</param>
     public void CutPower(Random? random)
     {
         var lengthBytes = random is not null && random.Next(2) == 0 ? LengthBytes : _durableLengthBytes;
 
-        // From none to all: a fixed chance would hardly ever draw the images where a single sector is missing or arrived.
+        // From none to all: a fixed chance would hardly ever draw the images where a single sector is missing or
+        // arrived.
         var chance = random?.NextDouble() ?? 0;
         foreach (var sector in random is null ? _unflushed.Sectors : _unflushed.Sectors.ToArray().Order().ToArray())
         {
@@ -184,14 +195,25 @@ internal sealed class SimulatedInode
         }
     }
 
-    /// <summary>The sectors that a power cut may change: written since the last flush, with other contents than the device has.</summary>
+    /// <summary>
+    /// The sectors that a power cut may change: written since the last flush, with other contents than the device has.
+    /// </summary>
     public IReadOnlyList<long> ListChangedSectors() =>
-        [.. _unflushed.Sectors.ToArray().Where(sector => !Memory.Slice(sector * SectorBytes, SectorBytes).SequenceEqual(_unflushed.DurableOf(sector))).Order()];
+    [
+        .. _unflushed.Sectors.ToArray()
+            .Where(
+                sector => !Memory.Slice(sector * SectorBytes, SectorBytes).SequenceEqual(_unflushed.DurableOf(sector)))
+            .Order(),
+    ];
 
     /// <summary>The file as a power cut leaves it that lets exactly some sectors arrive.</summary>
     public SimulatedInode AfterPowerCut(long reservedBytes, Func<long, bool> arrives, bool lengthArrives)
     {
-        var survivor = new SimulatedInode(reservedBytes, _kind) { LengthBytes = lengthArrives ? LengthBytes : _durableLengthBytes, _writtenEnd = _writtenEnd };
+        var survivor = new SimulatedInode(reservedBytes, _kind)
+        {
+            LengthBytes = lengthArrives ? LengthBytes : _durableLengthBytes,
+            _writtenEnd = _writtenEnd,
+        };
         CopyTo(survivor.Memory);
         survivor.Unreadable.UnionWith(Unreadable);
         foreach (var sector in _unflushed.Sectors)
@@ -212,7 +234,12 @@ internal sealed class SimulatedInode
     /// <summary>The same file, with what is flushed and what is not, in memory of its own.</summary>
     public SimulatedInode Copy(long reservedBytes)
     {
-        var copy = new SimulatedInode(reservedBytes, _kind) { LengthBytes = LengthBytes, _durableLengthBytes = _durableLengthBytes, _writtenEnd = _writtenEnd };
+        var copy = new SimulatedInode(reservedBytes, _kind)
+        {
+            LengthBytes = LengthBytes,
+            _durableLengthBytes = _durableLengthBytes,
+            _writtenEnd = _writtenEnd,
+        };
         CopyTo(copy.Memory);
         copy.Unreadable.UnionWith(Unreadable);
         copy._unflushed.CopyFrom(_unflushed);

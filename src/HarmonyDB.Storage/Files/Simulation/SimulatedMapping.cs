@@ -1,6 +1,9 @@
 namespace HarmonyDB.Storage.Files;
 
-/// <summary>A mapping of a simulated file: the memory that holds the file. Whoever writes to it changes the file behind the disk's back, and a crash will not take that away.</summary>
+/// <summary>
+/// A mapping of a simulated file: the memory that holds the file. Whoever writes to it changes the file behind the
+/// disk's back, and a crash will not take that away.
+/// </summary>
 internal sealed unsafe class SimulatedMapping : IDiskMapping
 {
     private readonly SimulatedDisk _disk;

@@ -4,13 +4,14 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// Zeroed native memory at a fixed, page-aligned address. Only what is touched takes memory, because the allocator hands out such sizes
-/// as fresh address space; so a whole file's future size is reserved at once, and mappings stay valid while the file grows.
+/// Zeroed native memory at a fixed, page-aligned address. Only what is touched takes memory, because the allocator
+/// hands out such sizes as fresh address space; so a whole file's future size is reserved at once, and mappings stay
+/// valid while the file grows.
 /// </summary>
 /// <remarks>
-/// Those of which little was touched are used again: simulations make and lose thousands of files a second, and zeroing that costs far less than fresh pages
-/// do. How much address space they have does not matter. They stay among their kind: what a large file has touched is lost on a small one, and the next large one
-/// would touch as much anew.
+/// Those of which little was touched are used again: simulations make and lose thousands of files a second, and zeroing
+/// that costs far less than fresh pages do. How much address space they have does not matter. They stay among their
+/// kind: what a large file has touched is lost on a small one, and the next large one would touch as much anew.
 /// </remarks>
 internal sealed unsafe class SimulatedMemory : SafeHandle
 {
@@ -18,11 +19,13 @@ internal sealed unsafe class SimulatedMemory : SafeHandle
     private const long PooledLengthMaximum = 64 << 20;
     private const long PooledTouchedBytesMaximum = 4 << 20;
 
-    // Of all that wait to be used again: what they take of memory, each counted for as much at least. A cluster has a thousand log segments.
+    // Of all that wait to be used again: what they take of memory, each counted for as much at least. A cluster has a
+    // thousand log segments.
     private const long PoolBytesMaximum = 256 << 20;
     private const long PooledBytesMinimum = 64 << 10;
 
-    private static readonly ConcurrentDictionary<(long LengthBytes, string Kind), ConcurrentStack<(nint Memory, long TouchedBytes)>> Pool = new();
+    private static readonly ConcurrentDictionary<(
+        long LengthBytes, string Kind), ConcurrentStack<(nint Memory, long TouchedBytes)>> Pool = new();
     private static long _poolBytes;
 
     // Whoever had it before touched as much; it is zero again.
@@ -34,13 +37,16 @@ internal sealed unsafe class SimulatedMemory : SafeHandle
 
     /// <summary>Takes memory.</summary>
     /// <param name="lengthBytes">Its address space.</param>
-    /// <param name="kind">What it is for: one of a few words, by which those that will touch about as much find each other's.</param>
+    /// <param name="kind">
+    /// What it is for: one of a few words, by which those that will touch about as much find each other's.
+    /// </param>
     public SimulatedMemory(long lengthBytes, string kind)
         : base(invalidHandleValue: 0, ownsHandle: true)
     {
         _kind = kind;
         LengthBytes = lengthBytes;
-        if (lengthBytes <= PooledLengthMaximum && Pool.TryGetValue((lengthBytes, kind), out var free) && free.TryPop(out var pooled))
+        if (lengthBytes <= PooledLengthMaximum && Pool.TryGetValue((lengthBytes, kind), out var free)
+            && free.TryPop(out var pooled))
         {
             Interlocked.Add(ref _poolBytes, -PooledBytes(pooled.TouchedBytes));
             _touchedBefore = pooled.TouchedBytes;

@@ -16,7 +16,9 @@ internal sealed class SimulatedNames
 
     public string[] List(string directory)
     {
-        return _current.Keys.Where(path => Path.GetDirectoryName(path) == directory).Select(path => Path.GetFileName(path)).ToArray();
+        return _current.Keys.Where(path => Path.GetDirectoryName(path) == directory)
+            .Select(path => Path.GetFileName(path))
+            .ToArray();
     }
 
     public void Link(string path, SimulatedInode inode)
@@ -34,7 +36,9 @@ internal sealed class SimulatedNames
         Apply(new Change(to, from, _current[from]));
     }
 
-    /// <summary>Makes the changes of a directory durable, in their order; a rename between directories waits for both.</summary>
+    /// <summary>
+    /// Makes the changes of a directory durable, in their order; a rename between directories waits for both.
+    /// </summary>
     public void Flush(string directory)
     {
         var touched = new List<SimulatedInode>();
@@ -106,10 +110,13 @@ internal sealed class SimulatedNames
         var copies = All().Distinct().ToDictionary(inode => inode, inode => inode.Copy(reservedBytes));
         var copy = new SimulatedNames
         {
-            _current = new SortedDictionary<string, SimulatedInode>(_current.ToDictionary(name => name.Key, name => copies[name.Value]), StringComparer.Ordinal),
-            _durable = new SortedDictionary<string, SimulatedInode>(_durable.ToDictionary(name => name.Key, name => copies[name.Value]), StringComparer.Ordinal),
+            _current = new SortedDictionary<string, SimulatedInode>(
+                _current.ToDictionary(name => name.Key, name => copies[name.Value]), StringComparer.Ordinal),
+            _durable = new SortedDictionary<string, SimulatedInode>(
+                _durable.ToDictionary(name => name.Key, name => copies[name.Value]), StringComparer.Ordinal),
         };
-        copy._unflushed.AddRange(_unflushed.Select(change => change with { Inode = copies[change.Inode], Directories = [.. change.Directories] }));
+        copy._unflushed.AddRange(_unflushed.Select(
+            change => change with { Inode = copies[change.Inode], Directories = [.. change.Directories] }));
         return copy;
     }
 

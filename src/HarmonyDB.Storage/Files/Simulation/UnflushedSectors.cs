@@ -3,8 +3,8 @@ using System.Buffers;
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// The sectors of a simulated file whose content on the device is not the current one, with what the device holds of each. A sector may be dropped: it differs,
-/// and yet counts as flushed.
+/// The sectors of a simulated file whose content on the device is not the current one, with what the device holds of
+/// each. A sector may be dropped: it differs, and yet counts as flushed.
 /// </summary>
 /// <remarks>Looked up by arrays: every write to a simulated disk comes by here, sector by sector.</remarks>
 internal sealed class UnflushedSectors
@@ -44,7 +44,10 @@ internal sealed class UnflushedSectors
         return durable;
     }
 
-    /// <summary>Adds one that is not here, and of which the device holds zeros: most of what is written is written to new places.</summary>
+    /// <summary>
+    /// Adds one that is not here, and of which the device holds zeros: most of what is written is written to new
+    /// places.
+    /// </summary>
     public void AddZero(long sector) => Take(sector, isZero: true);
 
     /// <summary>Adds one that is not here.</summary>

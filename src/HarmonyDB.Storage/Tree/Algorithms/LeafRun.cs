@@ -1,6 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>The slots of one leaf that lie in a range, in the order of an enumeration, while the leaf after it is fetched.</summary>
+/// <summary>
+/// The slots of one leaf that lie in a range, in the order of an enumeration, while the leaf after it is fetched.
+/// </summary>
 internal unsafe struct LeafRun
 {
     private readonly int _step;

@@ -1,14 +1,18 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Makes room in a full leaf by moving entries to a neighbour that has some, instead of splitting it. Pages filled by random inserts are then about
-/// four fifths full instead of two thirds.
+/// Makes room in a full leaf by moving entries to a neighbour that has some, instead of splitting it. Pages filled by
+/// random inserts are then about four fifths full instead of two thirds.
 /// </summary>
 internal static unsafe class NodeBalancer
 {
-    /// <summary>Inserts into the leaf at the end of a path whose pages are all writable, if a neighbour under the same parent has room enough.</summary>
+    /// <summary>
+    /// Inserts into the leaf at the end of a path whose pages are all writable, if a neighbour under the same parent
+    /// has room enough.
+    /// </summary>
     /// <returns>False if nothing was changed.</returns>
-    internal static bool TryInsert(UncommittedPages pages, TreePath path, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload)
+    internal static bool TryInsert(
+        UncommittedPages pages, TreePath path, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload)
     {
         int depth = path.Depth - 1;
         if (depth == 0)
@@ -61,7 +65,8 @@ internal static unsafe class NodeBalancer
             && Write(pages, parent, leftIndex, cut, separator);
     }
 
-    private static bool Write(UncommittedPages pages, NodeEditor parent, int leftIndex, int cut, ReadOnlySpan<byte> separator)
+    private static bool Write(
+        UncommittedPages pages, NodeEditor parent, int leftIndex, int cut, ReadOnlySpan<byte> separator)
     {
         ulong leftId = pages.MakeWritable(parent.Node.Child(leftIndex), 0);
         ulong rightId = pages.MakeWritable(parent.Node.Child(leftIndex + 1), 0);
@@ -74,7 +79,8 @@ internal static unsafe class NodeBalancer
     }
 
     /// <summary>Lists the entries of both, from copies, and the new one in its place.</summary>
-    private static void Collect(UncommittedPages pages, NodePage left, NodePage right, int addedIndex, in NodeEntry added)
+    private static void Collect(
+        UncommittedPages pages, NodePage left, NodePage right, int addedIndex, in NodeEntry added)
     {
         Buffer.MemoryCopy(left.Pointer, pages.LeftScratch, pages.PageSizeBytes, pages.PageSizeBytes);
         Buffer.MemoryCopy(right.Pointer, pages.RightScratch, pages.PageSizeBytes, pages.PageSizeBytes);

@@ -1,8 +1,9 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// After a delete: takes empty nodes out of the tree, merges a node that is less than a third full with a neighbour if both fit into one
-/// page, and lowers the root. So of two neighbours at least one is two thirds full, and there is never an empty leaf (B9, B11).
+/// After a delete: takes empty nodes out of the tree, merges a node that is less than a third full with a neighbour if
+/// both fit into one page, and lowers the root. So of two neighbours at least one is two thirds full, and there is
+/// never an empty leaf (B9, B11).
 /// </summary>
 internal static unsafe class NodeMerger
 {
@@ -10,8 +11,11 @@ internal static unsafe class NodeMerger
     /// <returns>The root, 0 if the tree is empty.</returns>
     internal static ulong Rebalance(UncommittedPages pages, TreePath path) => Rebalance(pages, path, isWhole: false);
 
-    /// <summary>The same where nodes above one that is full enough may not be: after whole subtrees were taken out.</summary>
-    internal static ulong RebalanceWholePath(UncommittedPages pages, TreePath path) => Rebalance(pages, path, isWhole: true);
+    /// <summary>
+    /// The same where nodes above one that is full enough may not be: after whole subtrees were taken out.
+    /// </summary>
+    internal static ulong RebalanceWholePath(UncommittedPages pages, TreePath path) =>
+        Rebalance(pages, path, isWhole: true);
 
     private static ulong Rebalance(UncommittedPages pages, TreePath path, bool isWhole)
     {
@@ -27,7 +31,9 @@ internal static unsafe class NodeMerger
                 pages.FreeNode(pageId, node.Level);
                 pages.RemoveSlot(pages.Edit(parent), index);
             }
-            else if ((node.UsedBytes >= mergeBelowBytes || !(TryMerge(pages, parent, index) || TryMerge(pages, parent, index - 1))) && !isWhole)
+            else if ((node.UsedBytes >= mergeBelowBytes
+                    || !(TryMerge(pages, parent, index) || TryMerge(pages, parent, index - 1)))
+                && !isWhole)
             {
                 break;
             }
@@ -97,7 +103,9 @@ internal static unsafe class NodeMerger
         return true;
     }
 
-    /// <summary>Lists the entries of both, from copies; the separator comes down as the key of the right branch's first child.</summary>
+    /// <summary>
+    /// Lists the entries of both, from copies; the separator comes down as the key of the right branch's first child.
+    /// </summary>
     private static void Collect(UncommittedPages pages, NodePage left, NodePage right, NodeEntry separator)
     {
         Buffer.MemoryCopy(left.Pointer, pages.LeftScratch, pages.PageSizeBytes, pages.PageSizeBytes);

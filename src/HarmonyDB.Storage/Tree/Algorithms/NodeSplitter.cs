@@ -1,11 +1,14 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>Inserts an entry where its node may be full: rebuilds the node, or splits it by bytes and goes on in its parent.</summary>
+/// <summary>
+/// Inserts an entry where its node may be full: rebuilds the node, or splits it by bytes and goes on in its parent.
+/// </summary>
 internal static unsafe class NodeSplitter
 {
     /// <summary>Inserts at the end of a path whose pages are all writable.</summary>
     /// <returns>The root: the same, or a new one above it.</returns>
-    internal static ulong Insert(UncommittedPages pages, TreePath path, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload)
+    internal static ulong Insert(
+        UncommittedPages pages, TreePath path, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload)
     {
         int depth = path.Depth - 1;
         int index = path.Index(depth);
@@ -86,7 +89,8 @@ internal static unsafe class NodeSplitter
             int cut = isLast ? entries.Count - 1 : entries.FindSplit();
             while (isLast && !entries.Fits(0, cut))
             {
-                // A page can hold more without a prefix of its keys than with one, where keys are as short as their heads; and it is written with one.
+                // A page can hold more without a prefix of its keys than with one, where keys are as short as their
+                // heads; and it is written with one.
                 cut--;
             }
 

@@ -14,7 +14,10 @@ internal sealed class DurableStates
     private bool _isOtherUnreadable;
     private bool _isOtherTakenBack;
 
-    /// <summary>Whether the newest meta page, and what it lists, may be in the system's cache only: nobody saw its flush succeed.</summary>
+    /// <summary>
+    /// Whether the newest meta page, and what it lists, may be in the system's cache only: nobody saw its flush
+    /// succeed.
+    /// </summary>
     private bool _isNewestUnflushed;
 
     internal DurableStates(StoreFile file, Freelist freelist, Lock stateLock, RecoveredMetas metas, SpaceMap map)
@@ -32,7 +35,8 @@ internal sealed class DurableStates
     }
 
     /// <summary>
-    /// Held by whoever writes pages from memory to the file, until he has noted it: then their memory is used for others. Not held while a flush is waited for.
+    /// Held by whoever writes pages from memory to the file, until he has noted it: then their memory is used for
+    /// others. Not held while a flush is waited for.
     /// </summary>
     internal Lock PageWriting { get; } = new();
 
@@ -44,7 +48,9 @@ internal sealed class DurableStates
     /// <summary>The pages of the newest durable state's space map.</summary>
     internal IEnumerable<ulong> MapPages => _map.Pages;
 
-    /// <summary>Notes what the newest committed state uses, while it still is the newest. The caller holds the state lock.</summary>
+    /// <summary>
+    /// Notes what the newest committed state uses, while it still is the newest. The caller holds the state lock.
+    /// </summary>
     internal DurableStep Prepare(Snapshot state)
     {
         SpaceMapChange change = _freelist.CreateMap(state.TxId, _map);
@@ -54,13 +60,18 @@ internal sealed class DurableStates
     /// <inheritdoc cref="Freelist.TryMoveMap"/>
     internal bool TryMoveMap(ulong target) => _freelist.TryMoveMap(_map, target);
 
-    /// <summary>Writes what is in memory only of a state, and makes it durable. On return it survives power loss; until then the older two do.</summary>
+    /// <summary>
+    /// Writes what is in memory only of a state, and makes it durable. On return it survives power loss; until then the
+    /// older two do.
+    /// </summary>
     /// <param name="step">What <see cref="Prepare"/> noted.</param>
     /// <param name="isAllUnwritten">
-    /// Whether what the step lists as unwritten is all that lies between the newest durable state and this one. If it is also little, it is flushed together
-    /// with the meta page; otherwise before it.
+    /// Whether what the step lists as unwritten is all that lies between the newest durable state and this one. If it
+    /// is also little, it is flushed together with the meta page; otherwise before it.
     /// </param>
-    /// <param name="rest">Waits, to leave the disk to others for most of the time; null if the caller is in a hurry.</param>
+    /// <param name="rest">
+    /// Waits, to leave the disk to others for most of the time; null if the caller is in a hurry.
+    /// </param>
     /// <exception cref="DiskFullException">No room for the space map. Nothing has changed.</exception>
     /// <exception cref="StoreSizeLimitException">The same, because of the store's own limit.</exception>
     internal void MakeDurable(DurableStep step, bool isAllUnwritten, Action<TimeSpan>? rest = null)
@@ -72,7 +83,8 @@ internal sealed class DurableStates
             List<WrittenPage>? listed = WritePages(step, lists: !_isNewestUnflushed && isAllUnwritten);
             step.Map.Write(_file);
 
-            // 2. Unless the meta page can tell whether they arrived, the state's pages, its space map and the file's length must be durable
+            // 2. Unless the meta page can tell whether they arrived, the state's pages, its space map and the file's
+            // length must be durable
             //    before anything points to them (W15).
             if (listed is null)
             {
@@ -107,8 +119,9 @@ internal sealed class DurableStates
     }
 
     /// <summary>
-    /// Says in the other meta page too that the newest state is whole. From then on a page of it that does not match its checksum is damage,
-    /// where before it could have been a commit that a power cut interrupted. And no other state is found again that opening did not take.
+    /// Says in the other meta page too that the newest state is whole. From then on a page of it that does not match
+    /// its checksum is damage, where before it could have been a commit that a power cut interrupted. And no other
+    /// state is found again that opening did not take.
     /// </summary>
     internal void Confirm()
     {
@@ -118,8 +131,12 @@ internal sealed class DurableStates
         }
     }
 
-    /// <summary>Flushes what a process before this one made the newest state, and may have been killed before it did.</summary>
-    /// <exception cref="DiskFullException">No room to write again what is there already. Nothing has changed.</exception>
+    /// <summary>
+    /// Flushes what a process before this one made the newest state, and may have been killed before it did.
+    /// </summary>
+    /// <exception cref="DiskFullException">
+    /// No room to write again what is there already. Nothing has changed.
+    /// </exception>
     internal void FlushNewest()
     {
         if (_isNewestUnflushed)
@@ -187,8 +204,8 @@ internal sealed class DurableStates
     }
 
     /// <summary>
-    /// What a process before this one wrote may have failed to reach the disk and yet count as clean in the system's cache, so that flushing
-    /// it again would do nothing (W8). Written again, it is dirty again.
+    /// What a process before this one wrote may have failed to reach the disk and yet count as clean in the system's
+    /// cache, so that flushing it again would do nothing (W8). Written again, it is dirty again.
     /// </summary>
     private void RewriteNewestIfUnflushed()
     {
@@ -202,7 +219,8 @@ internal sealed class DurableStates
         foreach (WrittenPage listed in Newest.Listed)
         {
             long offset = (long)listed.Page * page.Length;
-            if (_file.Read(offset, page) < page.Length || Crc32C.Compute(page.AsSpan(PageHeader.TypeOffset)) != listed.Checksum)
+            if (_file.Read(offset, page) < page.Length
+                || Crc32C.Compute(page.AsSpan(PageHeader.TypeOffset)) != listed.Checksum)
             {
                 throw new StoreDamagedException(_file.Path, new PageId(listed.Page), "its checksum does not match");
             }

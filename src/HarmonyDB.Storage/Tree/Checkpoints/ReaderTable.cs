@@ -1,6 +1,9 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>The readers of a store: a fixed number of slots, each with a pooled transaction that is made when the slot is first used.</summary>
+/// <summary>
+/// The readers of a store: a fixed number of slots, each with a pooled transaction that is made when the slot is first
+/// used.
+/// </summary>
 internal sealed class ReaderTable
 {
     private readonly Store _store;
@@ -87,7 +90,10 @@ internal sealed class ReaderTable
         return slot < _slots.Length && Volatile.Read(ref _slots[slot]) is { } reader && reader.TryOust(id);
     }
 
-    /// <summary>Ousts readers beyond the greatest age, then the oldest ones until those left keep no more from reuse than allowed (B21).</summary>
+    /// <summary>
+    /// Ousts readers beyond the greatest age, then the oldest ones until those left keep no more from reuse than
+    /// allowed (B21).
+    /// </summary>
     internal void OustOverdue(Freelist freelist, int pageSizeBytes)
     {
         if (_options.MaximumReaderAge == TimeSpan.MaxValue && _options.MaximumPinnedBytes == long.MaxValue)
@@ -103,9 +109,12 @@ internal sealed class ReaderTable
 
         long allowed = _options.MaximumPinnedBytes / pageSizeBytes;
         readers.RemoveAll(reader => reader.IsOusted || reader.Age > _options.MaximumReaderAge);
-        foreach (IGrouping<TxId, ReaderInfo> oldest in readers.GroupBy(static reader => reader.TxId).OrderBy(static state => state.Key))
+        foreach (IGrouping<TxId, ReaderInfo> oldest in readers.GroupBy(static reader => reader.TxId)
+            .OrderBy(static state => state.Key))
         {
-            long pinned = readers.Where(reader => reader.TxId.Value >= oldest.Key.Value).Select(static reader => reader.TxId.Value).Distinct()
+            long pinned = readers.Where(reader => reader.TxId.Value >= oldest.Key.Value)
+                .Select(static reader => reader.TxId.Value)
+                .Distinct()
                 .Sum(freelist.PinnedCount);
             if (pinned <= allowed)
             {

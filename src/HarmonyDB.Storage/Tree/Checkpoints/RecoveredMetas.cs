@@ -8,29 +8,37 @@ namespace HarmonyDB.Storage.Tree;
 /// <param name="Newest">The newest durable state.</param>
 /// <param name="NewestSlot">The meta page that says so, 0 or 1.</param>
 /// <param name="Older">The state of the other one, null if that is of no use.</param>
-/// <param name="DiscardedTxId">A commit that is not whole, because power was lost before it returned; 0 if there is none.</param>
+/// <param name="DiscardedTxId">
+/// A commit that is not whole, because power was lost before it returned; 0 if there is none.
+/// </param>
 internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage? Older, ulong DiscardedTxId)
 {
-    /// <summary>Whether the device could not read the other meta page. It may hold a newer state, and be readable again another time.</summary>
+    /// <summary>
+    /// Whether the device could not read the other meta page. It may hold a newer state, and be readable again another
+    /// time.
+    /// </summary>
     internal bool IsOtherUnreadable { get; init; }
 
     /// <summary>Whether this process has flushed the newest state: it has just created the store.</summary>
     internal bool IsFlushed { get; init; }
 
     /// <summary>Decides which meta page to believe.</summary>
-    /// <exception cref="StoreDamagedException">Neither is valid, or what the valid one describes is not there.</exception>
+    /// <exception cref="StoreDamagedException">
+    /// Neither is valid, or what the valid one describes is not there.
+    /// </exception>
     /// <exception cref="NotSupportedException">The file has a format version that this code does not know.</exception>
     internal static RecoveredMetas Read(IDiskFile file)
     {
         MetaPage?[] metas = ReadBoth(file, out bool isAnyUnreadable);
         int slot = IsNewer(metas[1], metas[0]) ? 1 : 0;
-        MetaPage newest = metas[slot] ?? throw new StoreDamagedException(file.Path, new PageId(0), "neither meta page is valid");
+        MetaPage newest = metas[slot]
+            ?? throw new StoreDamagedException(file.Path, new PageId(0), "neither meta page is valid");
         MetaPage? older = metas[1 - slot];
         ulong discarded = 0;
         if (newest.Listed.Count > 0 && !IsWhole(file, newest))
         {
-            // This commit was under way when the power went: its meta page arrived, not all of its pages. The one before it had returned by
-            // then, so whatever is missing of that is damage.
+            // This commit was under way when the power went: its meta page arrived, not all of its pages. The one
+            // before it had returned by then, so whatever is missing of that is damage.
             discarded = newest.TxId;
             newest = older ?? throw new StoreDamagedException(file.Path, new PageId((ulong)slot),
                 "the commit it records is incomplete and the other meta page is not valid");
@@ -46,11 +54,14 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
         return new RecoveredMetas(newest, slot, older, discarded) { IsOtherUnreadable = isAnyUnreadable };
     }
 
-    /// <summary>Of two records of the same state, the one that says that its pages were flushed is the better.</summary>
+    /// <summary>
+    /// Of two records of the same state, the one that says that its pages were flushed is the better.
+    /// </summary>
     private static bool IsNewer(MetaPage? meta, MetaPage? than) => meta is not null
         && (than is null || meta.TxId > than.TxId || (meta.TxId == than.TxId && meta.Listed.Count == 0));
 
-    private static bool IsLongEnough(IDiskFile file, MetaPage meta) => file.LengthBytes / meta.PageSizeBytes >= (long)meta.PageCount;
+    private static bool IsLongEnough(IDiskFile file, MetaPage meta) =>
+        file.LengthBytes / meta.PageSizeBytes >= (long)meta.PageCount;
 
     private static bool IsWhole(IDiskFile file, MetaPage meta)
     {
@@ -85,7 +96,10 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
         }
     }
 
-    /// <summary>Reads both meta pages. The second lies one page into the file, so with a torn first one every page size is tried.</summary>
+    /// <summary>
+    /// Reads both meta pages. The second lies one page into the file, so with a torn first one every page size is
+    /// tried.
+    /// </summary>
     internal static MetaPage?[] ReadBoth(IDiskFile file, out bool isAnyUnreadable)
     {
         isAnyUnreadable = false;
@@ -101,15 +115,19 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
         }
 
         bool differs = first is not null && second is not null
-            && (first.StoreId != second.StoreId || (first.TxId == second.TxId && (first.Root != second.Root || first.MapRoot != second.MapRoot)));
-        return differs ? throw new StoreDamagedException(file.Path, new PageId(1), "the two meta pages are not of the same store") : [first, second];
+            && (first.StoreId != second.StoreId
+                || (first.TxId == second.TxId && (first.Root != second.Root || first.MapRoot != second.MapRoot)));
+        return differs
+            ? throw new StoreDamagedException(file.Path, new PageId(1), "the two meta pages are not of the same store")
+            : [first, second];
     }
 
     // A page that cannot be read is no commit that was cut short: it had been written.
     private static int ReadPage(IDiskFile file, long offset, Span<byte> page) =>
         SectorReader.TryRead(file, offset, page, out int count, out _)
             ? count
-            : throw new StoreDamagedException(file.Path, new PageId((ulong)(offset / page.Length)), StoreDamagedException.UnreadableReason);
+            : throw new StoreDamagedException(
+                file.Path, new PageId((ulong)(offset / page.Length)), StoreDamagedException.UnreadableReason);
 
     // A meta page that cannot be read is as good as a torn one: the other decides.
     private static MetaPage? ReadOne(IDiskFile file, int slot, long offset, ref bool isUnreadable)

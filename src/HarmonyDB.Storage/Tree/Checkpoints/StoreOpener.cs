@@ -15,7 +15,8 @@ internal static class StoreOpener
         options.ThrowIfInvalid();
         if (!BitConverter.IsLittleEndian)
         {
-            throw new PlatformNotSupportedException("The store reads its pages in place and needs a little-endian machine.");
+            throw new PlatformNotSupportedException(
+                "The store reads its pages in place and needs a little-endian machine.");
         }
 
         path = Path.GetFullPath(path);
@@ -54,7 +55,9 @@ internal static class StoreOpener
         }
     }
 
-    /// <summary>A store comes into being whole, by a rename: an existing file without a valid meta page is always damage.</summary>
+    /// <summary>
+    /// A store comes into being whole, by a rename: an existing file without a valid meta page is always damage.
+    /// </summary>
     private static void Create(string path, StoreOptions options)
     {
         string temporary = path + ".new";
@@ -69,7 +72,9 @@ internal static class StoreOpener
             var meta = new MetaPage
             {
                 PageSizeBytes = options.PageSizeBytes,
-                StoreId = options.StoreId != Guid.Empty ? options.StoreId : new Guid(RandomNumberGenerator.GetBytes(16)),
+                StoreId = options.StoreId != Guid.Empty
+                    ? options.StoreId
+                    : new Guid(RandomNumberGenerator.GetBytes(16)),
                 TxId = 1,
                 Mark = 0,
                 Root = 0,

@@ -3,8 +3,9 @@ using System.Numerics;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// A stretch of the file for the pages that nearly every commit makes anew: roots and the space map. Kept together they go to the device in one piece,
-/// which takes half the time of as many pieces. Nothing but a preference: its pages are as free, used or pending as any.
+/// A stretch of the file for the pages that nearly every commit makes anew: roots and the space map. Kept together they
+/// go to the device in one piece, which takes half the time of as many pieces. Nothing but a preference: its pages are
+/// as free, used or pending as any.
 /// </summary>
 internal sealed class CommitWindow(ulong first)
 {
@@ -25,7 +26,8 @@ internal sealed class CommitWindow(ulong first)
     internal bool IsWornOut => FreeCount < PagesPerCommit && _takes >= TakesMinimum;
 
     /// <summary>The free pages.</summary>
-    internal IEnumerable<ulong> Free => Enumerable.Range(0, PageCount).Where(i => (_free & (1u << i)) != 0).Select(i => first + (ulong)i);
+    internal IEnumerable<ulong> Free =>
+        Enumerable.Range(0, PageCount).Where(i => (_free & (1u << i)) != 0).Select(i => first + (ulong)i);
 
     internal bool Contains(ulong page) => page - first < PageCount;
 

@@ -33,7 +33,10 @@ internal sealed partial class Freelist
         }
     }
 
-    /// <summary>Has the next map do without the pages of the durable one that lie behind a page, if there is room for all of it before that.</summary>
+    /// <summary>
+    /// Has the next map do without the pages of the durable one that lie behind a page, if there is room for all of it
+    /// before that.
+    /// </summary>
     internal bool TryMoveMap(SpaceMap durable, ulong target)
     {
         int[] chunks = [.. durable.ChunksToMove(target)];
@@ -61,7 +64,8 @@ internal sealed partial class Freelist
     }
 
     /// <summary>Takes over what the durable states use; what neither does is free.</summary>
-    internal void Load(PageBitmap used, SpaceMap map, ulong txId, PageBitmap olderUsed, SpaceMap? olderMap, ulong olderTxId)
+    internal void Load(
+        PageBitmap used, SpaceMap map, ulong txId, PageBitmap olderUsed, SpaceMap? olderMap, ulong olderTxId)
     {
         var mapPages = new PageBitmap();
         var older = olderUsed.Clone();
@@ -93,7 +97,9 @@ internal sealed partial class Freelist
         Retire(txId, held);
     }
 
-    /// <summary>Copies of the free pages (an open transaction's included) and the pending pages, for the checker.</summary>
+    /// <summary>
+    /// Copies of the free pages (an open transaction's included) and the pending pages, for the checker.
+    /// </summary>
     internal (PageBitmap Free, RetiredList Pending) Copy()
     {
         PageBitmap free = _free.Clone();

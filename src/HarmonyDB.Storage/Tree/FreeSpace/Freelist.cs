@@ -5,17 +5,21 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Which pages may be written. A page is in the tree, free, or pending: unlinked, but still needed by a reader or a durable meta.
+/// Which pages may be written. A page is in the tree, free, or pending: unlinked, but still needed by a reader or a
+/// durable meta.
 /// </summary>
 /// <remarks>
-/// A page written by transaction <c>b</c> and unlinked by transaction <c>t</c> is needed by the state <c>s</c> exactly if <c>b &lt;= s &lt; t</c>.
-/// States to respect (pins) are those of open readers, of both durable metas and of a checkpoint under way. A page that was born after the
-/// newest durable meta and is read by nobody is reusable at once: that keeps the file bounded between checkpoints.
-/// Not safe for several threads: callers hold <see cref="Store.StateLock"/>. Memory: some bits for each page of the file, and what is pending.
+/// A page written by transaction <c>b</c> and unlinked by transaction <c>t</c> is needed by the state <c>s</c> exactly
+/// if <c>b &lt;= s &lt; t</c>. States to respect (pins) are those of open readers, of both durable metas and of a
+/// checkpoint under way. A page that was born after the newest durable meta and is read by nobody is reusable at once:
+/// that keeps the file bounded between checkpoints. Not safe for several threads: callers hold
+/// <see cref="Store.StateLock"/>. Memory: some bits for each page of the file, and what is pending.
 /// </remarks>
 internal sealed partial class Freelist
 {
-    /// <summary>A file must have this many pages before a part of it is set apart for the pages that every commit replaces.</summary>
+    /// <summary>
+    /// A file must have this many pages before a part of it is set apart for the pages that every commit replaces.
+    /// </summary>
     private const ulong WindowFromPageCount = 1024;
 
     /// <summary>Looking for a window takes passing over free pages, so that it is not done for each page.</summary>
@@ -69,7 +73,9 @@ internal sealed partial class Freelist
 
     internal long FreeCount => _free.Count + (_window?.FreeCount ?? 0);
 
-    /// <summary>Whether to keep the pages together that every commit replaces; not while the file is made shorter.</summary>
+    /// <summary>
+    /// Whether to keep the pages together that every commit replaces; not while the file is made shorter.
+    /// </summary>
     internal bool UsesWindow
     {
         get;
@@ -100,8 +106,8 @@ internal sealed partial class Freelist
     internal ulong HighestUsed => _used.TryGetHighest(out ulong page) ? page : PageHeader.FirstPageId - 1;
 
     /// <summary>
-    /// How many pages a write transaction has to leave free: those of a space map, without which no commit becomes durable; and if it adds entries, enough for one
-    /// that deletes some, so that a full store can be emptied.
+    /// How many pages a write transaction has to leave free: those of a space map, without which no commit becomes
+    /// durable; and if it adds entries, enough for one that deletes some, so that a full store can be emptied.
     /// </summary>
     internal long KeptCount(bool addsEntries) =>
         KeptCount(PageCount, _used.Count + _uncommitted.Set.Count, _pageSizeBytes, addsEntries);
@@ -136,7 +142,9 @@ internal sealed partial class Freelist
         return true;
     }
 
-    /// <summary>Allocates a page for the open write transaction if there is one that is free: never extends the file.</summary>
+    /// <summary>
+    /// Allocates a page for the open write transaction if there is one that is free: never extends the file.
+    /// </summary>
     internal bool TryAllocateFree(out ulong page)
     {
         if (!_free.TryTakeLowest(out page))
@@ -149,8 +157,8 @@ internal sealed partial class Freelist
     }
 
     /// <summary>
-    /// Allocates places for some pages of the open write transaction, side by side where it can: what is flushed together then goes to the device in fewer
-    /// pieces.
+    /// Allocates places for some pages of the open write transaction, side by side where it can: what is flushed
+    /// together then goes to the device in fewer pieces.
     /// </summary>
     /// <param name="places">Receives the places.</param>
     internal void AllocateNeighbours(Span<ulong> places)
@@ -196,7 +204,10 @@ internal sealed partial class Freelist
         }
     }
 
-    /// <summary>Takes back every allocation of the open write transaction, down to the page count it began with where the tail is free (B4).</summary>
+    /// <summary>
+    /// Takes back every allocation of the open write transaction, down to the page count it began with where the tail
+    /// is free (B4).
+    /// </summary>
     internal void Abort(ulong pageCountBefore)
     {
         foreach (int word in _uncommitted.Words)
@@ -210,7 +221,10 @@ internal sealed partial class Freelist
         TrimTail(Math.Min(pageCountBefore, Capacity()));
     }
 
-    /// <summary>Gives up free pages at the end of the file. No durable state, and no reader, needs them; the metas may still count them.</summary>
+    /// <summary>
+    /// Gives up free pages at the end of the file. No durable state, and no reader, needs them; the metas may still
+    /// count them.
+    /// </summary>
     /// <param name="pageCountMinimum">How many pages there are to be at least.</param>
     internal void TrimTail(ulong pageCountMinimum)
     {
@@ -230,7 +244,9 @@ internal sealed partial class Freelist
         }
     }
 
-    /// <summary>What the open write transaction allocated becomes part of the newest state, and what it unlinked leaves it.</summary>
+    /// <summary>
+    /// What the open write transaction allocated becomes part of the newest state, and what it unlinked leaves it.
+    /// </summary>
     /// <param name="txId">The transaction.</param>
     /// <param name="nodes">Its nodes that are in memory only; some of them may not be allocated any more.</param>
     /// <param name="retired">What it unlinked.</param>
@@ -366,7 +382,8 @@ internal sealed partial class Freelist
             DissolveWindow();
         }
 
-        if (_window is null && UsesWindow && PageCount >= WindowFromPageCount && _takesWithoutWindow++ % TakesBetweenWindows == 0 && TryTakeWindow(out ulong first))
+        if (_window is null && UsesWindow && PageCount >= WindowFromPageCount
+            && _takesWithoutWindow++ % TakesBetweenWindows == 0 && TryTakeWindow(out ulong first))
         {
             _window = new CommitWindow(first);
         }

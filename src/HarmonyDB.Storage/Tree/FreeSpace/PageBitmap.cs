@@ -25,7 +25,8 @@ internal sealed class PageBitmap
     /// <summary>Words of 64 pages that were looked at in search of runs.</summary>
     internal long SearchedWordCount { get; private set; }
 
-    internal bool Contains(ulong page) => page >> 6 < (ulong)_words.Length && (_words[page >> 6] & (1UL << (int)(page & 63))) != 0;
+    internal bool Contains(ulong page) =>
+        page >> 6 < (ulong)_words.Length && (_words[page >> 6] & (1UL << (int)(page & 63))) != 0;
 
     /// <returns>False if it was in the set already.</returns>
     internal bool Add(ulong page)
@@ -172,7 +173,9 @@ internal sealed class PageBitmap
         return false;
     }
 
-    /// <summary>Takes out neighbours: the lowest run that is long enough, or the longest there is, among the lowest pages.</summary>
+    /// <summary>
+    /// Takes out neighbours: the lowest run that is long enough, or the longest there is, among the lowest pages.
+    /// </summary>
     /// <param name="wanted">How many pages would be best, at least 1.</param>
     /// <param name="first">The first page.</param>
     /// <returns>How many pages were taken, at most as many as wanted; 0 if there is none.</returns>
@@ -212,7 +215,10 @@ internal sealed class PageBitmap
         return best;
     }
 
-    /// <summary>Takes out the lowest run of consecutive pages, if it lies before a page. Until pages are added, no search for the same length goes over the same words again.</summary>
+    /// <summary>
+    /// Takes out the lowest run of consecutive pages, if it lies before a page. Until pages are added, no search for
+    /// the same length goes over the same words again.
+    /// </summary>
     internal bool TryTakeRun(int length, ulong limit, out ulong first)
     {
         bool isFound = TryFindRun(length, limit, out first);

@@ -1,6 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>Pages that transactions unlinked and that a reader, a durable meta or a checkpoint may still need.</summary>
+/// <summary>
+/// Pages that transactions unlinked and that a reader, a durable meta or a checkpoint may still need.
+/// </summary>
 /// <param name="release">Is told the pages that nobody needs any more.</param>
 internal sealed class PendingPages(Action<ulong> release)
 {
@@ -107,7 +109,8 @@ internal sealed class PendingPages(Action<ulong> release)
         internal ulong UnlinkedBy { get; } = unlinkedBy;
 
         /// <summary>
-        /// The newest pinned state below <see cref="UnlinkedBy"/> when the group was last looked at; all pages left were born at or before it.
+        /// The newest pinned state below <see cref="UnlinkedBy"/> when the group was last looked at; all pages left
+        /// were born at or before it.
         /// </summary>
         internal ulong Barrier { get; set; } = ulong.MaxValue;
 

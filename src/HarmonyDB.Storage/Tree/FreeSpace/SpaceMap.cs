@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Which pages the trees of a durable state use, as that state's meta page leads to it: a bitmap cut into pages (chunks), and above it index
-/// pages that say where the chunks are. Copied on write like a tree, so that recording a state costs as much as changed since the state
-/// before, however many pages are free. Immutable.
+/// Which pages the trees of a durable state use, as that state's meta page leads to it: a bitmap cut into pages
+/// (chunks), and above it index pages that say where the chunks are. Copied on write like a tree, so that recording a
+/// state costs as much as changed since the state before, however many pages are free. Immutable.
 /// </summary>
 /// <remarks>
-/// The map has no bits for its own pages: whoever reads it passes through all of them and so knows them. That is what keeps a change of the
-/// map from changing the map.
+/// The map has no bits for its own pages: whoever reads it passes through all of them and so knows them. That is what
+/// keeps a change of the map from changing the map.
 /// </remarks>
 internal sealed unsafe class SpaceMap
 {
@@ -26,7 +26,10 @@ internal sealed unsafe class SpaceMap
     internal Entry Root => _levels.Count == 0 ? default : _levels[^1][0];
 
     /// <summary>The pages of the map itself.</summary>
-    internal IEnumerable<ulong> Pages => _levels.SelectMany(static level => level).Where(static entry => entry.Page != 0).Select(static entry => entry.Page);
+    internal IEnumerable<ulong> Pages =>
+        _levels.SelectMany(static level => level)
+            .Where(static entry => entry.Page != 0)
+            .Select(static entry => entry.Page);
 
     /// <summary>Words of 64 pages in a chunk.</summary>
     internal static int WordsPerChunk(int pageSizeBytes) => (pageSizeBytes - PageHeader.SizeBytes) / sizeof(ulong);
@@ -53,14 +56,16 @@ internal sealed unsafe class SpaceMap
 
     /// <summary>A map from nothing, whose pages follow all others.</summary>
     /// <returns>The map, and the number of pages with those of the map.</returns>
-    internal static (SpaceMapChange Change, ulong PageCount) Create(int pageSizeBytes, ulong txId, PageBitmap used, ulong pageCount)
+    internal static (SpaceMapChange Change, ulong PageCount) Create(
+        int pageSizeBytes, ulong txId, PageBitmap used, ulong pageCount)
     {
         ulong perChunk = (ulong)PagesPerChunk(pageSizeBytes);
         for (ulong covered = pageCount; ;)
         {
             ulong next = pageCount;
             int chunks = (int)((covered + perChunk - 1) / perChunk);
-            SpaceMapChange change = Empty(pageSizeBytes).With(txId, used, Enumerable.Range(0, chunks), covered, () => next++);
+            SpaceMapChange change = Empty(pageSizeBytes)
+                .With(txId, used, Enumerable.Range(0, chunks), covered, () => next++);
             if ((int)((next + perChunk - 1) / perChunk) == chunks)
             {
                 return (change, next);
@@ -76,7 +81,8 @@ internal sealed unsafe class SpaceMap
     /// <param name="changedChunks">Chunks in which a page was taken or given up since the state of this map.</param>
     /// <param name="pageCount">Number of pages of the state.</param>
     /// <param name="allocate">Takes a page that no state needs.</param>
-    internal SpaceMapChange With(ulong txId, PageBitmap used, IEnumerable<int> changedChunks, ulong pageCount, Func<ulong> allocate)
+    internal SpaceMapChange With(
+        ulong txId, PageBitmap used, IEnumerable<int> changedChunks, ulong pageCount, Func<ulong> allocate)
     {
         var change = new SpaceMapChange();
         List<List<Entry>> levels = _levels.ConvertAll(static level => new List<Entry>(level));
@@ -116,7 +122,9 @@ internal sealed unsafe class SpaceMap
         }
     }
 
-    /// <summary>Reads a map, believing nothing: place, checksum, transaction and range of every page (B2, B29).</summary>
+    /// <summary>
+    /// Reads a map, believing nothing: place, checksum, transaction and range of every page (B2, B29).
+    /// </summary>
     /// <param name="file">The store file.</param>
     /// <param name="meta">The state.</param>
     /// <param name="used">Receives the pages that the state's trees use.</param>
@@ -161,7 +169,10 @@ internal sealed unsafe class SpaceMap
         return map;
     }
 
-    /// <summary>Chunks that have to be written anew so that no page of the map is left behind another page: with a chunk go the index pages above it.</summary>
+    /// <summary>
+    /// Chunks that have to be written anew so that no page of the map is left behind another page: with a chunk go the
+    /// index pages above it.
+    /// </summary>
     internal IEnumerable<int> ChunksToMove(ulong target)
     {
         int chunksPerPage = 1;
@@ -199,7 +210,14 @@ internal sealed unsafe class SpaceMap
         }
     }
 
-    private void Replace(List<List<Entry>> levels, int level, int index, ulong txId, PageBitmap used, SpaceMapChange change, Func<ulong> allocate)
+    private void Replace(
+        List<List<Entry>> levels,
+        int level,
+        int index,
+        ulong txId,
+        PageBitmap used,
+        SpaceMapChange change,
+        Func<ulong> allocate)
     {
         change.Retire(levels[level][index]);
         byte[] image = new byte[_pageSizeBytes];
@@ -250,12 +268,19 @@ internal sealed unsafe class SpaceMap
         }
 
         ulong id = entry.Page;
-        ThrowIf(id < PageHeader.FirstPageId || id >= meta.PageCount, file, id, "the map of used pages points outside the file");
+        ThrowIf(
+            id < PageHeader.FirstPageId || id >= meta.PageCount, file, id,
+            "the map of used pages points outside the file");
         ThrowIf(!file.TryFetch(file.Mapping, id, 1, out _), file, id, StoreDamagedException.UnreadableReason);
         byte* page = file.Mapping.Page(id);
-        ThrowIf(PageHeader.ComputeChecksum(page, _pageSizeBytes) != PageHeader.Checksum(page), file, id, "its checksum does not match");
-        bool isExpected = PageHeader.Kind(page) == ((ushort)PageType.SpaceMap | (level << 8)) && PageHeader.Id(page) == id
-            && PageHeader.Transaction(page) == entry.Transaction && PageHeader.Tail(page) == (ulong)index && seen.Add(id);
+        ThrowIf(
+            PageHeader.ComputeChecksum(page, _pageSizeBytes) != PageHeader.Checksum(page), file, id,
+            "its checksum does not match");
+        bool isExpected = PageHeader.Kind(page) == ((ushort)PageType.SpaceMap | (level << 8))
+            && PageHeader.Id(page) == id
+            && PageHeader.Transaction(page) == entry.Transaction
+            && PageHeader.Tail(page) == (ulong)index
+            && seen.Add(id);
         ThrowIf(!isExpected, file, id, "it is not the page of the map of used pages that is expected here");
         if (level > 0)
         {
@@ -275,7 +300,9 @@ internal sealed unsafe class SpaceMap
             ulong word = ((ulong*)(page + PageHeader.SizeBytes))[i];
             long lowest = ((long)index * words * 64) + (i * 64L);
             ulong allowed = lowest == 0 ? ~3UL : ~0UL;
-            allowed &= lowest + 64 <= (long)meta.PageCount ? ~0UL : lowest >= (long)meta.PageCount ? 0 : (1UL << (int)((long)meta.PageCount - lowest)) - 1;
+            allowed &= lowest + 64 <= (long)meta.PageCount ? ~0UL
+                : lowest >= (long)meta.PageCount ? 0
+                : (1UL << (int)((long)meta.PageCount - lowest)) - 1;
             ThrowIf((word & ~allowed) != 0, file, id, "it says that pages outside the file are in use");
             used.AddWord((index * words) + i, word);
         }

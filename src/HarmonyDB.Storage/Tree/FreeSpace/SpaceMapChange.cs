@@ -1,6 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>What lies between the space maps of two durable states: pages to write, and pages that the newer one does without.</summary>
+/// <summary>
+/// What lies between the space maps of two durable states: pages to write, and pages that the newer one does without.
+/// </summary>
 internal sealed class SpaceMapChange
 {
     private readonly List<(ulong Page, byte[] Image)> _images = [];

@@ -1,8 +1,9 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Makes the file shorter while it is in use: passes over all trees move pages from its end to free places before, in write transactions of
-/// bounded size; what is free at the end then drops out of both durable states, and is cut off once no reader's mapping reaches there.
+/// Makes the file shorter while it is in use: passes over all trees move pages from its end to free places before, in
+/// write transactions of bounded size; what is free at the end then drops out of both durable states, and is cut off
+/// once no reader's mapping reaches there.
 /// </summary>
 internal sealed class Compactor
 {
@@ -28,7 +29,8 @@ internal sealed class Compactor
     /// <summary>Held by whoever compacts.</summary>
     internal Lock Gate { get; } = new();
 
-    internal CompactionProgress Run(int maximumPages, IProgress<CompactionProgress>? progress, CancellationToken cancellationToken)
+    internal CompactionProgress Run(
+        int maximumPages, IProgress<CompactionProgress>? progress, CancellationToken cancellationToken)
     {
         Restart();
         long moved = 0;
@@ -70,14 +72,17 @@ internal sealed class Compactor
             Restart();
         }
 
-        return new CompactionProgress(moved, statistics.PageCount, statistics.FileBytes, isFinished) { IsInPass = _mover is not null };
+        return new CompactionProgress(
+            moved, statistics.PageCount, statistics.FileBytes, isFinished)
+        { IsInPass = _mover is not null };
     }
 
     private long Move(WriteTransaction transaction, int maximumPages)
     {
         if (_mover is null)
         {
-            // What was deleted lately becomes free only commits later, so a pass that got nowhere may get somewhere with more free pages.
+            // What was deleted lately becomes free only commits later, so a pass that got nowhere may get somewhere
+            // with more free pages.
             (ulong highest, ulong target, long free) = _store.MeasureTail();
             if (highest < target || (highest >= _highestBefore && free <= _freeBefore))
             {

@@ -5,9 +5,9 @@ using System.Runtime.Intrinsics;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Search in the sorted heads of a page. Few heads are all compared, eight at a time and without a branch that could be predicted wrong. Among
-/// many the place is guessed by interpolation, which for evenly spread keys is off by less than a cache line; where three guesses fail,
-/// bisection takes over.
+/// Search in the sorted heads of a page. Few heads are all compared, eight at a time and without a branch that could be
+/// predicted wrong. Among many the place is guessed by interpolation, which for evenly spread keys is off by less than
+/// a cache line; where three guesses fail, bisection takes over.
 /// </summary>
 /// <remarks>Damaged order gives a senseless result, but one within the bounds.</remarks>
 internal static unsafe class HeadSearch
@@ -16,7 +16,10 @@ internal static unsafe class HeadSearch
     private const int WindowHeads = 16;
     private const int GuessesMaximum = 3;
 
-    /// <summary>The first index, from <paramref name="from"/> to <paramref name="count"/>, whose head is not below the given one.</summary>
+    /// <summary>
+    /// The first index, from <paramref name="from"/> to <paramref name="count"/>, whose head is not below the given
+    /// one.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static int LowerBound(uint* heads, int from, int count, uint head)
     {
@@ -61,7 +64,8 @@ internal static unsafe class HeadSearch
         int i = 0;
         for (; i + Vector256<uint>.Count <= count; i += Vector256<uint>.Count)
         {
-            below += BitOperations.PopCount(Vector256.LessThan(Vector256.Load(heads + i), wanted).ExtractMostSignificantBits());
+            below += BitOperations.PopCount(
+                Vector256.LessThan(Vector256.Load(heads + i), wanted).ExtractMostSignificantBits());
         }
 
         if (i < count)
@@ -73,7 +77,10 @@ internal static unsafe class HeadSearch
         return below;
     }
 
-    /// <summary>Leaves at most <see cref="CountedMaximum"/> heads between the bounds: those before are below the wanted one, those after are not.</summary>
+    /// <summary>
+    /// Leaves at most <see cref="CountedMaximum"/> heads between the bounds: those before are below the wanted one,
+    /// those after are not.
+    /// </summary>
     private static void Narrow(uint* heads, ref int low, ref int high, uint head)
     {
         uint first = heads[low];

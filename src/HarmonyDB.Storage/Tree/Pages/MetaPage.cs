@@ -3,8 +3,9 @@ using System.Buffers.Binary;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// What one of the two meta pages says: where a durable state of the store begins. 128 bytes, and the pages that the commit wrote if it was
-/// flushed together with them: then the meta page is believed only if each of these pages is there as listed.
+/// What one of the two meta pages says: where a durable state of the store begins. 128 bytes, and the pages that the
+/// commit wrote if it was flushed together with them: then the meta page is believed only if each of these pages is
+/// there as listed.
 /// </summary>
 internal sealed record MetaPage
 {
@@ -16,7 +17,9 @@ internal sealed record MetaPage
     /// <summary>The version of a file from the first state on that has had a <see cref="LongKey"/>.</summary>
     internal const uint LongKeysFormatVersion = 3;
 
-    /// <summary>Most pages that a meta page lists. A commit that wrote more flushes its pages before it writes the meta page.</summary>
+    /// <summary>
+    /// Most pages that a meta page lists. A commit that wrote more flushes its pages before it writes the meta page.
+    /// </summary>
     internal const int ListedMaximum = 128;
 
     /// <summary>The longest meta page; it fits into the smallest page.</summary>
@@ -50,7 +53,9 @@ internal sealed record MetaPage
     /// <summary>Whether this state, or one before it, has had a long key.</summary>
     internal bool HasLongKeys { get; init; }
 
-    /// <summary>The pages that were flushed together with this meta page; empty if they were flushed before it.</summary>
+    /// <summary>
+    /// The pages that were flushed together with this meta page; empty if they were flushed before it.
+    /// </summary>
     internal IReadOnlyList<WrittenPage> Listed { get; init; } = [];
 
     /// <returns>Number of bytes that make up the page; the rest of it means nothing.</returns>
@@ -82,7 +87,9 @@ internal sealed record MetaPage
     }
 
     /// <summary>Reads a meta page; false if it is torn, damaged, or of another slot (W14, W19).</summary>
-    /// <exception cref="NotSupportedException">The page is whole, but of a format version that this code does not know.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The page is whole, but of a format version that this code does not know.
+    /// </exception>
     internal static bool TryRead(ReadOnlySpan<byte> page, int slot, out MetaPage? meta)
     {
         meta = null;
@@ -125,7 +132,9 @@ internal sealed record MetaPage
         for (int i = 0; i < count; i++)
         {
             ReadOnlySpan<byte> entry = page[(HeaderBytes + (i * ListedBytes))..];
-            listed[i] = new WrittenPage(BinaryPrimitives.ReadUInt64LittleEndian(entry), BinaryPrimitives.ReadUInt32LittleEndian(entry[sizeof(ulong)..]));
+            listed[i] = new WrittenPage(
+                BinaryPrimitives.ReadUInt64LittleEndian(entry),
+                BinaryPrimitives.ReadUInt32LittleEndian(entry[sizeof(ulong)..]));
         }
 
         return listed;

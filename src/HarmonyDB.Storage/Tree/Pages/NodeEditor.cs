@@ -3,7 +3,10 @@ using System.Runtime.CompilerServices;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>Changes a branch or leaf page in place. The page is a private copy of its transaction, never one that a reader can see.</summary>
+/// <summary>
+/// Changes a branch or leaf page in place. The page is a private copy of its transaction, never one that a reader can
+/// see.
+/// </summary>
 internal readonly unsafe struct NodeEditor
 {
     private readonly byte* _page;
@@ -35,7 +38,8 @@ internal readonly unsafe struct NodeEditor
     /// <param name="payload">The value, or the length and the reference of an overflow run.</param>
     /// <param name="payloadBytes">Its length.</param>
     /// <returns>Where the rest of the key goes.</returns>
-    internal static byte* WriteCell(byte* cell, int level, int suffixBytes, ulong fixedPart, byte* payload, int payloadBytes)
+    internal static byte* WriteCell(
+        byte* cell, int level, int suffixBytes, ulong fixedPart, byte* payload, int payloadBytes)
     {
         *(ushort*)cell = (ushort)suffixBytes;
         if (level > 0)
@@ -43,7 +47,9 @@ internal readonly unsafe struct NodeEditor
             return cell + NodePage.BranchCellBytes;
         }
 
-        *(ushort*)(cell + sizeof(ushort)) = (fixedPart & NodePage.OverflowFlag) == 0 ? (ushort)fixedPart : NodePage.OverflowMark;
+        *(ushort*)(cell + sizeof(ushort)) = (fixedPart & NodePage.OverflowFlag) == 0
+            ? (ushort)fixedPart
+            : NodePage.OverflowMark;
         byte* rest = cell + NodePage.LeafCellBytes;
         Unsafe.CopyBlockUnaligned(rest + Math.Max(0, suffixBytes - KeyHead.SizeBytes), payload, (uint)payloadBytes);
         return rest;
@@ -58,13 +64,16 @@ internal readonly unsafe struct NodeEditor
 
     internal void SetChild(int index, ulong child) => Unsafe.WriteUnaligned(Node.Children + index, child);
 
-    /// <summary>Inserts an entry if it shares the page's prefix and the page has room, compacting it if that is what it takes.</summary>
+    /// <summary>
+    /// Inserts an entry if it shares the page's prefix and the page has room, compacting it if that is what it takes.
+    /// </summary>
     /// <param name="index">The slot the entry gets.</param>
     /// <param name="key">The whole key; empty for slot 0 of a branch.</param>
     /// <param name="fixedPart">The value header, or the child.</param>
     /// <param name="payload">The value, or the length and the reference of an overflow run; empty in a branch.</param>
     /// <param name="scratch">A page of working memory.</param>
-    internal bool TryInsert(int index, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload, byte* scratch)
+    internal bool TryInsert(
+        int index, ReadOnlySpan<byte> key, ulong fixedPart, ReadOnlySpan<byte> payload, byte* scratch)
     {
         NodePage node = Node;
         int level = node.Level;
@@ -107,7 +116,10 @@ internal readonly unsafe struct NodeEditor
         return true;
     }
 
-    /// <summary>Overwrites a value whose header stays the same, or one in the leaf by another in the leaf if the page's free bytes make up for the difference.</summary>
+    /// <summary>
+    /// Overwrites a value whose header stays the same, or one in the leaf by another in the leaf if the page's free
+    /// bytes make up for the difference.
+    /// </summary>
     internal bool TryOverwrite(int index, uint valueHeader, ReadOnlySpan<byte> payload)
     {
         NodePage node = Node;
@@ -123,7 +135,9 @@ internal readonly unsafe struct NodeEditor
             ResizeValue(index, payload.Length, growthBytes);
         }
 
-        byte* target = (valueHeader & NodePage.OverflowFlag) == 0 ? node.Payload(index) : node.Payload(index) - sizeof(uint);
+        byte* target = (valueHeader & NodePage.OverflowFlag) == 0
+            ? node.Payload(index)
+            : node.Payload(index) - sizeof(uint);
         payload.CopyTo(new Span<byte>(target, payload.Length));
         return true;
     }
@@ -133,7 +147,8 @@ internal readonly unsafe struct NodeEditor
     {
         NodePage node = Node;
         return key.StartsWith(node.Prefix)
-            && node.FreeBytes + node.DeadBytes + node.CellBytes(index) >= NodePage.CellBytesOf(node.Level, key.Length - node.PrefixBytes, 0);
+            && node.FreeBytes + node.DeadBytes + node.CellBytes(index) >= NodePage.CellBytesOf(
+                node.Level, key.Length - node.PrefixBytes, 0);
     }
 
     internal void Remove(int index)
@@ -164,8 +179,8 @@ internal readonly unsafe struct NodeEditor
     }
 
     /// <summary>
-    /// Moves all cells before a value, and the key of its own, so that it ends where it did. To remove and insert the entry would leave a gap as large as it is, and few of those
-    /// make a page need compacting.
+    /// Moves all cells before a value, and the key of its own, so that it ends where it did. To remove and insert the
+    /// entry would leave a gap as large as it is, and few of those make a page need compacting.
     /// </summary>
     private void ResizeValue(int index, int valueBytes, int growthBytes)
     {

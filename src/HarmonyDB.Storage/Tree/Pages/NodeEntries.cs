@@ -4,7 +4,10 @@ using System.Runtime.CompilerServices;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>An ordered list of entries from which nodes are rebuilt; measures what a range of them takes in one page and writes it.</summary>
+/// <summary>
+/// An ordered list of entries from which nodes are rebuilt; measures what a range of them takes in one page and writes
+/// it.
+/// </summary>
 /// <remarks>In a branch the first entry of a range has no key, whatever key it carries here.</remarks>
 internal sealed unsafe class NodeEntries
 {
@@ -74,11 +77,13 @@ internal sealed unsafe class NodeEntries
         return best;
     }
 
-    /// <summary>The index at which to cut so that the larger half is as small as it can be, whether it fits or not.</summary>
+    /// <summary>
+    /// The index at which to cut so that the larger half is as small as it can be, whether it fits or not.
+    /// </summary>
     internal int FindBalance()
     {
-        // The left half grows with the index and the right one shrinks, so the best index is where they cross, or the one before. Where the
-        // cells' own bytes cross is near it.
+        // The left half grows with the index and the right one shrinks, so the best index is where they cross, or the
+        // one before. Where the cells' own bytes cross is near it.
         int low = FindMiddle();
         while (low > 1 && !IsLeftSmaller(low - 1))
         {
@@ -130,7 +135,8 @@ internal sealed unsafe class NodeEntries
             {
                 cells -= cellBytes;
                 offsets[i] = (ushort)cells;
-                byte* rest = NodeEditor.WriteCell(page + cells, _level, suffixBytes, entry.Fixed, entry.Payload, entry.PayloadBytes);
+                byte* rest = NodeEditor.WriteCell(
+                    page + cells, _level, suffixBytes, entry.Fixed, entry.Payload, entry.PayloadBytes);
                 WriteRest(entry, prefixBytes, rest, suffixBytes - KeyHead.SizeBytes);
             }
         }

@@ -2,7 +2,10 @@ using System.Buffers.Binary;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>One entry of a node while the node is being rebuilt: pointers to its parts wherever they lie. Valid as long as those stay in place.</summary>
+/// <summary>
+/// One entry of a node while the node is being rebuilt: pointers to its parts wherever they lie. Valid as long as those
+/// stay in place.
+/// </summary>
 internal unsafe struct NodeEntry
 {
     internal byte* Prefix;
@@ -34,7 +37,9 @@ internal unsafe struct NodeEntry
         {
             entry.Fixed = page.ValueHeader(index);
             entry.PayloadBytes = NodePage.PayloadBytes((uint)entry.Fixed);
-            entry.Payload = (entry.Fixed & NodePage.OverflowFlag) == 0 ? page.Payload(index) : page.Payload(index) - sizeof(uint);
+            entry.Payload = (entry.Fixed & NodePage.OverflowFlag) == 0
+                ? page.Payload(index)
+                : page.Payload(index) - sizeof(uint);
         }
         else
         {
@@ -117,6 +122,8 @@ internal unsafe struct NodeEntry
     private readonly byte KeyByte(int index)
     {
         int inSuffix = index - PrefixBytes;
-        return inSuffix < 0 ? Prefix[index] : inSuffix < KeyHead.SizeBytes ? KeyHead.Byte(Head, inSuffix) : Rest[inSuffix - KeyHead.SizeBytes];
+        return inSuffix < 0 ? Prefix[index]
+            : inSuffix < KeyHead.SizeBytes ? KeyHead.Byte(Head, inSuffix)
+            : Rest[inSuffix - KeyHead.SizeBytes];
     }
 }

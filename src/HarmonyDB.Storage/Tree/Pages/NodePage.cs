@@ -5,20 +5,23 @@ using System.Runtime.Intrinsics.X86;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Read-only view of a branch or leaf page. After the header lie the prefix that all keys of the page share, the key heads, in a branch the
-/// children, then the cell offsets; cells grow from the end of the page towards them.
+/// Read-only view of a branch or leaf page. After the header lie the prefix that all keys of the page share, the key
+/// heads, in a branch the children, then the cell offsets; cells grow from the end of the page towards them.
 /// </summary>
 /// <remarks>
-/// A key is the prefix, the head's bytes and the rest, which alone lies in the cell. Slot 0 of a branch has no key: its child holds everything
-/// below the key of slot 1. A page that passed <see cref="FindFault"/> can be read through this view without leaving the page, whatever its
-/// contents.
+/// A key is the prefix, the head's bytes and the rest, which alone lies in the cell. Slot 0 of a branch has no key: its
+/// child holds everything below the key of slot 1. A page that passed <see cref="FindFault"/> can be read through this
+/// view without leaving the page, whatever its contents.
 /// </remarks>
 internal readonly unsafe struct NodePage
 {
     internal const int LeafSlotBytes = KeyHead.SizeBytes + sizeof(ushort);
     internal const int BranchSlotBytes = KeyHead.SizeBytes + sizeof(ulong) + sizeof(ushort);
 
-    /// <summary>A cell starts with the suffix length; a leaf adds the value's length. A branch slot whose suffix fits into the head has no cell.</summary>
+    /// <summary>
+    /// A cell starts with the suffix length; a leaf adds the value's length. A branch slot whose suffix fits into the
+    /// head has no cell.
+    /// </summary>
     internal const int LeafCellBytes = 2 * sizeof(ushort);
     internal const int BranchCellBytes = sizeof(ushort);
 
@@ -60,7 +63,9 @@ internal readonly unsafe struct NodePage
     /// <summary>Bytes of slots, live cells and prefix.</summary>
     internal int UsedBytes => _sizeBytes - PageHeader.SizeBytes - FreeBytes - DeadBytes;
 
-    /// <summary>Copies the page, without reading what is in the gap between slots and cells: it becomes zeros.</summary>
+    /// <summary>
+    /// Copies the page, without reading what is in the gap between slots and cells: it becomes zeros.
+    /// </summary>
     internal void CopyTo(byte* target)
     {
         int cellsStart = CellsStart;
@@ -85,7 +90,8 @@ internal readonly unsafe struct NodePage
     internal static int SlotBytesOf(int level) => level == 0 ? LeafSlotBytes : BranchSlotBytes;
 
     /// <summary>Bytes that the prefix takes: heads lie at multiples of four.</summary>
-    internal static int PaddedPrefixBytes(int prefixBytes) => (prefixBytes + KeyHead.SizeBytes - 1) & -KeyHead.SizeBytes;
+    internal static int PaddedPrefixBytes(int prefixBytes) =>
+        (prefixBytes + KeyHead.SizeBytes - 1) & -KeyHead.SizeBytes;
 
     /// <summary>Bytes of a cell; 0 if the slot of a branch needs none.</summary>
     internal static int CellBytesOf(int level, int suffixBytes, int payloadBytes) => level == 0
@@ -127,7 +133,8 @@ internal readonly unsafe struct NodePage
         if (suffixBytes >= KeyHead.SizeBytes)
         {
             BinaryPrimitives.WriteUInt32BigEndian(destination, head);
-            new ReadOnlySpan<byte>(RestPointer(index), suffixBytes - KeyHead.SizeBytes).CopyTo(destination[KeyHead.SizeBytes..]);
+            new ReadOnlySpan<byte>(RestPointer(index), suffixBytes - KeyHead.SizeBytes)
+                .CopyTo(destination[KeyHead.SizeBytes..]);
             return suffixBytes;
         }
 
@@ -146,7 +153,9 @@ internal readonly unsafe struct NodePage
     {
         byte* cell = _page + Offsets[index];
         int length = *(ushort*)(cell + sizeof(ushort));
-        return length < OverflowMark ? (uint)length : OverflowFlag | Unsafe.ReadUnaligned<uint>(cell + LeafCellBytes + RestBytes(*(ushort*)cell));
+        return length < OverflowMark
+            ? (uint)length
+            : OverflowFlag | Unsafe.ReadUnaligned<uint>(cell + LeafCellBytes + RestBytes(*(ushort*)cell));
     }
 
     /// <summary>Where the value lies, or the reference to its overflow run.</summary>
@@ -200,7 +209,9 @@ internal readonly unsafe struct NodePage
     internal int CellBytes(int index) =>
         CellBytesOf(Level, SuffixBytes(index), IsLeaf ? PayloadBytes(ValueHeader(index)) : 0);
 
-    /// <summary>The first slot, from <paramref name="from"/> on, whose key is not below <paramref name="key"/>.</summary>
+    /// <summary>
+    /// The first slot, from <paramref name="from"/> on, whose key is not below <paramref name="key"/>.
+    /// </summary>
     /// <remarks>
     /// Like all searches here, only for keys that fit into a node; <see cref="PageSource"/> takes any key.
     /// </remarks>
@@ -217,9 +228,12 @@ internal readonly unsafe struct NodePage
     }
 
     /// <summary>
-    /// The first half of <see cref="LowerBound"/> in a leaf: the first slot whose head is not below the key's, whose cell it begins to fetch.
+    /// The first half of <see cref="LowerBound"/> in a leaf: the first slot whose head is not below the key's, whose
+    /// cell it begins to fetch.
     /// </summary>
-    /// <returns>The slot for <see cref="SettleGuess"/>; the complement of the result if the key does not share the prefix.</returns>
+    /// <returns>
+    /// The slot for <see cref="SettleGuess"/>; the complement of the result if the key does not share the prefix.
+    /// </returns>
     internal int GuessAndPrefetch(ReadOnlySpan<byte> key)
     {
         if (!TrySkipPrefix(ref key, out bool isBelow))
@@ -256,7 +270,9 @@ internal readonly unsafe struct NodePage
 
     /// <summary>Takes the page's prefix off a key.</summary>
     /// <param name="key">The key; what follows the prefix afterwards.</param>
-    /// <param name="isBelow">If the key has another prefix: whether it is below all keys of the page, or else above them.</param>
+    /// <param name="isBelow">
+    /// If the key has another prefix: whether it is below all keys of the page, or else above them.
+    /// </param>
     internal bool TrySkipPrefix(ref ReadOnlySpan<byte> key, out bool isBelow)
     {
         isBelow = false;
@@ -276,7 +292,10 @@ internal readonly unsafe struct NodePage
         return false;
     }
 
-    /// <summary>Of the slots from <paramref name="index"/> on, which may begin with some whose heads equal the key's, the first that is not below it.</summary>
+    /// <summary>
+    /// Of the slots from <paramref name="index"/> on, which may begin with some whose heads equal the key's, the first
+    /// that is not below it.
+    /// </summary>
     internal int SettleTies(ReadOnlySpan<byte> suffix, uint head, int index, out bool found)
     {
         found = false;
@@ -326,7 +345,9 @@ internal readonly unsafe struct NodePage
         return low;
     }
 
-    /// <summary>What makes this page unsafe or senseless to read, or null. Called once per page, before anything else reads it.</summary>
+    /// <summary>
+    /// What makes this page unsafe or senseless to read, or null. Called once per page, before anything else reads it.
+    /// </summary>
     internal string? FindFault()
     {
         int level = Level;
@@ -427,7 +448,8 @@ internal readonly unsafe struct NodePage
             return "a long key has an impossible length";
         }
 
-        return level == 0 && *(ushort*)(_page + offset + sizeof(ushort)) >= OverflowMark && ValueHeader(index) > (OverflowFlag | StoreLimits.ValueBytesMaximum)
+        return level == 0 && *(ushort*)(_page + offset + sizeof(ushort)) >= OverflowMark
+            && ValueHeader(index) > (OverflowFlag | StoreLimits.ValueBytesMaximum)
             ? "a value is longer than a value can be"
             : null;
     }
@@ -438,7 +460,8 @@ internal readonly unsafe struct NodePage
         int suffixBytes = SuffixBytes(index);
         if (suffixBytes > KeyHead.SizeBytes && suffix.Length > KeyHead.SizeBytes)
         {
-            return new ReadOnlySpan<byte>(RestPointer(index), suffixBytes - KeyHead.SizeBytes).SequenceCompareTo(suffix[KeyHead.SizeBytes..]);
+            return new ReadOnlySpan<byte>(RestPointer(index), suffixBytes - KeyHead.SizeBytes)
+                .SequenceCompareTo(suffix[KeyHead.SizeBytes..]);
         }
 
         // One of the two ends within the head, and the other has only zeros there: it is the longer one that is above.

@@ -2,7 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>What a leaf holds in place of a large value: its first page and the transaction that wrote it, which the run's header must repeat.</summary>
+/// <summary>
+/// What a leaf holds in place of a large value: its first page and the transaction that wrote it, which the run's
+/// header must repeat.
+/// </summary>
 internal readonly unsafe struct OverflowReference
 {
     internal const int SizeBytes = 16;

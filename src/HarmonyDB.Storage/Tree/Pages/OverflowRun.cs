@@ -3,8 +3,8 @@ using System.Buffers;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// A large value in consecutive pages: one header, then a CRC32C for each 64 KiB of the value, then the value without interruption, so that
-/// it can be read as one span of the mapping.
+/// A large value in consecutive pages: one header, then a CRC32C for each 64 KiB of the value, then the value without
+/// interruption, so that it can be read as one span of the mapping.
 /// </summary>
 internal static unsafe class OverflowRun
 {
@@ -16,7 +16,8 @@ internal static unsafe class OverflowRun
     internal static int ChunkCount(int valueBytes) => (int)(((long)valueBytes + ChunkBytes - 1) / ChunkBytes);
 
     /// <summary>Offset of the value in the run; a multiple of 8.</summary>
-    internal static int ValueOffset(int valueBytes) => (PageHeader.SizeBytes + (sizeof(uint) * ChunkCount(valueBytes)) + 7) & ~7;
+    internal static int ValueOffset(int valueBytes) =>
+        (PageHeader.SizeBytes + (sizeof(uint) * ChunkCount(valueBytes)) + 7) & ~7;
 
     internal static int PageCount(int valueBytes, int pageSizeBytes) =>
         (int)((ValueOffset(valueBytes) + (long)valueBytes + pageSizeBytes - 1) / pageSizeBytes);

@@ -45,7 +45,8 @@ internal static unsafe class PageHeader
     /// <summary>Type and level as one number, so that following a pointer needs one comparison.</summary>
     internal static ushort Kind(byte* page) => *(ushort*)(page + TypeOffset);
 
-    internal static ushort NodeKind(int level) => (ushort)((level == 0 ? (int)PageType.Leaf : (int)PageType.Branch) | (level << 8));
+    internal static ushort NodeKind(int level) =>
+        (ushort)((level == 0 ? (int)PageType.Leaf : (int)PageType.Branch) | (level << 8));
 
     internal static void Write(byte* page, PageType type, int level, ulong pageId, ulong txId)
     {
@@ -55,9 +56,12 @@ internal static unsafe class PageHeader
         *(ulong*)(page + TxIdOffset) = txId;
     }
 
-    /// <summary>Checksum over everything after the checksum itself; page id and transaction id lie in that range (W19).</summary>
+    /// <summary>
+    /// Checksum over everything after the checksum itself; page id and transaction id lie in that range (W19).
+    /// </summary>
     internal static uint ComputeChecksum(byte* page, int coveredBytes) =>
         Crc32C.Compute(new ReadOnlySpan<byte>(page + TypeOffset, coveredBytes - TypeOffset));
 
-    internal static void Seal(byte* page, int coveredBytes) => *(uint*)(page + ChecksumOffset) = ComputeChecksum(page, coveredBytes);
+    internal static void Seal(byte* page, int coveredBytes) =>
+        *(uint*)(page + ChecksumOffset) = ComputeChecksum(page, coveredBytes);
 }

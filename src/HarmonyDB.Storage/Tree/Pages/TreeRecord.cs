@@ -17,6 +17,7 @@ internal readonly record struct TreeRecord(ulong Root, long Count)
 
     internal static TreeRecord Read(string path, NodePage leaf, ReadOnlySpan<byte> value) =>
         value.Length == SizeBytes
-            ? new TreeRecord(BinaryPrimitives.ReadUInt64LittleEndian(value), BinaryPrimitives.ReadInt64LittleEndian(value[8..]))
+            ? new TreeRecord(
+                BinaryPrimitives.ReadUInt64LittleEndian(value), BinaryPrimitives.ReadInt64LittleEndian(value[8..]))
             : throw new StoreDamagedException(path, new PageId(leaf.Id), "it does not describe a tree");
 }

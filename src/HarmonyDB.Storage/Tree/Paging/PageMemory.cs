@@ -4,11 +4,12 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Memory for pages that are not in the file yet. It is used over and over: fresh memory costs a page fault for each page, which takes longer than most of what is done to one.
+/// Memory for pages that are not in the file yet. It is used over and over: fresh memory costs a page fault for each
+/// page, which takes longer than most of what is done to one.
 /// </summary>
 /// <remarks>
-/// Readers find a page's memory by its number and may hold its address until they end. So the memory of a page that was written is used again only when no reader is left that was open while the
-/// page was here. Safe for several threads.
+/// Readers find a page's memory by its number and may hold its address until they end. So the memory of a page that was
+/// written is used again only when no reader is left that was open while the page was here. Safe for several threads.
 /// </remarks>
 internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
 {
@@ -27,7 +28,9 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
     private readonly Lock _lock = new();
     private readonly List<nint> _chunks = [];
 
-    /// <summary>Free memory; the last used, which the processor may still have in its caches, is taken first, from the end.</summary>
+    /// <summary>
+    /// Free memory; the last used, which the processor may still have in its caches, is taken first, from the end.
+    /// </summary>
     private readonly List<nint> _free = [];
 
     /// <summary>Free memory that was given back to the system: its addresses are still ours.</summary>
@@ -92,7 +95,10 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
         }
     }
 
-    /// <summary>Frees the memory of written pages that no reader can have any more, and gives the system back what is free beyond what the next pages will need.</summary>
+    /// <summary>
+    /// Frees the memory of written pages that no reader can have any more, and gives the system back what is free
+    /// beyond what the next pages will need.
+    /// </summary>
     /// <param name="readers">The states that readers are open on, ascending.</param>
     /// <param name="newest">The newest state: later readers have seen none of what was left by now.</param>
     /// <param name="maximumUnwrittenBytes">How much the pages that are not in the file may take.</param>
@@ -111,7 +117,8 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
                 ReleaseHeld(readers);
             }
 
-            // While long readers hold memory there is more than the limit, and yet the next pages need some that is free.
+            // While long readers hold memory there is more than the limit, and yet the next pages need some that is
+            // free.
             long maximum = maximumUnwrittenBytes / pageSizeBytes;
             long spare = maximum / SparePart;
             long surplus = Math.Min(_free.Count - spare, _pageCount - _returned.Count - maximum - spare);
@@ -139,7 +146,8 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
     {
         foreach (ulong state in _held.Keys)
         {
-            // Removing is the one change that may be made while the keys are gone through; what is held on is noted below.
+            // Removing is the one change that may be made while the keys are gone through; what is held on is noted
+            // below.
             if (readers.BinarySearch(state) < 0 && _held.Remove(state, out List<LeftPage>? pages))
             {
                 _left.AddRange(pages);
@@ -192,9 +200,11 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
 
     private void AddChunk()
     {
-        long bytes = Math.Max(pageSizeBytes, Math.Clamp(_pageCount * pageSizeBytes / 2, ChunkBytesMinimum, ChunkBytesMaximum));
+        long bytes = Math.Max(
+            pageSizeBytes, Math.Clamp(_pageCount * pageSizeBytes / 2, ChunkBytesMinimum, ChunkBytesMaximum));
         int count = (int)(bytes / pageSizeBytes);
-        nint chunk = (nint)NativeMemory.AlignedAlloc((nuint)(count * (long)pageSizeBytes), StoreLimits.PageBytesMinimum);
+        nint chunk = (nint)NativeMemory.AlignedAlloc(
+            (nuint)(count * (long)pageSizeBytes), StoreLimits.PageBytesMinimum);
         _chunks.Add(chunk);
         _pageCount += count;
         for (int i = count - 1; i >= 0; i--)

@@ -4,8 +4,8 @@ namespace HarmonyDB.Storage.Tree;
 internal static unsafe class PageWriter
 {
     /// <summary>
-    /// Most bytes in one write. The page cache keeps what one call wrote as one piece, and a later write of a single page into a large piece costs
-    /// several times as much.
+    /// Most bytes in one write. The page cache keeps what one call wrote as one piece, and a later write of a single
+    /// page into a large piece costs several times as much.
     /// </summary>
     private const int CoalescedBytesMaximum = 16 << 10;
 
@@ -26,12 +26,15 @@ internal static unsafe class PageWriter
         {
             ulong first = pageIds[from];
             int count = 1;
-            while (from + count < pageIds.Length && count < pagesMaximum && pageIds[from + count] == first + (ulong)count)
+            while (from + count < pageIds.Length && count < pagesMaximum
+                && pageIds[from + count] == first + (ulong)count)
             {
                 count++;
             }
 
-            file.Write((long)first * file.PageSizeBytes, count == 1 ? Seal(file, mapping, first) : Gather(file, mapping, first, together[..(count * file.PageSizeBytes)]));
+            file.Write((long)first * file.PageSizeBytes, count == 1
+                ? Seal(file, mapping, first)
+                : Gather(file, mapping, first, together[..(count * file.PageSizeBytes)]));
             from += count;
         }
     }

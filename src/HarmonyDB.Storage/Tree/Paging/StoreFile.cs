@@ -2,7 +2,9 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>The store's file with its current mapping. Grows in steps; everything the store writes passes through here.</summary>
+/// <summary>
+/// The store's file with its current mapping. Grows in steps; everything the store writes passes through here.
+/// </summary>
 internal sealed class StoreFile : IDisposable
 {
     private const long GrowthBytesMinimum = 64 * 1024;
@@ -36,7 +38,9 @@ internal sealed class StoreFile : IDisposable
     private readonly bool _isReadOnly;
     private readonly Lock _writing = new();
 
-    /// <summary>Guards the mappings and what they know of pages that are not in the file yet, so that all of them know the same.</summary>
+    /// <summary>
+    /// Guards the mappings and what they know of pages that are not in the file yet, so that all of them know the same.
+    /// </summary>
     private readonly Lock _mappings = new();
     private readonly List<Mapping> _retired = [];
     private Mapping _mapping;
@@ -80,14 +84,15 @@ internal sealed class StoreFile : IDisposable
     }
 
     /// <summary>
-    /// Writes what is not changed any more, as large values are not. The system begins with it soon instead of at the next checkpoint, when the flushes of the log would
-    /// have to wait for all of it. For the writer.
+    /// Writes what is not changed any more, as large values are not. The system begins with it soon instead of at the
+    /// next checkpoint, when the flushes of the log would have to wait for all of it. For the writer.
     /// </summary>
     internal void WriteLasting(long offset, ReadOnlySpan<byte> source)
     {
         if (offset < _lastingTo || offset > _lastingTo + LastingBytesMaximum)
         {
-            // Elsewhere in the file: between the two there may be much that changes again. A few pages are left to the checkpoint: their places may be used again before it.
+            // Elsewhere in the file: between the two there may be much that changes again. A few pages are left to the
+            // checkpoint: their places may be used again before it.
             if (_lastingTo - _lastingFrom >= LastingBytesMinimum)
             {
                 StartWritingLasting();
@@ -106,7 +111,10 @@ internal sealed class StoreFile : IDisposable
 
     internal int Read(long offset, Span<byte> destination) => _file.Read(offset, destination);
 
-    /// <summary>Has the system read pages before they are touched for the first time: what the device cannot read is damage, and not the end of the process.</summary>
+    /// <summary>
+    /// Has the system read pages before they are touched for the first time: what the device cannot read is damage, and
+    /// not the end of the process.
+    /// </summary>
     /// <param name="mapping">Where they are to be touched.</param>
     /// <param name="first">The first page.</param>
     /// <param name="count">How many.</param>
@@ -133,7 +141,10 @@ internal sealed class StoreFile : IDisposable
 
     internal void Flush() => _file.Flush();
 
-    /// <summary>Has the device write what it does not have yet, part by part, and leaves it to others for most of the time, so that nobody has to wait for all of it.</summary>
+    /// <summary>
+    /// Has the device write what it does not have yet, part by part, and leaves it to others for most of the time, so
+    /// that nobody has to wait for all of it.
+    /// </summary>
     /// <param name="rest">Waits.</param>
     internal void WriteOut(Action<TimeSpan> rest)
     {
@@ -148,7 +159,9 @@ internal sealed class StoreFile : IDisposable
         }
     }
 
-    /// <summary>Makes the file hold at least this many pages. Blocks are allocated before anything is written to them (B24).</summary>
+    /// <summary>
+    /// Makes the file hold at least this many pages. Blocks are allocated before anything is written to them (B24).
+    /// </summary>
     /// <exception cref="DiskFullException">No space is left.</exception>
     /// <exception cref="StoreSizeLimitException">The store's own limit is reached.</exception>
     internal void EnsureLength(ulong pageCount)
@@ -171,10 +184,15 @@ internal sealed class StoreFile : IDisposable
         }
     }
 
-    /// <summary>Makes file and mapping hold at least so many pages. Only the writer calls this, while it holds no address of a page.</summary>
+    /// <summary>
+    /// Makes file and mapping hold at least so many pages. Only the writer calls this, while it holds no address of a
+    /// page.
+    /// </summary>
     /// <param name="mappedCount">How many pages need an address.</param>
     /// <param name="pageCount">How many the file has to hold, no fewer.</param>
-    /// <param name="unwritten">Tells which pages are nowhere but in memory, when the mapping has to be replaced.</param>
+    /// <param name="unwritten">
+    /// Tells which pages are nowhere but in memory, when the mapping has to be replaced.
+    /// </param>
     /// <exception cref="DiskFullException">No space is left.</exception>
     /// <exception cref="StoreSizeLimitException">The store's own limit is reached.</exception>
     /// <exception cref="MappingFailedException">The system has no address space for it.</exception>
@@ -196,7 +214,9 @@ internal sealed class StoreFile : IDisposable
         }
     }
 
-    /// <summary>Replaces the mapping by one of fewer pages. The file can be cut once nobody reads through a longer one.</summary>
+    /// <summary>
+    /// Replaces the mapping by one of fewer pages. The file can be cut once nobody reads through a longer one.
+    /// </summary>
     internal void ShrinkMapping(ulong pageCount, ReadOnlySpan<ulong> unwritten)
     {
         if (pageCount < _mapping.PageCount)
@@ -205,7 +225,10 @@ internal sealed class StoreFile : IDisposable
         }
     }
 
-    /// <summary>Cuts the file behind a page, unless an older mapping is left: a reader must never touch what lies beyond the end.</summary>
+    /// <summary>
+    /// Cuts the file behind a page, unless an older mapping is left: a reader must never touch what lies beyond the
+    /// end.
+    /// </summary>
     /// <returns>Whether the file ends there now.</returns>
     internal bool TryTruncate(ulong pageCount)
     {
@@ -263,7 +286,9 @@ internal sealed class StoreFile : IDisposable
     /// <inheritdoc cref="IDiskFile.Pause"/>
     internal void Pause(TimeSpan duration) => _file.Pause(duration);
 
-    /// <summary>Memory for a page that the writer makes, in a place that no reader and no durable state needs.</summary>
+    /// <summary>
+    /// Memory for a page that the writer makes, in a place that no reader and no durable state needs.
+    /// </summary>
     internal unsafe byte* MakePage(ulong pageId)
     {
         byte* page = Memory.Rent();
@@ -363,7 +388,8 @@ internal sealed class StoreFile : IDisposable
         _lastingFrom = _lastingTo;
     }
 
-    // A failure that passes was no damage. But a device may have lost much: after some pages that stay away, others are believed at once.
+    // A failure that passes was no damage. But a device may have lost much: after some pages that stay away, others are
+    // believed at once.
     private bool TryFetchPatiently(Mapping mapping, ulong pageId)
     {
         if (Volatile.Read(ref _unreadablePages) < UnreadablePagesAwaited)
@@ -389,7 +415,8 @@ internal sealed class StoreFile : IDisposable
     }
 
     /// <summary>
-    /// Maps the file. Where a mapping may be longer than the file it has room to grow: to replace it means to copy all pages that are nowhere else, while commits wait.
+    /// Maps the file. Where a mapping may be longer than the file it has room to grow: to replace it means to copy all
+    /// pages that are nowhere else, while commits wait.
     /// </summary>
     private IDiskMapping Map(ulong pageCount)
     {
@@ -422,7 +449,9 @@ internal sealed class StoreFile : IDisposable
         }
     }
 
-    /// <summary>Extends the file by a step, or by no more than what is needed where there is no room for a step.</summary>
+    /// <summary>
+    /// Extends the file by a step, or by no more than what is needed where there is no room for a step.
+    /// </summary>
     private void Grow(long neededBytes)
     {
         long lengthBytes = _file.LengthBytes;
@@ -431,7 +460,8 @@ internal sealed class StoreFile : IDisposable
             return;
         }
 
-        long stepBytes = Math.Clamp(lengthBytes / GrowthPart, Math.Max(GrowthBytesMinimum, PageSizeBytes), GrowthBytesMaximum);
+        long stepBytes = Math.Clamp(
+            lengthBytes / GrowthPart, Math.Max(GrowthBytesMinimum, PageSizeBytes), GrowthBytesMaximum);
         stepBytes -= stepBytes % PageSizeBytes;
         long grownBytes = (lengthBytes / PageSizeBytes * PageSizeBytes) + stepBytes;
         grownBytes = Math.Max(neededBytes, Math.Min(grownBytes, _maximumBytes / PageSizeBytes * PageSizeBytes));

@@ -1,17 +1,28 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>Pages of committed states that are in this process's memory only, until a checkpoint or a flushed commit writes them.</summary>
-/// <remarks>Callers hold <see cref="Store.StateLock"/>. Memory: one bit for each page of the file, and eight bytes for each page in the set.</remarks>
+/// <summary>
+/// Pages of committed states that are in this process's memory only, until a checkpoint or a flushed commit writes
+/// them.
+/// </summary>
+/// <remarks>
+/// Callers hold <see cref="Store.StateLock"/>. Memory: one bit for each page of the file, and eight bytes for each page
+/// in the set.
+/// </remarks>
 internal sealed class UnwrittenPages
 {
     private const int TidyFrom = 1024;
 
-    /// <summary>How much of the set is looked through for each page in it, rather than to sort what is listed.</summary>
+    /// <summary>
+    /// How much of the set is looked through for each page in it, rather than to sort what is listed.
+    /// </summary>
     private const int WordsPerPageMaximum = 8;
 
     private readonly PageBitmap _set = new();
 
-    /// <summary>All pages of the set, so that looking for them does not take passing over the whole bitmap; and some that are not in it any more.</summary>
+    /// <summary>
+    /// All pages of the set, so that looking for them does not take passing over the whole bitmap; and some that are
+    /// not in it any more.
+    /// </summary>
     private readonly List<ulong> _listed = [];
 
     internal long Count => _set.Count;

@@ -3,7 +3,8 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Working memory of a store's write transactions, kept from one to the next: a small transaction would spend more on making it than on its changes.
+/// Working memory of a store's write transactions, kept from one to the next: a small transaction would spend more on
+/// making it than on its changes.
 /// </summary>
 /// <remarks>Used by one writer at a time, which leaves it empty.</remarks>
 internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
@@ -41,7 +42,8 @@ internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
     internal RetiredList Retired { get; } = new();
 
     /// <summary>Memory for the changes of one tree.</summary>
-    internal TreeWriterMemory Rent() => _free.TryPop(out TreeWriterMemory? memory) ? memory : new TreeWriterMemory(pageSizeBytes);
+    internal TreeWriterMemory Rent() =>
+        _free.TryPop(out TreeWriterMemory? memory) ? memory : new TreeWriterMemory(pageSizeBytes);
 
     /// <summary>Takes it back.</summary>
     internal void Return(TreeWriterMemory memory)
