@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
@@ -21,7 +20,7 @@ public sealed class EtcdDeploymentTests : IDisposable
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private readonly ConcurrentQueue<string?> _log = new();
-    private readonly List<Process> _nodes = [];
+    private readonly List<ChildProcess> _nodes = [];
 
     private static string Harmony => Path.Combine(AppContext.BaseDirectory, "harmony");
 
@@ -160,37 +159,26 @@ public sealed class EtcdDeploymentTests : IDisposable
 
     private void Start(string program, string[] arguments, params (string Name, string Value)[] variables)
     {
-        var start = new ProcessStartInfo(program, arguments)
+        var options = new ChildProcessOptions
         {
             WorkingDirectory = _directory,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
+            OnLine = _log.Enqueue,
+            IsGuarded = true,
             Environment = { ["DOTNET_ROOT"] = Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory()) },
         };
-        foreach (string name in start.Environment.Keys.Where(n => n.StartsWith("ETCD_", StringComparison.Ordinal))
-            .ToArray())
+        foreach (string name in Environment.GetEnvironmentVariables().Keys.Cast<string>()
+            .Where(name => name.StartsWith("ETCD_", StringComparison.Ordinal)))
         {
-            start.Environment.Remove(name);
+            options.Environment[name] = null;
         }
 
-        Array.ForEach(variables, variable => start.Environment[variable.Name] = variable.Value);
-        Process node = Process.Start(start)!;
-        _nodes.Add(node);
-        node.OutputDataReceived += (_, line) => _log.Enqueue(line.Data);
-        node.ErrorDataReceived += (_, line) => _log.Enqueue(line.Data);
-        node.BeginOutputReadLine();
-        node.BeginErrorReadLine();
+        Array.ForEach(variables, variable => options.Environment[variable.Name] = variable.Value);
+        _nodes.Add(new ChildProcess([program, .. arguments], options));
     }
 
     private void KillAll()
     {
-        foreach (Process node in _nodes)
-        {
-            node.Kill();
-            node.WaitForExit();
-            node.Dispose();
-        }
-
+        _nodes.ForEach(node => node.Dispose());
         _nodes.Clear();
     }
 
@@ -213,7 +201,7 @@ public sealed class EtcdDeploymentTests : IDisposable
         while (!await condition())
         {
             await timer.WaitForNextTickAsync();
-            Assert.False(_deadline.IsCancellationRequested || _nodes.Exists(n => n.HasExited), string.Join('\n', _log));
+            Assert.False(_deadline.IsCancellationRequested || _nodes.Exists(n => !n.IsRunning), string.Join('\n', _log));
         }
     }
 

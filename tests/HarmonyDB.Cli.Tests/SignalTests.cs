@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using HarmonyDB.Testing;
 using Xunit;
 
@@ -9,14 +8,12 @@ public sealed class SignalTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("harmony-signals-");
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(60));
-    private Process? _node;
+    private ChildProcess? _node;
 
     private string ConfigFile => Path.Combine(_directory.FullName, "node.conf");
 
     public void Dispose()
     {
-        _node?.Kill();
-        _node?.WaitForExit();
         _node?.Dispose();
         _deadline.Dispose();
         _directory.Delete(recursive: true);
@@ -47,7 +44,7 @@ public sealed class SignalTests : IDisposable
             await Task.Delay(50, _deadline.Token);
         }
 
-        await RunAsync($"kill -HUP {_node!.Id}");
+        _node!.Signal("HUP");
         await http.GetStringAsync($"http://127.0.0.1:{ports[0]}/health");
 
         Assert.Equal(0, await TerminateAsync());
@@ -61,7 +58,7 @@ public sealed class SignalTests : IDisposable
             return;
         }
 
-        await RunAsync($"mkfifo '{ConfigFile}'");
+        SystemCommand.Run("mkfifo", ConfigFile);
         Start("exec >/dev/null");
 
         // Opening returns when the node has opened the pipe too; it then waits for text that never comes.
@@ -72,27 +69,16 @@ public sealed class SignalTests : IDisposable
         Assert.Equal(0, await TerminateAsync());
     }
 
-    private void Start(string redirection) => _node = Process.Start(new ProcessStartInfo(
-        "/bin/sh",
+    private void Start(string redirection) => _node = new ChildProcess(
         [
-            "-c", $"{redirection}; exec dotnet \"$0\" start --config node.conf",
+            "/bin/sh", "-c", $"{redirection}; exec dotnet \"$0\" start --config node.conf",
             Path.Combine(AppContext.BaseDirectory, "harmony.dll"),
-        ])
-    {
-        WorkingDirectory = _directory.FullName,
-    });
+        ],
+        new() { WorkingDirectory = _directory.FullName, IsGuarded = true });
 
-    private async Task RunAsync(string command)
+    private Task<int> TerminateAsync()
     {
-        using Process shell = Process.Start("/bin/sh", ["-c", command]);
-        await shell.WaitForExitAsync(_deadline.Token);
-        Assert.Equal(0, shell.ExitCode);
-    }
-
-    private async Task<int> TerminateAsync()
-    {
-        await RunAsync($"kill -TERM {_node!.Id}");
-        await _node.WaitForExitAsync(_deadline.Token);
-        return _node.ExitCode;
+        _node!.Signal("TERM");
+        return _node.EndedAsync(_deadline.Token);
     }
 }

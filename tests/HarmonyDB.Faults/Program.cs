@@ -1,3 +1,4 @@
+using HarmonyDB.Faults.Applications;
 using HarmonyDB.Faults.BitFlips;
 using HarmonyDB.Faults.ClockSteps;
 using HarmonyDB.Faults.CrashImages;
@@ -69,6 +70,11 @@ const string Usage = """
                     --count N (5000000) keys
       clock-steps   wall clocks step back and forward during an outage; a leader must emerge within 5 s (needs root and cc)
                     --rounds N (4)
+      leases        partitions, pauses and kills in an Akka.Cluster; never two holders of a lease or two singletons,
+                    and exactly one side survives (needs root and iproute2)
+                    --rounds N (9)  --splits N (1) more without a quorum  --nodes N (5), 3 with data  --seed N (random)
+      blocked-pool  tasks block the leader's thread pool for 3 s; there must be no election
+                    --rounds N (10)  --tasks N (64)  --min-pool-threads N|off (the default setting)
       upgrade       replaces servers of earlier releases one by one under clients, with leader kills and a rollback;
                     then the nodes of a sharded application, one of them without data
                     --release 0.1.0|0.2.0|all (all)  --seed N (random)
@@ -107,6 +113,7 @@ try
 {
     var arguments = new Arguments(
         args,
+        "--splits", "--tasks", "--min-pool-threads", "--settings",
         "--rounds", "--nodes", "--members", "--writers", "--writes", "--seed", "--minutes", "--kills", "--pauses", "--longest", "--cuts", "--file-system", "--folder",
         "--case", "--indexes", "--count", "--jobs", "--history", "--prefix", "--image", "--release");
     var seed = arguments.Number("--seed", Random.Shared.Next(), 0, int.MaxValue);
@@ -160,6 +167,19 @@ try
                 arguments.Number("--count", 5_000_000, 1_000, 100_000_000), stopping.Token);
         case "clock-steps":
             return await ClockStepsProgram.RunAsync(arguments.Number("--rounds", 4, 1, 1_000), stopping.Token);
+        case "leases":
+            return await LeasesRun.RunAsync(
+                arguments.Number("--rounds", 9, 0, 1_000),
+                arguments.Number("--splits", 1, 0, 1_000),
+                arguments.Number("--nodes", 5, 3, NetworkNamespaces.NodesMaximum),
+                seed);
+        case "blocked-pool":
+            return await BlockedPoolRun.RunAsync(
+                arguments.Number("--rounds", 10, 1, 1_000),
+                arguments.Number("--tasks", 64, 1, 1_000),
+                arguments.Options.GetValueOrDefault("--min-pool-threads"));
+        case Application.Verb:
+            return await Application.RunAsync(arguments.Text("--settings", ""));
         case "upgrade":
             return await UpgradeProgram.RunAsync(arguments.Text("--release", "all"), seed, stopping.Token);
         case "unreadable-sectors":

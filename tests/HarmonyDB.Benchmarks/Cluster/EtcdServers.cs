@@ -51,7 +51,7 @@ internal sealed class EtcdServers : IServerCluster
                 "--listen-peer-urls", PeerUrl(i), "--initial-advertise-peer-urls", PeerUrl(i),
                 "--initial-cluster", cluster, "--initial-cluster-state", "new",
             ];
-            await _processes.StartAsync(command, cancellationToken);
+            _processes.Start(command);
         }
 
         await FindLeaderAsync(cancellationToken);
@@ -71,7 +71,8 @@ internal sealed class EtcdServers : IServerCluster
     public ValueTask DisposeAsync()
     {
         _observer.Dispose();
-        return _processes.DisposeAsync();
+        _processes.Dispose();
+        return ValueTask.CompletedTask;
     }
 
     private static string Text(Uri url) => url.ToString().TrimEnd('/');

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using HarmonyDB.Storage.Tree;
 using TreeStore = HarmonyDB.Storage.Tree.Store;
+using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Store;
 
@@ -58,25 +59,16 @@ internal static class KilledWriter
     {
         var self = Environment.ProcessPath!;
         string[] host = Path.GetFileNameWithoutExtension(self) == "dotnet" ? [Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Benchmarks.dll")] : [];
-        var start = new ProcessStartInfo(self, [.. host, Verb, "--file", path, "--mib", $"{mebibytes}"]) { RedirectStandardOutput = true };
-        using (var writer = Process.Start(start) ?? throw new InvalidOperationException("The writer did not start."))
+        using (var writer = new ChildProcess([self, .. host, Verb, "--file", path, "--mib", $"{mebibytes}"]))
         {
-            try
+            var ready = writer.Output.ReadLineAsync();
+            if (!ready.Wait(ReadyTimeout) || ready.Result != Ready)
             {
-                var ready = writer.StandardOutput.ReadLineAsync();
-                if (!ready.Wait(ReadyTimeout) || ready.Result != Ready)
-                {
-                    throw new InvalidOperationException("The writer wrote nothing.");
-                }
+                throw new InvalidOperationException("The writer wrote nothing.");
+            }
 
-                // It goes on meanwhile; it is killed in the middle of whatever it does then.
-                writer.WaitForExit(TimeSpan.FromSeconds(DirtySeconds));
-            }
-            finally
-            {
-                writer.Kill();
-                writer.WaitForExit();
-            }
+            // It keeps writing, and is killed in the middle of whatever it does then.
+            writer.EndedAsync().Wait(TimeSpan.FromSeconds(DirtySeconds));
         }
 
         var started = Stopwatch.GetTimestamp();

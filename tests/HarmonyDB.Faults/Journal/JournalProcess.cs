@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.Journal;
@@ -7,7 +6,7 @@ namespace HarmonyDB.Faults.Journal;
 /// <summary>One start of a <see cref="JournalNode"/> or a similar node, with counts of what it has reported.</summary>
 internal sealed class JournalProcess : IDisposable
 {
-    private readonly Process _process;
+    private readonly ChildProcess _process;
     private readonly ConcurrentDictionary<string, int> _counts = new();
     private readonly ConcurrentQueue<string> _log = [];
 
@@ -16,24 +15,17 @@ internal sealed class JournalProcess : IDisposable
     /// <param name="logFile">A file to append its output to, without the frequent reports.</param>
     public JournalProcess(IReadOnlyList<string> command, Action<string[]> record, string? logFile = null)
     {
-        var start = new ProcessStartInfo(command[0], command.Skip(1))
+        _process = new ChildProcess(command, new()
         {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
+            OnLine = Receive,
 
             // Four nodes share the CPUs, and none lives long.
             Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0", ["DOTNET_TieredPGO"] = "0" },
-        };
-        _process = Process.Start(start)!;
-        _process.OutputDataReceived += (_, line) => Receive(line.Data);
-        _process.ErrorDataReceived += (_, line) => Receive(line.Data);
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+        });
 
-        void Receive(string? line)
+        void Receive(string line)
         {
-            if (logFile is not null && line?.Split(' ')[0] is not (null or "@ack" or "@state" or "@recovered"))
+            if (logFile is not null && line.Split(' ')[0] is not ("@ack" or "@state" or "@recovered"))
             {
                 lock (_log)
                 {
@@ -57,7 +49,7 @@ internal sealed class JournalProcess : IDisposable
         }
     }
 
-    public bool IsRunning => !_process.HasExited;
+    public bool IsRunning => _process.IsRunning;
 
     /// <summary>Its last log lines.</summary>
     public string Log => string.Join('\n', _log);
@@ -65,35 +57,14 @@ internal sealed class JournalProcess : IDisposable
     /// <summary>How many reports of a kind it has made.</summary>
     public int this[string kind] => _counts.GetValueOrDefault(kind);
 
-    public void Send(string command)
-    {
-        try
-        {
-            _process.StandardInput.WriteLine(command);
-        }
-        catch (IOException)
-        {
-            // It has ended, which the run notices.
-        }
-    }
+    public void Send(string command) => _process.Send(command);
 
-    /// <summary>SIGSTOP for a time. A shell sends the SIGCONT, so that it comes even if this process ends.</summary>
-    public void Pause(int seconds) => SystemCommand.TryRun(
-        "/bin/sh",
-        ["-c", "trap '' INT TERM HUP; kill -STOP \"$0\" && sleep \"$1\"; kill -CONT \"$0\"", $"{_process.Id}",
-            $"{seconds}"],
-        out _);
+    /// <summary>Suspends it, and returns once it is resumed.</summary>
+    public void Pause(int seconds) =>
+        _process.PauseAsync(TimeSpan.FromSeconds(seconds), CancellationToken.None).GetAwaiter().GetResult();
 
     /// <summary>SIGKILL. Returns once all its reports are recorded.</summary>
-    public void Kill()
-    {
-        _process.Kill();
-        _process.WaitForExit();
-    }
+    public void Kill() => _process.Kill();
 
-    public void Dispose()
-    {
-        Kill();
-        _process.Dispose();
-    }
+    public void Dispose() => _process.Dispose();
 }

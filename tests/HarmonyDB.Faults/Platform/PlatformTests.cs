@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using HarmonyDB.Testing;
 using Xunit;
 
 namespace HarmonyDB.Faults.Platform;
@@ -15,29 +15,29 @@ public sealed class PlatformTests : IDisposable
     public async Task N8_Lock_RuntimeWasToldNotToLockFiles_KeepsASecondProcessOut()
     {
         using var first = Start(PlatformCases.HoldLock, locksFiles: false);
-        Assert.Equal(PlatformCases.Held, await first.StandardOutput.ReadLineAsync());
+        Assert.Equal(PlatformCases.Held, await first.Output.ReadLineAsync());
 
         using (var second = Start(PlatformCases.HoldLock, locksFiles: false))
         {
-            second.StandardInput.Close();
-            Assert.Equal(PlatformCases.Refused, await second.StandardOutput.ReadLineAsync());
-            await second.WaitForExitAsync();
+            second.CloseInput();
+            Assert.Equal(PlatformCases.Refused, await second.Output.ReadLineAsync());
+            await second.EndedAsync();
         }
 
-        first.StandardInput.Close();
-        await first.WaitForExitAsync();
+        first.CloseInput();
+        await first.EndedAsync();
         using var third = Start(PlatformCases.HoldLock, locksFiles: false);
-        Assert.Equal(PlatformCases.Held, await third.StandardOutput.ReadLineAsync());
-        third.StandardInput.Close();
-        await third.WaitForExitAsync();
+        Assert.Equal(PlatformCases.Held, await third.Output.ReadLineAsync());
+        third.CloseInput();
+        await third.EndedAsync();
     }
 
     [Fact]
     public async Task N6_ReaderOfADisposedStore_GoesOnAndIsRefusedOnceItIsDisposedItself()
     {
         using var process = Start(PlatformCases.ReadAfterEnd);
-        Assert.Equal(PlatformCases.Refused, await process.StandardOutput.ReadLineAsync());
-        await process.WaitForExitAsync();
+        Assert.Equal(PlatformCases.Refused, await process.Output.ReadLineAsync());
+        await process.EndedAsync();
         Assert.Equal(0, process.ExitCode);
     }
 
@@ -50,8 +50,8 @@ public sealed class PlatformTests : IDisposable
         }
 
         using var process = Start(PlatformCases.ReadCutFile);
-        Assert.Equal("", await process.StandardOutput.ReadToEndAsync());
-        await process.WaitForExitAsync();
+        Assert.Equal("", await process.Output.ReadToEndAsync());
+        await process.EndedAsync();
         Assert.Equal(Aborted, process.ExitCode);
     }
 
@@ -64,26 +64,18 @@ public sealed class PlatformTests : IDisposable
         }
 
         using var process = Start(PlatformCases.OutOfDescriptors, openFilesMaximum: 400);
-        Assert.Equal($"ready\n{PlatformCases.Refused}\n", await process.StandardOutput.ReadToEndAsync());
-        await process.WaitForExitAsync();
+        Assert.Equal($"ready\n{PlatformCases.Refused}\n", await process.Output.ReadToEndAsync());
+        await process.EndedAsync();
         Assert.Equal(0, process.ExitCode);
     }
 
-    private Process Start(string name, bool locksFiles = true, int? openFilesMaximum = null)
+    private ChildProcess Start(string name, bool locksFiles = true, int? openFilesMaximum = null)
     {
-        string[] arguments = ["exec", Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Faults.dll"), PlatformCases.Verb, "--case", name, "--folder", _folder];
-        var start = new ProcessStartInfo(
-            openFilesMaximum is null ? "dotnet" : "/bin/sh",
-            openFilesMaximum is null ? arguments : ["-c", $"ulimit -n {openFilesMaximum}; exec dotnet \"$@\"", "sh", .. arguments])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        start.Environment["DOTNET_SYSTEM_IO_DISABLEFILELOCKING"] = locksFiles ? "0" : "1";
-        var process = Process.Start(start)!;
-        process.ErrorDataReceived += (_, _) => { };
-        process.BeginErrorReadLine();
-        return process;
+        string[] limit =
+            openFilesMaximum is null ? [] : ["/bin/sh", "-c", $"ulimit -n {openFilesMaximum}; exec \"$@\"", "sh"];
+        string program = Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Faults.dll");
+        return new ChildProcess(
+            [.. limit, "dotnet", "exec", program, PlatformCases.Verb, "--case", name, "--folder", _folder],
+            new() { Environment = { ["DOTNET_SYSTEM_IO_DISABLEFILELOCKING"] = locksFiles ? "0" : "1" } });
     }
 }

@@ -29,13 +29,12 @@ internal sealed class BareServers : IServerCluster
     {
         for (var member = 0; member < Members; member++)
         {
-            await _processes.StartAsync(
+            _processes.Start(
                 [
                     "env", "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1",
                     "dotnet", "exec", "--runtimeconfig", Path.Combine(AppContext.BaseDirectory, "harmony.runtimeconfig.json"), typeof(BareNode).Assembly.Location,
                     BareNode.Verb, "--member", $"{member}", "--ports", string.Join(',', _ports), "--dir", _processes.Folder,
-                ],
-                cancellationToken);
+                ]);
         }
 
         for (var waited = Stopwatch.StartNew(); !await ListensAsync(cancellationToken); await Task.Delay(PollInterval, cancellationToken))
@@ -58,7 +57,11 @@ internal sealed class BareServers : IServerCluster
     }
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync() => _processes.DisposeAsync();
+    public ValueTask DisposeAsync()
+    {
+        _processes.Dispose();
+        return ValueTask.CompletedTask;
+    }
 
     private async Task<bool> ListensAsync(CancellationToken cancellationToken)
     {

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace HarmonyDB.Hosting.Faults;
+namespace HarmonyDB.Faults.Applications;
 
 /// <summary>What a node is started with.</summary>
 internal sealed record NodeSettings(

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using HarmonyDB.Testing;
 
-namespace HarmonyDB.Hosting.Faults;
+namespace HarmonyDB.Faults.Applications;
 
 /// <summary>
 /// The nodes of a run, of which the first three hold data. Disposing it kills them and deletes their data.

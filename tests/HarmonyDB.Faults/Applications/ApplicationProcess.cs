@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text.Json;
+using HarmonyDB.Testing;
 
-namespace HarmonyDB.Hosting.Faults;
+namespace HarmonyDB.Faults.Applications;
 
 /// <summary>The process of one <see cref="Application"/>, through all its restarts.</summary>
 internal sealed class ApplicationProcess(
@@ -11,14 +11,14 @@ internal sealed class ApplicationProcess(
     private const int LogLines = 25;
 
     private readonly ConcurrentQueue<string> _log = new();
-    private Process? _process;
+    private ChildProcess? _process;
     private volatile StatusReport? _status;
 
     public string Address => $"akka.tcp://{Application.SystemName}@{settings.Host}:{settings.Port}";
 
     public bool HoldsData => settings.HoldsData;
 
-    public bool IsRunning => _process is { HasExited: false };
+    public bool IsRunning => _process is { IsRunning: true };
 
     public int ExitCode => _process!.ExitCode;
 
@@ -33,58 +33,30 @@ internal sealed class ApplicationProcess(
         Kill();
         string[] command =
         [
-            .. wrapper, "dotnet", typeof(Application).Assembly.Location, Application.Verb,
+            .. wrapper, "dotnet", typeof(Application).Assembly.Location, Application.Verb, "--settings",
             JsonSerializer.Serialize(settings with { Seeds = [.. seeds.Select(seed => seed.Address)] }),
         ];
-        _process = Process.Start(new ProcessStartInfo(command[0], command[1..])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        _process.OutputDataReceived += (_, line) => Received(line.Data);
-        _process.ErrorDataReceived += (_, line) => Received(line.Data);
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+
+        // Several nodes start at once on few cores: spare them the instrumented tier.
+        _process = new ChildProcess(command, new() { OnLine = Received, Environment = { ["DOTNET_TieredPGO"] = "0" } });
     }
 
-    public void BlockPool(int tasks) => _process!.StandardInput.WriteLine(tasks);
+    public void BlockPool(int tasks) => _process!.Send($"{tasks}");
 
-    /// <summary>
-    /// Suspends the process while an action runs. A shell resumes it, even if this process is killed.
-    /// </summary>
-    public async Task PauseAsync(Func<Task> meanwhile)
-    {
-        const string Script = "trap '' INT TERM HUP; kill -STOP \"$0\"; echo; read -r _; kill -CONT \"$0\"";
-        using Process shell = Process.Start(new ProcessStartInfo("/bin/sh", ["-c", Script, $"{_process!.Id}"])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        })!;
-        try
-        {
-            await shell.StandardOutput.ReadLineAsync();
-            await meanwhile();
-        }
-        finally
-        {
-            shell.StandardInput.Close();
-            await shell.WaitForExitAsync();
-        }
-    }
+    /// <inheritdoc cref="ChildProcess.PauseAsync(Func{Task})"/>
+    public Task PauseAsync(Func<Task> meanwhile) => _process!.PauseAsync(meanwhile);
 
     /// <summary>Kills the process if it runs, and waits until all its output was handled.</summary>
     public void Kill()
     {
-        _process?.Kill();
-        _process?.WaitForExit();
         _process?.Dispose();
-        (_process, _status) = (null, null);
+        _process = null;
+        _status = null;
     }
 
     public override string ToString() => name;
 
-    private void Received(string? line)
+    private void Received(string line)
     {
         if (line is ['{', '"', '$', .., '}'])
         {
@@ -92,7 +64,7 @@ internal sealed class ApplicationProcess(
             _status = report as StatusReport ?? _status;
             reported(this, report);
         }
-        else if (line is not null && !line.StartsWith("   at ", StringComparison.Ordinal))
+        else if (!line.StartsWith("   at ", StringComparison.Ordinal))
         {
             _log.Enqueue(line[..Math.Min(line.Length, 300)]);
             _ = _log.Count > LogLines && _log.TryDequeue(out _);

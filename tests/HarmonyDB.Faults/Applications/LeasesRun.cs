@@ -1,9 +1,8 @@
 using System.Diagnostics;
-using HarmonyDB.Faults;
 using HarmonyDB.Testing;
-using static HarmonyDB.Hosting.Faults.Application;
+using static HarmonyDB.Faults.Applications.Application;
 
-namespace HarmonyDB.Hosting.Faults;
+namespace HarmonyDB.Faults.Applications;
 
 /// <summary><c>leases</c>: partitions, pauses and kills of the nodes that hold leases.</summary>
 internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cluster, Ledger ledger, Random random)

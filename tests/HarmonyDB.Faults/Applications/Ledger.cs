@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace HarmonyDB.Hosting.Faults;
+namespace HarmonyDB.Faults.Applications;
 
 /// <summary>When each acquisition of a lease was certainly held, and when each singleton ran.</summary>
 /// <remarks>Thread-safe.</remarks>

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using HarmonyDB.Testing;
 
-namespace HarmonyDB.Hosting.Faults;
+namespace HarmonyDB.Faults.Applications;
 
 /// <summary>
 /// <c>blocked-pool</c>: the application blocks the leader's thread pool, which must cause no election.

@@ -10,10 +10,11 @@ using Akka.Hosting;
 using Akka.Remote.Hosting;
 using HarmonyDB.Client;
 using HarmonyDB.Coordination;
+using HarmonyDB.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
-namespace HarmonyDB.Hosting.Faults;
+namespace HarmonyDB.Faults.Applications;
 
 /// <summary>
 /// A node: an Akka.NET application that prints <see cref="Report"/>s, and ends when its input closes.
