@@ -4,7 +4,7 @@ using Akka.Persistence.Journal;
 
 namespace HarmonyDB.Samples.Accounts;
 
-/// <summary>Adds an amount, and is answered with the balance. It is safe to repeat: each number counts once.</summary>
+/// <summary>Adds an amount, and responds with the balance. It is safe to repeat: each number counts once.</summary>
 /// <param name="Account">The account.</param>
 /// <param name="Number">Counts the account's deposits, from 1.</param>
 /// <param name="Amount">In cents.</param>

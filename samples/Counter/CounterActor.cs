@@ -4,21 +4,19 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Samples.Counter;
 
-/// <summary>
-/// To a <see cref="CounterActor"/>: count one more of something. Answered with <see cref="Counted"/>.
-/// </summary>
+/// <summary>To a <see cref="CounterActor"/>: increment a counter. The response is <see cref="Counted"/>.</summary>
 /// <param name="What">What is counted.</param>
 internal sealed record Count(string What);
 
-/// <summary>What the count is now, or why it was not counted.</summary>
+/// <summary>The new count, or why it was not incremented.</summary>
 /// <param name="Value">The count after this one.</param>
 /// <param name="Failure">Null when it was counted.</param>
 internal sealed record Counted(long Value, HarmonyException? Failure);
 
 /// <summary>
-/// Counts, like an actor of your application: it keeps nothing itself, so it can run on every node, any number of
-/// times, and any of them can fall. A count is read and put back in a transaction that only goes through if nobody else
-/// has changed it meanwhile.
+/// An application's actor that counts. It keeps no state itself, so any number of instances can run on any node, and
+/// any of them can fail. It reads a count and writes it back in a transaction that succeeds only if the count is
+/// unchanged.
 /// </summary>
 internal sealed class CounterActor : ReceiveActor
 {
@@ -30,7 +28,7 @@ internal sealed class CounterActor : ReceiveActor
         _database = database;
         Receive<Count>(count =>
         {
-            // The answer goes to whoever asked, when it is there; the actor takes the next message meanwhile.
+            // The result is piped to the sender, and the actor handles the next message meanwhile.
             var sender = Sender;
             CountAsync(System.Text.Encoding.UTF8.GetBytes($"/count/{count.What}")).PipeTo(sender);
         });

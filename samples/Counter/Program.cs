@@ -45,7 +45,7 @@ Console.WriteLine($"counted {counted}, rejected {rejected}, unknown {unknown}; s
 await Task.WhenAll(others.Select(host => host.StopAsync()));
 hosts.ForEach(host => host.Dispose());
 
-// Every count that was acknowledged is there, once.
+// Every acknowledged count is stored exactly once.
 return stored >= counted && stored <= counted + unknown && counted > 0 ? 0 : 1;
 
 static IHarmonyDb DatabaseOf(IHost host) => host.Services.GetRequiredService<IHarmonyDb>();

@@ -5,9 +5,9 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Samples.LeaderElection;
 
 /// <summary>
-/// One candidate for something that only one may do at a time. Whoever creates the key holds it, as long as its lease
-/// lives; the key's create revision is the fencing token: each holder's is larger than those before, and what a former
-/// holder still tries is refused by it.
+/// A candidate for a task that only one process may run at a time. The candidate that creates the key holds it while
+/// its lease lives. The key's create revision is the fencing token: it grows with each holder, so a former holder's
+/// writes can be rejected.
 /// </summary>
 internal sealed class Election
 {
@@ -19,7 +19,7 @@ internal sealed class Election
 
     /// <summary>Creates a candidate; nothing is asked yet.</summary>
     /// <param name="database">The database.</param>
-    /// <param name="what">What it is about.</param>
+    /// <param name="what">The name of the election.</param>
     /// <param name="name">The candidate, for others to read.</param>
     public Election(IHarmonyDb database, string what, string name)
     {
@@ -29,7 +29,7 @@ internal sealed class Election
 
     /// <summary>Waits until this candidate is elected.</summary>
     /// <returns>
-    /// What it holds until it gives it up or loses it. Run <see cref="Leadership.KeepAsync"/> from now on.
+    /// The leadership, until it is resigned or lost. Run <see cref="Leadership.KeepAsync"/> from now on.
     /// </returns>
     public async Task<Leadership> CampaignAsync(CancellationToken cancellationToken)
     {
@@ -41,7 +41,7 @@ internal sealed class Election
         }
         catch
         {
-            // It may have been elected without learning of it: nobody else could lead until the lease ends.
+            // It may have been elected without learning of it, which would block all others until the lease ends.
             await Leadership.TryRevokeAsync(_database, lease.Id);
             throw;
         }

@@ -15,7 +15,7 @@ internal sealed class Leadership
     private readonly TimeSpan _timeToLive;
     private readonly long _renewed;
 
-    /// <summary>Creates it for a candidate that was elected.</summary>
+    /// <summary>Creates the leadership of an elected candidate.</summary>
     /// <param name="database">The database.</param>
     /// <param name="key">What was won.</param>
     /// <param name="lease">The lease that it lives by.</param>
@@ -28,13 +28,13 @@ internal sealed class Leadership
     }
 
     /// <summary>
-    /// The fencing token: larger than that of everyone who led before. Hand it to services beside the database, which
-    /// refuse smaller ones than they have seen.
+    /// The fencing token, which is larger than any earlier leader's. Pass it to other services, which reject tokens
+    /// smaller than one they have seen.
     /// </summary>
     public long Token { get; }
 
     /// <summary>Writes something only a leader may write.</summary>
-    /// <returns>Whether it was written; false when another one leads, or nobody.</returns>
+    /// <returns>Whether it was written; false if this candidate no longer leads.</returns>
     public async Task<bool> PutAsync(byte[] key, byte[] value, CancellationToken cancellationToken) =>
         (await _database.TxnAsync(
                 new TxnRequest
@@ -46,8 +46,8 @@ internal sealed class Leadership
             .Succeeded;
 
     /// <summary>
-    /// Stays the leader for as long as it runs. It ends when that is over: so must the work, also what the database
-    /// cannot refuse.
+    /// Keeps the leadership while it runs, and returns when the leadership is lost. The work must then stop too,
+    /// including work that the database cannot reject.
     /// </summary>
     /// <param name="cancellationToken">Ends it sooner.</param>
     public async Task KeepAsync(CancellationToken cancellationToken)
@@ -82,7 +82,7 @@ internal sealed class Leadership
         }
     }
 
-    /// <summary>Gives it up: the next candidate need not wait until the lease ends.</summary>
+    /// <summary>Resigns, so that the next candidate need not wait for the lease to expire.</summary>
     public Task ResignAsync() => TryRevokeAsync(_database, _lease);
 
     /// <summary>Ends a lease now, or leaves it to its end.</summary>

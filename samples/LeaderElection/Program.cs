@@ -27,8 +27,8 @@ foreach (var port in nodes.Ports)
 
 await Task.WhenAll(hosts.Select(h => h.StartAsync()));
 
-// Whoever is elected is stopped, and the next one elected: its token is larger, and the former one writes nothing any
-// more.
+// Each elected candidate is stopped and the next is elected. Its token is larger, and the former leader can no longer
+// write.
 var isFenced = true;
 Leadership? former = null;
 for (var round = 0; round < 2; round++)

@@ -3,7 +3,7 @@ using Akka.Persistence;
 
 namespace HarmonyDB.Samples.Quickstart;
 
-/// <summary>Persists an event each time that its node starts, and answers how many there are.</summary>
+/// <summary>Persists an event each time that its node starts, and responds with how many there are.</summary>
 internal sealed class StartCounter : ReceivePersistentActor
 {
     private int _starts;

@@ -22,5 +22,5 @@ public enum AlarmKind
 
 /// <summary>The alarms.</summary>
 /// <param name="Header">Where and when.</param>
-/// <param name="Alarms">Those that are raised; of a change, the one that it was about, if it was there.</param>
+/// <param name="Alarms">The raised alarms. After a change, only the alarm that it affected, if any.</param>
 public sealed record AlarmsResult(ResponseHeader Header, IReadOnlyList<Alarm> Alarms);

@@ -5,7 +5,7 @@ namespace HarmonyDB.Client;
 /// <summary>
 /// Bounds the total memory of responses to reads, from when they are read until the caller releases them.
 /// </summary>
-/// <remarks>Safe for use from any thread.</remarks>
+/// <remarks>Thread-safe.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AnswerBudget
 {

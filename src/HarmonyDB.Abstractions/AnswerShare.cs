@@ -43,9 +43,9 @@ public sealed class AnswerShare : IDisposable
 
     /// <summary>For implementations of <see cref="IHarmonyDb"/>, before they copy keys into the response.</summary>
     /// <param name="keys">How many.</param>
-    /// <param name="dataBytes">What is copied of keys and values, once.</param>
+    /// <param name="dataBytes">The size of the keys and values that are copied, counted once.</param>
     /// <exception cref="TooManyRequestsException">
-    /// There is not as much left. What was taken before stays taken until this is disposed.
+    /// The budget has too little left. Earlier reservations stay until this share is disposed.
     /// </exception>
     public void Take(long keys, long dataBytes)
     {

@@ -2,13 +2,13 @@ using System.Runtime.CompilerServices;
 
 namespace HarmonyDB.Client;
 
-/// <summary>The short forms of what is asked for most often. They fail as the methods do that they call.</summary>
+/// <summary>Shorthands for the most common requests. They fail as the methods that they call do.</summary>
 public static class HarmonyDbExtensions
 {
     /// <summary>Reads a key; the result is a copy.</summary>
     /// <param name="database">The database.</param>
     /// <param name="key">The key; at least 1 byte.</param>
-    /// <param name="consistency">What the read may be.</param>
+    /// <param name="consistency">The read's consistency level.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The key, or null if it does not exist.</returns>
     /// <inheritdoc cref="IHarmonyDb.RangeAsync" path="/exception"/>

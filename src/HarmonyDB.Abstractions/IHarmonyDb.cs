@@ -4,23 +4,20 @@ namespace HarmonyDB.Client;
 /// The database as its users see it. The same in every node of a cluster; a request may be given to any of them.
 /// </summary>
 /// <remarks>
-/// Writes through a node itself are requests of that node's session: when a leader falls, or is silent, they are given
-/// to the next one until their deadline, are carried out once, and get their first answer. Safe for use from any
-/// thread. Memory passed in is copied before a method returns its task. Every failure is a
-/// <see cref="HarmonyException"/>, whose <see cref="HarmonyException.MayHaveHappened"/> says whether a write may have
-/// taken effect. A cancellation token gives up waiting: a write that was on its way may happen all the same.
-/// <c>HarmonyDb</c> is a node in this process; a client of nodes elsewhere has the same methods. Besides what each
-/// method names, any may fail with a <see cref="NodeStoppedException"/>, a <see cref="TooManyRequestsException"/>
-/// (nothing happened; again in a moment), and for writes with a <see cref="DiskSpaceException"/> or
-/// <see cref="CorruptClusterException"/>; nothing happened then, either. A cancelled write may or may not have
-/// happened.
-/// <para>
-/// After an <see cref="OutcomeUnknownException"/> a new call is a new request, and may be the second to happen. What
-/// the node itself repeats within the deadline of one call is carried out once: so the safe way to retry is to let it,
-/// with a longer <see cref="WithTimeout"/>. Without a session, as over the network, nothing is repeated that may have
-/// happened. Safe there, too, is a transaction that first compares the revision of a key that it changes
-/// (<see cref="TxnCompare.ModRevision"/>): sent again after it happened, it finds another one.
-/// </para>
+/// Writes through a node belong to that node's session. When a leader fails or is silent, they are retried with the
+/// next one until their deadline, are applied once, and get their first result. Thread-safe. Memory that is passed in
+/// is copied before a method returns its task. Every failure is a <see cref="HarmonyException"/>, whose
+/// <see cref="HarmonyException.MayHaveHappened"/> says whether a write may have taken effect. A cancellation token only
+/// ends the wait: a cancelled write may or may not have happened. <c>HarmonyDb</c> is a node in this process; a client
+/// of remote nodes has the same methods. Besides the exceptions that it names, any method may fail with a
+/// <see cref="NodeStoppedException"/> or a <see cref="TooManyRequestsException"/> (nothing happened; retry shortly). A
+/// write may also fail with a <see cref="DiskSpaceException"/> or a <see cref="CorruptClusterException"/>; nothing
+/// happened then either.
+/// <para>After an <see cref="OutcomeUnknownException"/>, a new call is a new request and may apply the write a second
+/// time. The node's own retries within one call's deadline are applied once, so the safe way to retry is a longer
+/// <see cref="WithTimeout"/>. Without a session, as over the network, a write that may have happened is never retried.
+/// A transaction that first compares the revision of a key that it changes (<see cref="TxnCompare.ModRevision"/>) is
+/// safe to retry there too: if it has been applied, the comparison fails.</para>
 /// </remarks>
 public interface IHarmonyDb
 {
@@ -98,15 +95,15 @@ public interface IHarmonyDb
     /// a serializable read and a lease read on the leader (<c>harmony.raft.lease-reads</c>) do not. A database in
     /// another process reads with a copy.
     /// </summary>
-    /// <typeparam name="TState">What is handed through to the reader.</typeparam>
-    /// <typeparam name="TResult">What it makes of the key.</typeparam>
+    /// <typeparam name="TState">The state that is passed to the reader.</typeparam>
+    /// <typeparam name="TResult">The reader's result.</typeparam>
     /// <param name="key">The key; at least 1 byte. Unchanged until the read is done.</param>
     /// <param name="state">Handed through to the reader.</param>
     /// <param name="read">
     /// Makes something of the key. Runs on the caller's thread, or on one of the pool if there was something to wait
     /// for.
     /// </param>
-    /// <param name="consistency">What the read may be.</param>
+    /// <param name="consistency">The read's consistency level.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
     ValueTask<TResult> ReadAsync<TState, TResult>(
@@ -125,17 +122,17 @@ public interface IHarmonyDb
     /// <see cref="ScanPagesAsync"/> for long work. After an exception, discard what the reader has received. A database
     /// in another process reads with copies, one page at a time.
     /// </remarks>
-    /// <typeparam name="TState">What is handed through to the reader.</typeparam>
+    /// <typeparam name="TState">The state that is passed to the reader.</typeparam>
     /// <param name="key">The first key of the range; at least 1 byte. Unchanged until the read is done.</param>
     /// <param name="rangeEnd">
-    /// As in <see cref="DeleteRangeRequest"/>; <see cref="RangeEnd"/> makes it of a prefix. Unchanged until the read is
-    /// done.
+    /// As in <see cref="DeleteRangeRequest"/>; <see cref="RangeEnd"/> computes it for a prefix. It must not change
+    /// until the read is done.
     /// </param>
     /// <param name="state">Handed through to the reader, the same each time.</param>
     /// <param name="read">
     /// Gets each key, and says whether it wants the next one. Runs where that of <see cref="ReadAsync"/> does.
     /// </param>
-    /// <param name="consistency">What the read may be.</param>
+    /// <param name="consistency">The read's consistency level.</param>
     /// <param name="cancellationToken">Cancels the wait, or ends the read between two keys.</param>
     /// <returns>The revision that was read: a watch from the next one on misses nothing.</returns>
     /// <exception cref="InvalidRequestException">The key is empty.</exception>
@@ -158,9 +155,7 @@ public interface IHarmonyDb
     /// <summary>
     /// Reads a range of any size, page by page, all of it as it was at one revision. One page is in memory at a time.
     /// </summary>
-    /// <param name="request">
-    /// What to read. What is wrong with it is an exception when the first page is asked for.
-    /// </param>
+    /// <param name="request">What to read. An invalid request throws when the first page is requested.</param>
     /// <param name="cancellationToken">Ends the scan.</param>
     /// <exception cref="CompactedRevisionException">
     /// Its revision is compacted, or became so meanwhile: begin again.
@@ -211,7 +206,7 @@ public interface IHarmonyDb
     /// </exception>
     Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken = default);
 
-    /// <summary>What is left of a lease, as its leader counts.</summary>
+    /// <summary>A lease's remaining time, according to the leader.</summary>
     /// <exception cref="LeaseException">There is no such lease.</exception>
     /// <exception cref="RequestTimeoutException">No leader could confirm it before the deadline.</exception>
     Task<TimeToLiveResult> TimeToLiveAsync(TimeToLiveRequest request, CancellationToken cancellationToken = default);
@@ -226,13 +221,11 @@ public interface IHarmonyDb
     /// or by an exception.
     /// </summary>
     /// <remarks>
-    /// It tells what this node has applied, so it goes on across changes of the leader. A reader that is slow holds
-    /// nobody back and takes a bounded amount of memory: it reads the history at its own pace. To resume on another
-    /// node, watch there from <see cref="WatchResponse.ResumeFrom"/> of the last response.
-    /// <para>
-    /// It begins when it is enumerated, and each enumeration is a watch of its own. What happens after the first
-    /// response is told; to miss nothing before that, give a <see cref="WatchRequest.StartRevision"/>.
-    /// </para>
+    /// It reports what this node has applied, so it continues across leader changes. A slow reader delays no other and
+    /// takes bounded memory: it reads the history at its own pace. To resume on another node, watch there from
+    /// <see cref="WatchResponse.ResumeFrom"/> of the last response.
+    /// <para>It begins when it is enumerated, and each enumeration is a separate watch. Every change after the first
+    /// response is reported. To miss nothing before that, set <see cref="WatchRequest.StartRevision"/>.</para>
     /// </remarks>
     /// <param name="request">What to watch.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
@@ -254,15 +247,15 @@ public interface IHarmonyDb
     Task<NodeStatus> StatusAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// The alarms of all members. A member whose disk is full, or whose state is not that of the others, raises one of
-    /// itself, and takes it back; such a one forbids the others nothing.
+    /// The alarms of all members. A member whose disk is full, or whose state has diverged, raises and clears an alarm
+    /// itself. Such an alarm does not restrict the other members.
     /// </summary>
     /// <exception cref="RequestTimeoutException">Leadership could not be confirmed before the deadline.</exception>
     Task<AlarmsResult> AlarmsAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Raises an alarm. Until it is disarmed, all members reject what its kind forbids.</summary>
     /// <param name="alarm">
-    /// What, and of which member. It is not looked at whether it is so, nor whether there is such a member.
+    /// The alarm's kind and member. Neither the condition nor the member's existence is checked.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The alarm.</returns>
@@ -361,8 +354,8 @@ public interface IHarmonyDb
     IAsyncEnumerable<SnapshotPart> SnapshotAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// The hash of all that is replicated, keys and leases, as this node has it. It is kept up with each write, so
-    /// asking costs nothing.
+    /// The hash of this node's replicated state, including keys and leases. It is updated with each write, so the
+    /// request is cheap.
     /// </summary>
     /// <exception cref="RequestTimeoutException">The node is rebuilding its store.</exception>
     /// <exception cref="NodeStoppedException">The node stops or has stopped.</exception>

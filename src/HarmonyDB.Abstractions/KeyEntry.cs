@@ -4,8 +4,8 @@ namespace HarmonyDB.Client;
 /// The result of a zero-copy read: the newest version of a key, in the store's memory, or its absence.
 /// </summary>
 /// <remarks>
-/// Valid only while the <see cref="KeyReader{TState, TResult}"/> runs that it was given to; what is to outlive it is
-/// copied by the reader.
+/// Valid only during the call of the {KeyReader{TState, TResult}} that receives it. The reader must copy anything that
+/// it keeps.
 /// </remarks>
 public readonly ref struct KeyEntry
 {
@@ -61,12 +61,10 @@ public readonly ref struct KeyEntry
 }
 
 /// <summary>Processes a key in place, on the thread that reads.</summary>
-/// <typeparam name="TState">
-/// What the caller hands through, so that the delegate can be static and nothing is allocated.
-/// </typeparam>
-/// <typeparam name="TResult">What is made of it.</typeparam>
+/// <typeparam name="TState">The caller's state, so that the delegate can be static and allocates nothing.</typeparam>
+/// <typeparam name="TResult">The reader's result.</typeparam>
 /// <param name="entry">The key; not to be kept.</param>
-/// <param name="state">What the caller handed through.</param>
+/// <param name="state">The caller's state.</param>
 /// <remarks>
 /// The store keeps the pages of its state until the read has ended: this should be short, and must not wait. Its
 /// exceptions go to the caller of the read.

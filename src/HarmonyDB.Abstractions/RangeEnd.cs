@@ -12,7 +12,7 @@ public static class RangeEnd
     /// <summary>
     /// The exclusive end of the range of all keys that begin with a prefix: the first key after them.
     /// </summary>
-    /// <param name="prefix">What they begin with; the range begins with it, too.</param>
+    /// <param name="prefix">The keys' common prefix, which is also the start of the range.</param>
     public static ReadOnlyMemory<byte> OfPrefix(ReadOnlySpan<byte> prefix)
     {
         // 0xFF cannot be incremented: after "a\xFF" comes "b", and after 0xFF alone nothing.

@@ -1,11 +1,11 @@
 namespace HarmonyDB.Client;
 
-/// <summary>What a read may be. Each read chooses for itself.</summary>
+/// <summary>The consistency level of a read. Each read chooses its own.</summary>
 public enum ReadConsistency
 {
     /// <summary>
-    /// It sees all that was done before it began, by whomever: a leader proves for it that it still leads, by asking a
-    /// quorum or, with <c>harmony.raft.lease-reads = on</c>, by its lease.
+    /// The read sees every write that completed before it began, by any client. The leader confirms its leadership with
+    /// a quorum or, with <c>harmony.raft.lease-reads = on</c>, by its lease.
     /// </summary>
     Linearizable,
 

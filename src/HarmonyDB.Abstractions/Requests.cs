@@ -50,7 +50,7 @@ public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     public long Limit { get; init; }
 
     /// <summary>
-    /// What the read may be. In a transaction that writes it has no meaning; one that only reads is as strict as its
+    /// The read's consistency level. A transaction that writes ignores it; one that only reads is as strict as its
     /// strictest read.
     /// </summary>
     public ReadConsistency Consistency { get; init; }
@@ -95,7 +95,7 @@ public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     /// </summary>
     public RangeSortOrder SortOrder { get; init; }
 
-    /// <summary>What is sorted by. Keys that are equal in it are in key order.</summary>
+    /// <summary>The field to sort by. Ties are in key order.</summary>
     public RangeSortTarget SortTarget { get; init; }
 
     /// <summary>Leaves values out.</summary>
@@ -120,7 +120,7 @@ public sealed record RangeRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
 /// <summary>The order of a read's result.</summary>
 public enum RangeSortOrder
 {
-    /// <summary>As it comes: ascending.</summary>
+    /// <summary>The default order: ascending.</summary>
     None,
 
     /// <summary>From the smallest.</summary>
@@ -172,7 +172,7 @@ public sealed record GrantLeaseRequest(TimeSpan TimeToLive)
     public long Id { get; init; }
 }
 
-/// <summary>Asks what is left of a lease.</summary>
+/// <summary>Requests a lease's remaining time.</summary>
 /// <param name="Id">The lease.</param>
 public sealed record TimeToLiveRequest(long Id)
 {
@@ -180,7 +180,7 @@ public sealed record TimeToLiveRequest(long Id)
     public bool Keys { get; init; }
 
     /// <summary>
-    /// What the memory of these keys counts in; null for nothing. Only a node in this process counts.
+    /// The budget share that these keys are charged to; null for none. Only a node in this process charges it.
     /// </summary>
     public AnswerShare? Share { get; init; }
 }
@@ -207,7 +207,8 @@ public sealed record RevokeLeaseRequest(long Id);
 public sealed record AddMemberRequest(string RaftAddress)
 {
     /// <summary>
-    /// Whether it stays a learner until someone promotes it; otherwise the leader does once it has caught up.
+    /// Whether it stays a learner until it is promoted explicitly; otherwise the leader promotes it once it has caught
+    /// up.
     /// </summary>
     public bool IsLearner { get; init; }
 }

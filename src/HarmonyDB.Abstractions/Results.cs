@@ -24,7 +24,7 @@ public sealed record KeyValue(
     long Version,
     long Lease);
 
-/// <summary>What an operation of a transaction gave: the result that belongs to its request.</summary>
+/// <summary>The result of one operation of a transaction. Its type matches the request's.</summary>
 /// <param name="Header">
 /// Where and when. In a transaction the reads, and the deletes that found nothing, before its first write have the
 /// revision before it.
@@ -34,19 +34,19 @@ public abstract record TxnOperationResult(ResponseHeader Header);
 /// <summary>The result of a transaction.</summary>
 /// <param name="Header">Where and when; a transaction that wrote nothing spends no revision.</param>
 /// <param name="Succeeded">Whether all comparisons held.</param>
-/// <param name="Results">What each operation of the branch that was taken gave, in order.</param>
+/// <param name="Results">The results of the executed branch's operations, in order.</param>
 public sealed record TxnResult(ResponseHeader Header, bool Succeeded, IReadOnlyList<TxnOperationResult> Results)
     : TxnOperationResult(Header);
 
 /// <summary>The result of a put.</summary>
 /// <param name="Header">Where and when.</param>
-/// <param name="Previous">What was there before, if asked for and there was something.</param>
+/// <param name="Previous">The previous version, if it was requested and existed.</param>
 public sealed record PutResult(ResponseHeader Header, KeyValue? Previous) : TxnOperationResult(Header);
 
 /// <summary>The result of a delete.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="Deleted">Number of keys deleted; when 0, no revision was spent.</param>
-/// <param name="Previous">What was deleted, if asked for.</param>
+/// <param name="Previous">The deleted keys, if they were requested.</param>
 public sealed record DeleteRangeResult(ResponseHeader Header, long Deleted, IReadOnlyList<KeyValue> Previous)
     : TxnOperationResult(Header);
 
@@ -75,11 +75,11 @@ public sealed record LeaseResult(ResponseHeader Header, long Id, TimeSpan TimeTo
 /// <param name="Deleted">Number of keys that went with the lease; when 0, no revision was spent.</param>
 public sealed record RevokeLeaseResult(ResponseHeader Header, long Deleted);
 
-/// <summary>What is left of a lease.</summary>
+/// <summary>A lease's remaining time.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="Id">The lease.</param>
 /// <param name="Remaining">The remaining lifetime. A failover may extend it, but never shortens it.</param>
-/// <param name="Granted">What it was granted.</param>
+/// <param name="Granted">The granted time to live.</param>
 /// <param name="Keys">The keys attached to it, in key order, if asked for.</param>
 public sealed record TimeToLiveResult(
     ResponseHeader Header, long Id, TimeSpan Remaining, TimeSpan Granted, IReadOnlyList<ReadOnlyMemory<byte>> Keys);
@@ -97,7 +97,7 @@ public sealed record LeasesResult(ResponseHeader Header, IReadOnlyList<long> Ids
 /// </param>
 public sealed record SnapshotPart(ResponseHeader Header, ReadOnlyMemory<byte> Data, long RemainingBytes);
 
-/// <summary>A hash of all that is replicated, on one node.</summary>
+/// <summary>A hash of one node's replicated state.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="Hash">The hash: the same on every member that has applied as much.</param>
 /// <param name="AppliedIndex">
@@ -112,7 +112,7 @@ public sealed record StateHashResult(ResponseHeader Header, ulong Hash, ulong Ap
 /// <param name="CompactedRevision">The last compaction; the events before it are not in the hash.</param>
 public sealed record KeyspaceHashResult(ResponseHeader Header, ulong Hash, long Revision, long CompactedRevision);
 
-/// <summary>What became of a store's file.</summary>
+/// <summary>The result of defragmenting a store's file.</summary>
 /// <param name="Header">Where and when.</param>
 /// <param name="MovedPages">Pages that changed their place.</param>
 /// <param name="StoreBytes">Length of the file now, in bytes.</param>
@@ -166,7 +166,7 @@ public sealed record NodeStatus
     /// <summary>
     /// Whether the node's disk is full. It then rejects writes and transfers leadership until there is space.
     /// </summary>
-    /// <remarks>Over the network an alarm NOSPACE of this node that someone raised by request looks the same.</remarks>
+    /// <remarks>Over the network, a NOSPACE alarm that was raised for this node by request looks the same.</remarks>
     public bool IsDiskFull { get; init; }
 
     /// <summary>The alarms of all members, as far as this node has applied them, and its own.</summary>

@@ -3,7 +3,7 @@ namespace HarmonyDB.Client;
 /// <summary>Reads a range of any size, page by page, all of it as it was at one revision.</summary>
 /// <param name="Key">The first key of the range; at least 1 byte.</param>
 /// <param name="RangeEnd">
-/// As in <see cref="DeleteRangeRequest"/>; <see cref="Client.RangeEnd"/> makes it of a prefix.
+/// As in <see cref="DeleteRangeRequest"/>; <see cref="Client.RangeEnd"/> computes it for a prefix.
 /// </param>
 public sealed record ScanRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> RangeEnd)
 {

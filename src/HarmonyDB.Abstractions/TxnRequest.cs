@@ -12,29 +12,28 @@ public abstract record TxnOperation
 }
 
 /// <summary>
-/// Comparisons, and what is done if all of them hold or if one does not: one step that nothing comes between, with one
-/// revision for all it writes. Every comparison, those of transactions inside too, is made before anything is written;
-/// reads see what was written before them.
+/// Comparisons, and the operations to run if all of them hold or if one does not. It is atomic, with one revision for
+/// all its writes. Every comparison, including those of nested transactions, is evaluated before anything is written.
+/// Reads see the writes before them.
 /// </summary>
 /// <remarks>
-/// As in etcd a key can be put only once, and not put and deleted, unless a transaction inside puts it and a later one
-/// inside deletes it; comparisons, and operations of a branch, are limited by <c>harmony.limits.max-txn-operations</c>,
-/// transactions inside one another to 32.
+/// As in etcd, a key can be put only once, and not both put and deleted, unless a nested transaction puts it and a
+/// later nested one deletes it. <c>harmony.limits.max-txn-operations</c> limits the comparisons and each branch's
+/// operations. Transactions nest at most 32 deep.
 /// </remarks>
 public sealed record TxnRequest : TxnOperation
 {
-    /// <summary>What must hold; none always do.</summary>
+    /// <summary>The comparisons. An empty list always holds.</summary>
     public IReadOnlyList<TxnCompare> Compares { get; init; } = [];
 
-    /// <summary>What is done if all comparisons hold, in order.</summary>
+    /// <summary>The operations to run if all comparisons hold, in order.</summary>
     public IReadOnlyList<TxnOperation> Success { get; init; } = [];
 
-    /// <summary>What is done if one of them does not, in order.</summary>
+    /// <summary>The operations to run if one of them does not, in order.</summary>
     public IReadOnlyList<TxnOperation> Failure { get; init; } = [];
 
     /// <summary>
-    /// What the memory of all its reads counts in, if it only reads; null for nothing. That of the operations counts in
-    /// nothing.
+    /// The budget share for all its reads, if it only reads; null for none. The shares of its operations are ignored.
     /// </summary>
     public AnswerShare? Share { get; init; }
 }
@@ -53,7 +52,7 @@ public sealed record TxnCompare
     /// <summary>The key, or the first key of the range.</summary>
     public ReadOnlyMemory<byte> Key { get; }
 
-    /// <summary>What of it is compared.</summary>
+    /// <summary>The field that is compared.</summary>
     public TxnCompareTarget Target { get; }
 
     /// <summary>How it must be.</summary>
@@ -91,7 +90,7 @@ public sealed record TxnCompare
         new(key, TxnCompareTarget.Lease, result) { Number = lease };
 }
 
-/// <summary>What a comparison looks at.</summary>
+/// <summary>The field that a comparison reads.</summary>
 public enum TxnCompareTarget
 {
     /// <summary>The number of changes since the key came into being.</summary>
@@ -113,7 +112,7 @@ public enum TxnCompareTarget
 /// <summary>How the stored value must relate to the operand.</summary>
 public enum TxnCompareResult
 {
-    /// <summary>The same.</summary>
+    /// <summary>Equal.</summary>
     Equal,
 
     /// <summary>Greater.</summary>

@@ -11,7 +11,7 @@ public sealed record WatchRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     /// </summary>
     public long StartRevision { get; init; }
 
-    /// <summary>Whether each event carries what was there before it.</summary>
+    /// <summary>Whether each event carries the key's previous version.</summary>
     public bool PreviousKeyValues { get; init; }
 
     /// <summary>Leaves puts out.</summary>
@@ -45,7 +45,7 @@ public sealed record WatchRequest(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
 }
 
 /// <summary>Asks watches how far they are. Give the same one to several watches to ask them all.</summary>
-/// <remarks>Safe for use from any thread; nothing is held for a watch that has ended.</remarks>
+/// <remarks>Thread-safe; nothing is held for a watch that has ended.</remarks>
 public sealed class WatchProgress
 {
     /// <summary>

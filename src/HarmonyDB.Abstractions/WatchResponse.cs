@@ -1,6 +1,6 @@
 namespace HarmonyDB.Client;
 
-/// <summary>What a watch says: events, or how far it is.</summary>
+/// <summary>A watch's response: events, or a progress notice.</summary>
 /// <param name="Header">
 /// Where and when. Every event of the watch up to its revision has been delivered with this response, except for what a
 /// fragment leaves to the next ones.

@@ -10,9 +10,9 @@ namespace HarmonyDB.Server.Client;
 /// Works against any etcd.
 /// </summary>
 /// <remarks>
-/// Safe for use from any thread; keep one for the life of the program. Requests go to the node that responded last, and
-/// to the next one when it is unavailable and nothing was written. Reads copy;
-/// <see cref="ReadConsistency.Serializable"/> ones may come from another node each time.
+/// Thread-safe; keep one for the life of the program. Requests go to the node that responded last, and to the next one
+/// when it is unavailable and nothing was written. Reads copy; <see cref="ReadConsistency.Serializable"/> ones may come
+/// from another node each time.
 /// </remarks>
 public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
 {
@@ -39,10 +39,12 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    public async Task<DeleteRangeResult> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken = default)
+    public async Task<DeleteRangeResult> DeleteRangeAsync(
+        DeleteRangeRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return (await CallAsync(_etcd.DeleteRangeAsync(request.ToWire(), cancellationToken)).ConfigureAwait(false)).ToResult();
+        return (await CallAsync(_etcd.DeleteRangeAsync(request.ToWire(), cancellationToken)).ConfigureAwait(false))
+            .ToResult();
     }
 
     /// <inheritdoc/>
@@ -57,14 +59,16 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
         var wire = new Wire.CompactionRequest { Revision = request.Revision, Physical = request.Physical };
-        return new CompactResult((await CallAsync(_etcd.CompactAsync(wire, cancellationToken)).ConfigureAwait(false)).Header.ToHeader());
+        return new CompactResult(
+            (await CallAsync(_etcd.CompactAsync(wire, cancellationToken)).ConfigureAwait(false)).Header.ToHeader());
     }
 
     /// <inheritdoc/>
     public async Task<RangeResult> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return (await CallAsync(_etcd.RangeAsync(request.ToWire(), cancellationToken)).ConfigureAwait(false)).ToResult();
+        return (await CallAsync(_etcd.RangeAsync(request.ToWire(), cancellationToken)).ConfigureAwait(false))
+            .ToResult();
     }
 
     /// <inheritdoc/>
@@ -90,17 +94,22 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     public IAsyncEnumerable<ScanPage> ScanPagesAsync(ScanRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        return PagedScan.RunAsync(this, request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() }, cancellationToken);
+        return PagedScan.RunAsync(
+            this,
+            request with { Key = request.Key.ToArray(), RangeEnd = request.RangeEnd.ToArray() },
+            cancellationToken);
     }
 
     /// <inheritdoc/>
     public IHarmonyDb WithTimeout(TimeSpan timeout) => new HarmonyDbClient(_etcd.WithTimeout(timeout));
 
     /// <inheritdoc/>
-    public async Task<LeaseResult> GrantLeaseAsync(GrantLeaseRequest request, CancellationToken cancellationToken = default)
+    public async Task<LeaseResult> GrantLeaseAsync(
+        GrantLeaseRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var wire = new Wire.LeaseGrantRequest { ID = request.Id, TTL = (long)Math.Ceiling(request.TimeToLive.TotalSeconds) };
+        var wire =
+            new Wire.LeaseGrantRequest { ID = request.Id, TTL = (long)Math.Ceiling(request.TimeToLive.TotalSeconds) };
         var granted = await CallAsync(_etcd.LeaseGrantAsync(wire, cancellationToken)).ConfigureAwait(false);
         return new LeaseResult(granted.Header.ToHeader(), granted.ID, TimeSpan.FromSeconds(granted.TTL));
     }
@@ -111,36 +120,46 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     /// </remarks>
     public async Task<RevokeLeaseResult> RevokeLeaseAsync(long id, CancellationToken cancellationToken = default)
     {
-        var revoked = await CallAsync(_etcd.LeaseRevokeAsync(new Wire.LeaseRevokeRequest { ID = id }, cancellationToken)).ConfigureAwait(false);
+        var revoked = await CallAsync(
+            _etcd.LeaseRevokeAsync(new Wire.LeaseRevokeRequest { ID = id }, cancellationToken)).ConfigureAwait(false);
         return new RevokeLeaseResult(revoked.Header.ToHeader(), 0);
     }
 
     /// <inheritdoc/>
     public async Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
     {
-        var renewed = await CallAsync(_etcd.LeaseKeepAliveAsync(new Wire.LeaseKeepAliveRequest { ID = id }, cancellationToken)).ConfigureAwait(false);
-        return renewed.TTL > 0 ? new LeaseResult(renewed.Header.ToHeader(), id, TimeSpan.FromSeconds(renewed.TTL)) : throw NoLease(id);
+        var renewed = await CallAsync(_etcd.LeaseKeepAliveAsync(
+            new Wire.LeaseKeepAliveRequest { ID = id }, cancellationToken)).ConfigureAwait(false);
+        return renewed.TTL > 0
+            ? new LeaseResult(renewed.Header.ToHeader(), id, TimeSpan.FromSeconds(renewed.TTL))
+            : throw NoLease(id);
     }
 
     /// <inheritdoc/>
-    public async Task<TimeToLiveResult> TimeToLiveAsync(TimeToLiveRequest request, CancellationToken cancellationToken = default)
+    public async Task<TimeToLiveResult> TimeToLiveAsync(
+        TimeToLiveRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         var wire = new Wire.LeaseTimeToLiveRequest { ID = request.Id, Keys = request.Keys };
         var found = await CallAsync(_etcd.LeaseTimeToLiveAsync(wire, cancellationToken)).ConfigureAwait(false);
-        return found.TTL < 0 ? throw NoLease(request.Id) : new TimeToLiveResult(
-            found.Header.ToHeader(), found.ID, TimeSpan.FromSeconds(found.TTL), TimeSpan.FromSeconds(found.GrantedTTL), [.. found.Keys.Select(key => key.Memory)]);
+        return found.TTL < 0
+            ? throw NoLease(request.Id)
+            : new TimeToLiveResult(
+                found.Header.ToHeader(), found.ID, TimeSpan.FromSeconds(found.TTL),
+                TimeSpan.FromSeconds(found.GrantedTTL), [.. found.Keys.Select(key => key.Memory)]);
     }
 
     /// <inheritdoc/>
     public async Task<LeasesResult> LeasesAsync(CancellationToken cancellationToken = default)
     {
-        var all = await CallAsync(_etcd.LeaseLeasesAsync(new Wire.LeaseLeasesRequest(), cancellationToken)).ConfigureAwait(false);
+        var all = await CallAsync(_etcd.LeaseLeasesAsync(new Wire.LeaseLeasesRequest(), cancellationToken))
+            .ConfigureAwait(false);
         return new LeasesResult(all.Header.ToHeader(), [.. all.Leases.Select(lease => lease.ID)]);
     }
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<WatchResponse> WatchAsync(
+        WatchRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         request.ThrowIfInvalid();
@@ -155,12 +174,14 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     public async Task<NodeStatus> StatusAsync(CancellationToken cancellationToken = default)
     {
         var status = await CallAsync(_etcd.StatusAsync(cancellationToken)).ConfigureAwait(false);
-        var members = await CallAsync(_etcd.MemberListAsync(new Wire.MemberListRequest(), cancellationToken)).ConfigureAwait(false);
+        var members = await CallAsync(_etcd.MemberListAsync(new Wire.MemberListRequest(), cancellationToken))
+            .ConfigureAwait(false);
         return status.ToStatus(members.Members);
     }
 
     /// <inheritdoc/>
-    public Task<AlarmsResult> AlarmsAsync(CancellationToken cancellationToken = default) => AlarmAsync(new Wire.AlarmRequest(), cancellationToken);
+    public Task<AlarmsResult> AlarmsAsync(CancellationToken cancellationToken = default) =>
+        AlarmAsync(new Wire.AlarmRequest(), cancellationToken);
 
     /// <inheritdoc/>
     public Task<AlarmsResult> RaiseAlarmAsync(Alarm alarm, CancellationToken cancellationToken = default) =>
@@ -171,23 +192,31 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
         AlarmAsync(RemoteConversions.ToWire(alarm, Wire.AlarmRequest.Types.AlarmAction.Deactivate), cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<MemberChangeResult> AddMemberAsync(AddMemberRequest request, CancellationToken cancellationToken = default)
+    public async Task<MemberChangeResult> AddMemberAsync(
+        AddMemberRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
-        var wire = new Wire.MemberAddRequest { IsLearner = request.IsLearner, PeerURLs = { RemoteConversions.PeerUrl(request.RaftAddress) } };
+        var wire = new Wire.MemberAddRequest
+        {
+            IsLearner = request.IsLearner,
+            PeerURLs = { RemoteConversions.PeerUrl(request.RaftAddress) },
+        };
         var added = await CallAsync(_etcd.MemberAddAsync(wire, cancellationToken)).ConfigureAwait(false);
         return RemoteConversions.ToResult(added.Header, added.Member.ID, added.Members);
     }
 
     /// <inheritdoc/>
-    public async Task<MemberChangeResult> PromoteMemberAsync(ulong memberId, CancellationToken cancellationToken = default)
+    public async Task<MemberChangeResult> PromoteMemberAsync(
+        ulong memberId, CancellationToken cancellationToken = default)
     {
-        var promoted = await CallAsync(_etcd.MemberPromoteAsync(new Wire.MemberPromoteRequest { ID = memberId }, cancellationToken)).ConfigureAwait(false);
+        var promoted = await CallAsync(_etcd.MemberPromoteAsync(
+            new Wire.MemberPromoteRequest { ID = memberId }, cancellationToken)).ConfigureAwait(false);
         return RemoteConversions.ToResult(promoted.Header, memberId, promoted.Members);
     }
 
     /// <inheritdoc/>
-    public async Task<MemberChangeResult> ReplaceMemberAsync(ulong memberId, ulong successorId, CancellationToken cancellationToken = default)
+    public async Task<MemberChangeResult> ReplaceMemberAsync(
+        ulong memberId, ulong successorId, CancellationToken cancellationToken = default)
     {
         var wire = new Wire.MemberPromoteRequest { ID = successorId, Replaces = memberId };
         var replaced = await CallAsync(_etcd.MemberPromoteAsync(wire, cancellationToken)).ConfigureAwait(false);
@@ -195,16 +224,20 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    public async Task<MemberChangeResult> RemoveMemberAsync(ulong memberId, CancellationToken cancellationToken = default)
+    public async Task<MemberChangeResult> RemoveMemberAsync(
+        ulong memberId, CancellationToken cancellationToken = default)
     {
-        var removed = await CallAsync(_etcd.MemberRemoveAsync(new Wire.MemberRemoveRequest { ID = memberId }, cancellationToken)).ConfigureAwait(false);
+        var removed = await CallAsync(_etcd.MemberRemoveAsync(
+            new Wire.MemberRemoveRequest { ID = memberId }, cancellationToken)).ConfigureAwait(false);
         return RemoteConversions.ToResult(removed.Header, memberId, removed.Members);
     }
 
     /// <inheritdoc/>
-    public async Task<MemberChangeResult> UpdateMemberAsync(ulong memberId, string raftAddress, CancellationToken cancellationToken = default)
+    public async Task<MemberChangeResult> UpdateMemberAsync(
+        ulong memberId, string raftAddress, CancellationToken cancellationToken = default)
     {
-        var wire = new Wire.MemberUpdateRequest { ID = memberId, PeerURLs = { RemoteConversions.PeerUrl(raftAddress) } };
+        var wire =
+            new Wire.MemberUpdateRequest { ID = memberId, PeerURLs = { RemoteConversions.PeerUrl(raftAddress) } };
         var updated = await CallAsync(_etcd.MemberUpdateAsync(wire, cancellationToken)).ConfigureAwait(false);
         return RemoteConversions.ToResult(updated.Header, memberId, updated.Members);
     }
@@ -217,7 +250,9 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
         {
             if (await IsLeaderAsync(endpoint, cancellationToken).ConfigureAwait(false))
             {
-                await CallAsync(_etcd.MoveLeaderAsync(endpoint, new Wire.MoveLeaderRequest { TargetID = memberId }, cancellationToken)).ConfigureAwait(false);
+                await CallAsync(_etcd.MoveLeaderAsync(
+                        endpoint, new Wire.MoveLeaderRequest { TargetID = memberId }, cancellationToken))
+                    .ConfigureAwait(false);
                 return;
             }
         }
@@ -227,13 +262,15 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     }
 
     /// <inheritdoc/>
-    public async IAsyncEnumerable<SnapshotPart> SnapshotAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<SnapshotPart> SnapshotAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var parts = _etcd.SnapshotAsync(_etcd.Current, cancellationToken).GetAsyncEnumerator(cancellationToken);
         await using var _ = parts.ConfigureAwait(false);
         while (await CallAsync(parts.MoveNextAsync().AsTask(), RemoteFailures.OfOwnStore).ConfigureAwait(false))
         {
-            yield return new SnapshotPart(parts.Current.Header.ToHeader(), parts.Current.Blob.Memory, (long)parts.Current.RemainingBytes);
+            yield return new SnapshotPart(
+                parts.Current.Header.ToHeader(), parts.Current.Blob.Memory, (long)parts.Current.RemainingBytes);
         }
     }
 
@@ -250,9 +287,11 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
 
     /// <inheritdoc/>
     /// <remarks>etcd's response has 32 bits of the hash.</remarks>
-    public async Task<KeyspaceHashResult> HashKeyspaceAsync(long revision, CancellationToken cancellationToken = default)
+    public async Task<KeyspaceHashResult> HashKeyspaceAsync(
+        long revision, CancellationToken cancellationToken = default)
     {
-        var hash = await CallAsync(_etcd.HashKVAsync(_etcd.Current, new Wire.HashKVRequest { Revision = revision }, cancellationToken)).ConfigureAwait(false);
+        var hash = await CallAsync(_etcd.HashKVAsync(
+            _etcd.Current, new Wire.HashKVRequest { Revision = revision }, cancellationToken)).ConfigureAwait(false);
         return new KeyspaceHashResult(hash.Header.ToHeader(), hash.Hash, hash.HashRevision, hash.CompactRevision);
     }
 
@@ -263,7 +302,8 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default)
     {
         var endpoint = _etcd.Current;
-        await CallAsync(_etcd.DefragmentAsync(endpoint, cancellationToken), RemoteFailures.OfOwnStore).ConfigureAwait(false);
+        await CallAsync(_etcd.DefragmentAsync(endpoint, cancellationToken), RemoteFailures.OfOwnStore)
+            .ConfigureAwait(false);
         var status = await CallAsync(_etcd.StatusAsync(endpoint, cancellationToken)).ConfigureAwait(false);
         return new DefragmentResult(status.Header.ToHeader(), 0, status.DbSize);
     }
@@ -298,7 +338,8 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
     private async Task<AlarmsResult> AlarmAsync(Wire.AlarmRequest request, CancellationToken cancellationToken)
     {
         var response = await CallAsync(_etcd.AlarmAsync(request, cancellationToken)).ConfigureAwait(false);
-        return new AlarmsResult(response.Header.ToHeader(), [.. response.Alarms.Select(a => new Alarm(a.MemberID, (AlarmKind)a.Alarm))]);
+        return new AlarmsResult(
+            response.Header.ToHeader(), [.. response.Alarms.Select(a => new Alarm(a.MemberID, (AlarmKind)a.Alarm))]);
     }
 
     private static Task<T> CallAsync<T>(Task<T> call) => CallAsync(call, RemoteFailures.Of);
@@ -315,7 +356,10 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
         }
     }
 
-    private async IAsyncEnumerable<WatchResponse> WatchAsync(Wire.WatchCreateRequest request, WatchProgress? progress, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<WatchResponse> WatchAsync(
+        Wire.WatchCreateRequest request,
+        WatchProgress? progress,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var responses = _etcd.WatchAsync(request, progress, cancellationToken).GetAsyncEnumerator(cancellationToken);
         await using var _ = responses.ConfigureAwait(false);
@@ -330,7 +374,8 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
                     : RemoteFailures.OfCancelledWatch(response.CancelReason);
             }
 
-            // The header of an answer with events may have the revision that the node was at, and more events before that may follow.
+            // The header of a response with events may have the node's current revision, and more events before that
+            // revision may follow.
             resumeFrom = response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision + (response.Fragment ? 0 : 1)
                 : response.Created && resumeFrom > 0 ? resumeFrom
                 : Math.Max(resumeFrom, response.Header.Revision + 1);
@@ -345,7 +390,8 @@ public sealed class HarmonyDbClient : IHarmonyDb, IDisposable
             var status = await _etcd.StatusAsync(endpoint, cancellationToken).ConfigureAwait(false);
             return status.Leader == status.Header.MemberId && status.Leader != 0;
         }
-        catch (EtcdException exception) when (exception.StatusCode is GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded)
+        catch (EtcdException exception)
+            when (exception.StatusCode is GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded)
         {
             return false;
         }

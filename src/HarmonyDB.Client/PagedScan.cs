@@ -8,8 +8,11 @@ internal static class PagedScan
 {
     private const int FirstPageKeys = 16;
 
-    /// <summary>Runs a scan. Every page after the first is read at the revision of the first, whichever node answers.</summary>
-    public static async IAsyncEnumerable<ScanPage> RunAsync(IHarmonyDb database, ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    /// <summary>
+    /// Runs a scan. Every page after the first is read at the revision of the first, whichever node responds.
+    /// </summary>
+    public static async IAsyncEnumerable<ScanPage> RunAsync(
+        IHarmonyDb database, ScanRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         request.ThrowIfOutOfRange();
         var read = new RangeRequest(request.Key, request.RangeEnd)
@@ -38,11 +41,18 @@ internal static class PagedScan
                 largest = Math.Max(largest, keyValue.Key.Length + keyValue.Value.Length);
             }
 
-            // Twice as many at most: what comes may be larger than what was.
-            var limit = Math.Min(2 * read.Limit, Math.Min(request.PageKeysMaximum, Math.Max(1, request.PageBytesMaximum / largest)));
+            // At most double the limit: the next values may be larger than the previous ones.
+            var limit = Math.Min(
+                2 * read.Limit, Math.Min(request.PageKeysMaximum, Math.Max(1, request.PageBytesMaximum / largest)));
 
-            // Another node may answer, and need not have applied the revision yet: not serializable.
-            read = read with { Key = RangeEnd.JustAfter(result.KeyValues[^1].Key.Span), Limit = limit, Revision = revision, Serializable = false };
+            // Another node may respond, and may not have applied the revision yet, so the read cannot be serializable.
+            read = read with
+            {
+                Key = RangeEnd.JustAfter(result.KeyValues[^1].Key.Span),
+                Limit = limit,
+                Revision = revision,
+                Serializable = false,
+            };
         }
     }
 }

@@ -4,14 +4,12 @@ namespace HarmonyDB.Collections;
 
 /// <summary>Typed collections in a database, and transactions over them.</summary>
 /// <remarks>
-/// Safe for use from any thread; create one for each database and share it. It holds nothing to dispose.
-/// <para>
-/// Each call on a handle from <see cref="Open"/> is a transaction of its own. A write has the database's durability
-/// when its call returns. Calls fail as those of <see cref="IHarmonyDb"/> do, or with a
+/// Thread-safe; create one for each database and share it. It holds nothing to dispose.
+/// <para> Each call on a handle from <see cref="Open"/> is a transaction of its own. A write has the database's
+/// durability when its call returns. Calls fail as those of <see cref="IHarmonyDb"/> do, or with a
 /// <see cref="CollectionException"/>, <see cref="TransactionTooLargeException"/> or
 /// <see cref="TransactionConflictException"/>. After an exception nothing was written, unless
-/// <see cref="HarmonyException.MayHaveHappened"/> is true or the call was cancelled.
-/// </para>
+/// <see cref="HarmonyException.MayHaveHappened"/> is true or the call was cancelled. </para>
 /// </remarks>
 public sealed class HarmonyCollections : ICollectionScope
 {

@@ -9,7 +9,7 @@ namespace HarmonyDB.Hosting;
 /// <summary>
 /// The node of a host, and the ActorSystem it made for it. The first to ask for the database starts it.
 /// </summary>
-/// <remarks>Safe for use from any thread.</remarks>
+/// <remarks>Thread-safe.</remarks>
 internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
 {
     private static readonly TimeSpan TerminateTimeout = TimeSpan.FromSeconds(10);
@@ -20,8 +20,8 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     private ActorSystem? _own;
     private bool _isStopping;
 
-    /// <summary>Creates it; nothing is started yet.</summary>
-    /// <param name="options">What the application said.</param>
+    /// <summary>Creates the host without starting anything.</summary>
+    /// <param name="options">The application's options.</param>
     /// <param name="system">The host's ActorSystem; null when it has none.</param>
     /// <param name="loggers">The host's loggers; null when it has none.</param>
     /// <param name="stopping">Ends the wait for the node's own host name.</param>
@@ -35,7 +35,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
 
     /// <summary>The database, started if need be.</summary>
     /// <exception cref="ConfigurationProblemException">Settings are missing or wrong.</exception>
-    /// <exception cref="DataFolder.DataFolderException">The data folder is another node's, or damaged.</exception>
+    /// <exception cref="DataFolder.DataFolderException">The data directory is another node's, or corrupt.</exception>
     public HarmonyDb Database => _database.Value;
 
     /// <summary>
@@ -81,8 +81,7 @@ internal sealed class HarmonyDbHost : IAsyncDisposable, IDisposable
     }
 
     /// <summary>
-    /// Stops what was started, unless it was told to stop before. A host that did not start as a whole is disposed of
-    /// without that.
+    /// Stops what was started, unless a stop was already requested. A host whose start failed is disposed without one.
     /// </summary>
     /// <inheritdoc cref="StopAsync" path="/exception"/>
     public ValueTask DisposeAsync() => _isStopping ? ValueTask.CompletedTask : new ValueTask(StopAsync());

@@ -17,10 +17,10 @@ namespace HarmonyDB.Persistence;
 /// <c>PersistenceQuery.Get(system).ReadJournalFor&lt;HarmonyReadJournal&gt;(HarmonyReadJournal.Identifier)</c>.
 /// </summary>
 /// <remarks>
-/// Thread-safe. An event's offset is a <see cref="Sequence"/> that is the same on every node, for ever; a query that
-/// starts after it misses and repeats nothing. A query sees every write that was acknowledged before it started, and no
-/// deleted event. Live queries are pushed, and wait out any outage. A current query ends with what existed when it
-/// started, and fails with a <see cref="HarmonyException"/> if there is no quorum for the journal's
+/// Thread-safe. An event's offset is a <see cref="Sequence"/> that is the same on every node and never changes; a query
+/// that starts after it misses and repeats nothing. A query sees every write that was acknowledged before it started,
+/// and no deleted event. Live queries are pushed, and wait out any outage. A current query ends with what existed when
+/// it started, and fails with a <see cref="HarmonyException"/> if there is no quorum for the journal's
 /// <c>call-timeout</c>. A running query fails with <see cref="ClusterChangedException"/> if the database is restored or
 /// recovered, and with <see cref="UnreadableEventException"/> at an event that cannot be read.
 /// </remarks>

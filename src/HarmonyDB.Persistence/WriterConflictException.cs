@@ -7,10 +7,11 @@ namespace HarmonyDB.Persistence;
 /// <param name="persistenceId">The persistence id.</param>
 /// <param name="sequenceNr">The first sequence number of the write.</param>
 /// <param name="highestSequenceNr">The highest sequence number in the journal.</param>
-public sealed class WriterConflictException(string persistenceId, long sequenceNr, long highestSequenceNr) : Exception(
-    $"The write at sequence number {sequenceNr} of \"{persistenceId}\" was not stored: the journal is at "
-    + $"{highestSequenceNr}, with another history than this actor recovered. Another actor has written to the id, or "
-    + "a restore or a purge has removed events. Restart the actor to recover.")
+public sealed class WriterConflictException(string persistenceId, long sequenceNr, long highestSequenceNr)
+    : Exception($"The write at sequence number {sequenceNr} of \"{persistenceId}\" was not stored: the journal is at "
+        + $"{highestSequenceNr}, with another history than this actor recovered. "
+        + $"Another actor has written to the id, or "
+        + "a restore or a purge has removed events. Restart the actor to recover.")
 {
     /// <summary>The persistence id.</summary>
     public string PersistenceId => persistenceId;

@@ -5,8 +5,8 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Storage;
 
 /// <summary>
-/// CRC-32C (Castagnoli, RFC 3720 appendix B.4): the checksum of every page and record. Uses the processor's instruction
-/// where there is one.
+/// CRC-32C (Castagnoli, RFC 3720 appendix B.4): the checksum of every page and record. Uses the CPU's instruction where
+/// there is one.
 /// </summary>
 /// <remarks>
 /// The instruction takes three cycles until its result can be used, but one can be started every cycle. So long inputs
@@ -77,7 +77,7 @@ internal static class Crc32C
     }
 
     /// <summary>
-    /// What the checksum becomes when a lane of zeros follows: linear, so one table entry for each of its four bytes.
+    /// The checksum after a lane of zeros. That is linear, so there is one table entry for each of its four bytes.
     /// </summary>
     private static uint CarryOverLane(uint crc) =>
         Carry[crc & 0xFF] ^ Carry[256 + ((crc >> 8) & 0xFF)] ^ Carry[512 + ((crc >> 16) & 0xFF)]

@@ -14,7 +14,9 @@ public sealed record StreamEvent(long SequenceNumber, ReadOnlyMemory<byte> Data)
 
 /// <summary>An event as it was stored.</summary>
 /// <param name="Stream">Its stream.</param>
-/// <param name="Position">Its place among all events of the journal: from 1, the same on every node, for ever.</param>
+/// <param name="Position">
+/// Its position among all events of the journal, from 1. It is the same on every node, and never changes.
+/// </param>
 /// <param name="SequenceNumber">Its number in the stream.</param>
 /// <param name="Timestamp">As it was given.</param>
 /// <param name="Tags">All its tags.</param>

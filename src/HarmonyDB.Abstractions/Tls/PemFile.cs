@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace HarmonyDB.Tls;
 
 /// <summary>A file in PEM.</summary>
-/// <param name="Setting">What names it, for those who read of its faults.</param>
+/// <param name="Setting">The setting that names it, for error messages.</param>
 /// <param name="Path">Where it is.</param>
 internal sealed record PemFile(string Setting, string Path)
 {

@@ -4,18 +4,14 @@ using HarmonyDB.Server.Client;
 
 namespace HarmonyDB.Cli.CommandLine;
 
-/// <summary>What commands have of the world around them, so that tests can give them another one.</summary>
+/// <summary>The environment of commands, which tests can replace.</summary>
 /// <param name="Terminal">Where they write.</param>
 /// <param name="CreateClient">Creates a client.</param>
 /// <param name="EnvironmentVariable">Reads an environment variable.</param>
 /// <param name="OpenInput">Opens the standard input.</param>
-/// <param name="OpenOutput">
-/// Opens the standard output for bytes; writing them fails once nobody reads it any more.
-/// </param>
+/// <param name="OpenOutput">Opens the standard output for bytes. Writes fail once its reader is gone.</param>
 /// <param name="Time">The clock of commands that last.</param>
-/// <param name="OutputReaderGone">
-/// Gives a token that is cancelled once nobody reads the standard output any more.
-/// </param>
+/// <param name="OutputReaderGone">Returns a token that is cancelled once the standard output's reader is gone.</param>
 internal sealed record CommandHost(
     Terminal Terminal,
     Func<EtcdClientOptions, EtcdClient> CreateClient,

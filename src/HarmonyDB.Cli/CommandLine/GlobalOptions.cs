@@ -13,7 +13,7 @@ internal sealed class GlobalOptions
     /// <summary>Name of the environment variable with the default endpoints.</summary>
     public const string EndpointsVariable = "HARMONY_ENDPOINTS";
 
-    /// <summary>Where a node listens when nobody says otherwise.</summary>
+    /// <summary>Where a node listens by default.</summary>
     public const string DefaultEndpoint = "127.0.0.1:2379";
 
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(5);
@@ -70,14 +70,14 @@ internal sealed class GlobalOptions
         }
     }
 
-    /// <summary>Makes a command that talks to no cluster refuse these options, rather than ignore them.</summary>
+    /// <summary>Makes a command that talks to no cluster reject these options, rather than ignore them.</summary>
     public void RefuseIn(Command command) =>
         Refuse(command, [_endpoints, _timeout, _writeOut, .. _tls.All, .. _login.All]);
 
-    /// <summary>Makes a command that works on a file refuse the options about a cluster.</summary>
+    /// <summary>Makes a command that works on a file reject the options about a cluster.</summary>
     public void RefuseClusterIn(Command command) => Refuse(command, [_endpoints, _timeout, .. _tls.All, .. _login.All]);
 
-    /// <summary>The options that a command refuses.</summary>
+    /// <summary>The options that a command rejects.</summary>
     public IReadOnlyList<Option> RefusedBy(Command command) => _refused.GetValueOrDefault(command, []);
 
     /// <summary>The endpoints to use, at least one.</summary>

@@ -12,12 +12,10 @@ internal interface ICommand
     /// <summary>What its help says below the options; lines are separated by line feeds.</summary>
     string Notes => "";
 
-    /// <summary>
-    /// Whether it goes on until it is interrupted. It then ends as well when nobody reads its output any more.
-    /// </summary>
+    /// <summary>Whether it runs until it is interrupted. It then also ends when its output's reader is gone.</summary>
     bool Lasts => false;
 
-    /// <summary>What the user can do when nobody can tell whether it happened.</summary>
+    /// <summary>What the user can do when the outcome is unknown.</summary>
     string UnknownOutcomeRemedy => "read the key to see whether it was written, then write it again if it was not";
 
     /// <summary>Describes the command's syntax. Its action is set by the caller to <see cref="RunAsync"/>.</summary>
@@ -25,6 +23,6 @@ internal interface ICommand
 
     /// <summary>Does it.</summary>
     /// <returns>One of <see cref="ExitCode"/>.</returns>
-    /// <exception cref="CommandException">It cannot go on, for a reason the user can do something about.</exception>
+    /// <exception cref="CommandException">It cannot continue, for a reason that the user can fix.</exception>
     Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken);
 }

@@ -8,7 +8,7 @@ namespace HarmonyDB.Cli.CommandLine;
 /// <summary>Short forms for describing options and arguments.</summary>
 internal static class OptionExtensions
 {
-    /// <summary>Refuses some texts while the command line is parsed. Defaults are not checked.</summary>
+    /// <summary>Rejects some texts while the command line is parsed. Defaults are not checked.</summary>
     public static void Refuse<T>(this Option<T> option, Func<T?, bool> isWrong, string problem)
         where T : class? => option.Validators.Add(result =>
     {
@@ -19,8 +19,8 @@ internal static class OptionExtensions
     });
 
     /// <summary>
-    /// Takes whole numbers that are right. The expectation is the error for others, and for what is no number. Defaults
-    /// are not checked.
+    /// Accepts only valid whole numbers. The expectation is the error message for any other input. Defaults are not
+    /// checked.
     /// </summary>
     public static void Expect<T>(this Option<T> option, Func<T, bool> isRight, string expectation)
         where T : IBinaryInteger<T> => option.CustomParser = result => Parse(result, isRight, expectation);

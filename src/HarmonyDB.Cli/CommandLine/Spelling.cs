@@ -1,6 +1,6 @@
 namespace HarmonyDB.Cli.CommandLine;
 
-/// <summary>Finds the name that somebody meant who mistyped it.</summary>
+/// <summary>Suggests the intended name for a mistyped one.</summary>
 internal static class Spelling
 {
     private const int LettersPerMistake = 3;

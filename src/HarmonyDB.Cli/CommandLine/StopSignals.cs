@@ -1,9 +1,9 @@
 namespace HarmonyDB.Cli.CommandLine;
 
 /// <summary>
-/// What signals to stop do: the first one asks the command to stop, a later one is left to the system, which ends the
-/// process. Some send the same request twice, to the process and to its group, as <c>timeout</c> does: what comes with
-/// the first one belongs to it.
+/// Handles stop signals. The first asks the command to stop; a later one is left to the OS, which ends the process.
+/// Some programs, such as <c>timeout</c>, signal both the process and its group, so a signal that arrives together with
+/// the first counts as the same.
 /// </summary>
 internal sealed class StopSignals(TimeProvider time) : IDisposable
 {
@@ -16,8 +16,8 @@ internal sealed class StopSignals(TimeProvider time) : IDisposable
     /// <summary>Cancelled by the first signal.</summary>
     public CancellationToken Stopping => _stopping.Token;
 
-    /// <summary>Takes a signal, on any thread.</summary>
-    /// <returns>Whether the command goes on to its own end; otherwise the process is to end now.</returns>
+    /// <summary>Handles a signal, on any thread.</summary>
+    /// <returns>Whether the command continues to its own end; otherwise the process ends now.</returns>
     public bool Take()
     {
         if (_stopping.IsCancellationRequested)

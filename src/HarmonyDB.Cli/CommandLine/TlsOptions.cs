@@ -32,7 +32,7 @@ internal sealed class TlsOptions
     /// <summary>All of them.</summary>
     public Option[] All => [_authorities, _certificate, _key, _skipVerification];
 
-    /// <summary>What is wanted, or null when nothing is said about TLS.</summary>
+    /// <summary>The TLS options; null if none was given.</summary>
     public TlsClientOptions? Read(ParseResult result)
     {
         var wanted = new TlsClientOptions

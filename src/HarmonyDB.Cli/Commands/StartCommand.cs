@@ -14,10 +14,10 @@ namespace HarmonyDB.Cli.Commands;
 /// <summary><c>harmony start</c>: one node in the foreground, until a signal or a failure stops it.</summary>
 internal sealed class StartCommand : ICommand
 {
-    /// <summary>Name of the hidden option with which a parent process ties a node's life to its own.</summary>
+    /// <summary>Name of the hidden option with which a parent process ties a node's lifetime to its own.</summary>
     public const string StopOnStdinClose = "--stop-on-stdin-close";
 
-    // How long a start that is told to stop gets to end in an orderly way.
+    // How long a start that is interrupted gets to end gracefully.
     private static readonly TimeSpan MaxStartAfterStop = TimeSpan.FromSeconds(2);
 
     private readonly CommandHost _host;

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Cli.Errors;
 
 /// <summary>
-/// A command cannot go on for a reason its user can do something about. Shown as two lines: what, and the remedy.
+/// A command cannot continue, for a reason that its user can fix. Shown as two lines: the problem and the remedy.
 /// </summary>
 internal sealed class CommandException : Exception
 {

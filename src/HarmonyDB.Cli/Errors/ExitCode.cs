@@ -1,7 +1,7 @@
 namespace HarmonyDB.Cli.Errors;
 
 /// <summary>
-/// What <c>harmony</c> tells the shell. Documented in docs/operations.md; scripts depend on the numbers.
+/// The exit codes of <c>harmony</c>. Documented in docs/operations.md; scripts depend on the numbers.
 /// </summary>
 internal static class ExitCode
 {
@@ -17,15 +17,15 @@ internal static class ExitCode
     /// <summary>The key, lease or member that was asked for does not exist.</summary>
     public const int NotFound = 3;
 
-    /// <summary>No endpoint answered, or the cluster has no leader. Nothing was written.</summary>
+    /// <summary>No endpoint responded, or the cluster has no leader. Nothing was written.</summary>
     public const int Unavailable = 4;
 
-    /// <summary>A write was sent, and nobody can tell whether it happened.</summary>
+    /// <summary>A write was sent, and its outcome is unknown.</summary>
     public const int OutcomeUnknown = 5;
 
     /// <summary>Interrupted by Ctrl+C: 128 + SIGINT, as shells have it.</summary>
     public const int Interrupted = 130;
 
-    /// <summary>Nobody reads the output any more: 128 + SIGPIPE, as shells have it.</summary>
+    /// <summary>The output's reader is gone: 128 + SIGPIPE, as in shells.</summary>
     public const int OutputClosed = 141;
 }

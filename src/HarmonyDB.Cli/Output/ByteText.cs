@@ -66,7 +66,7 @@ internal static class ByteText
     /// <summary>Reads a key or value from the command line.</summary>
     /// <param name="text">The argument.</param>
     /// <param name="isHex">Whether it is written in hexadecimal digits rather than as text.</param>
-    /// <param name="bytes">What it stands for.</param>
+    /// <param name="bytes">The bytes that it represents.</param>
     /// <returns>False when it is not hexadecimal although it should be.</returns>
     public static bool TryParse(string text, bool isHex, out byte[] bytes)
     {

@@ -12,7 +12,7 @@ namespace HarmonyDB.Cli.Output;
 /// </summary>
 internal static class JsonReport
 {
-    /// <summary>The answer to a put.</summary>
+    /// <summary>The result of a put.</summary>
     public static string Put(PutResult result) => Write(json =>
     {
         Header(json, result.Header);
@@ -32,10 +32,10 @@ internal static class JsonReport
         Number(json, "count", count);
     })[1..];
 
-    /// <summary>The answer to a transaction.</summary>
+    /// <summary>The result of a transaction.</summary>
     public static string Txn(TxnResult result) => Write(json => Fields(json, result));
 
-    /// <summary>The answer to something of which there is nothing to say but where and when.</summary>
+    /// <summary>A result that has only a header.</summary>
     public static string Done(ResponseHeader header) => Write(json => Header(json, header));
 
     /// <summary>The cluster version after an upgrade.</summary>
@@ -49,7 +49,7 @@ internal static class JsonReport
         Number(json, "TTL", (long)result.TimeToLive.TotalSeconds);
     });
 
-    /// <summary>What is left of a lease.</summary>
+    /// <summary>A lease's remaining time.</summary>
     public static string TimeToLive(TimeToLiveResult result) => Write(json =>
     {
         Header(json, result.Header);
@@ -80,7 +80,7 @@ internal static class JsonReport
         json.WriteEndArray();
     });
 
-    /// <summary>What a snapshot holds; with a member if a data folder was made of it.</summary>
+    /// <summary>What a snapshot holds; with a member if a data directory was restored from it.</summary>
     public static string Snapshot(SnapshotContent content, RestoredMember? member = null) => Write(json =>
     {
         json.WriteString("hash", content.Hash.ToString("x16", CultureInfo.InvariantCulture));
@@ -109,7 +109,7 @@ internal static class JsonReport
         }
     });
 
-    /// <summary>What a data directory says of its member.</summary>
+    /// <summary>A member's state as its data directory records it.</summary>
     public static string Survivor(SurvivingMember member) => Write(json =>
     {
         Number(json, "cluster_id", member.ClusterId);
@@ -121,7 +121,7 @@ internal static class JsonReport
         Number(json, "commit_index", member.CommitIndex);
     });
 
-    /// <summary>What a watch says, without what was there before.</summary>
+    /// <summary>A watch's response, without previous values.</summary>
     public static string Watch(WatchResponse response) => Write(json =>
     {
         Header(json, response.Header);
@@ -139,7 +139,7 @@ internal static class JsonReport
         json.WriteEndArray();
     });
 
-    /// <summary>The answer to a delete.</summary>
+    /// <summary>The result of a delete.</summary>
     public static string Delete(DeleteRangeResult result) => Write(json =>
     {
         Header(json, result.Header);
@@ -172,7 +172,7 @@ internal static class JsonReport
         json.WriteEndArray();
     });
 
-    /// <summary>Leadership that went from one member to another; <c>to</c> is 0 when nobody was named.</summary>
+    /// <summary>A leadership transfer; <c>to</c> is 0 if no target was named.</summary>
     public static string MoveLeader(ulong from, ulong to) => Write(json =>
     {
         Number(json, "from", from);
@@ -180,7 +180,7 @@ internal static class JsonReport
     });
 
     /// <summary>
-    /// What each endpoint says of itself; <c>status</c> is null and <c>error</c> set for one that did not answer.
+    /// The status of each endpoint; <c>status</c> is null and <c>error</c> set for one that did not respond.
     /// </summary>
     public static string Status(IReadOnlyList<EndpointReport> reports) => Write(json =>
     {

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Cli.Output;
 
-/// <summary>For whom results are printed.</summary>
+/// <summary>The format in which results are printed.</summary>
 internal enum OutputFormat
 {
     /// <summary>For people.</summary>

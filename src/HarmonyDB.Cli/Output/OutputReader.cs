@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Cli.Output;
 
 /// <summary>
-/// Tells when nobody reads an output any more. Other programs learn of it by a signal or an error when they write, both
-/// of which .NET ignores on the console.
+/// Detects that an output's reader is gone. Other programs learn of it by a signal or an error when they write, both of
+/// which .NET ignores on the console.
 /// </summary>
 internal static class OutputReader
 {
@@ -15,7 +15,7 @@ internal static class OutputReader
     private const int AtOnce = 0;
     private const int InterruptedCall = 4;
 
-    // POLLERR and POLLHUP, the same on Linux and macOS. They are told without being asked for.
+    // POLLERR and POLLHUP, the same on Linux and macOS. They are reported even if not requested.
     private const short ErrorOrHangUp = 0x08 | 0x10;
 
     /// <summary>

@@ -14,7 +14,7 @@ internal static class ProgressDisplay
     /// Runs <paramref name="work"/>, which reports from any thread how many records and how many bytes it has done.
     /// </summary>
     /// <param name="terminal">Where to show it.</param>
-    /// <param name="title">What is going on, a few words.</param>
+    /// <param name="title">The activity, in a few words.</param>
     /// <param name="totalBytes">Bytes when all is done; 0 when unknown.</param>
     /// <param name="work">The transfer.</param>
     /// <param name="unit">What it transfers, in the plural; <c>%</c> for work that has no rate.</param>

@@ -3,8 +3,8 @@ using HarmonyDB.Cli.Errors;
 namespace HarmonyDB.Cli.Output;
 
 /// <summary>
-/// The standard output for bytes of which all must arrive: writing fails once nobody reads it any more, while .NET's
-/// own stream drops the rest in silence.
+/// The standard output for bytes that must all arrive. A write fails once the reader is gone, while .NET's own stream
+/// silently drops the rest.
 /// </summary>
 /// <param name="console">.NET's stream.</param>
 /// <param name="descriptor">What it writes to.</param>
@@ -35,7 +35,7 @@ internal sealed class StandardOutputStream(Stream console, int descriptor) : Str
     public static Stream Open() => new StandardOutputStream(Console.OpenStandardOutput(), OutputReader.StandardOutput);
 
     /// <inheritdoc/>
-    /// <exception cref="CommandException">Nobody reads it any more.</exception>
+    /// <exception cref="CommandException">The reader is gone.</exception>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
         console.Write(buffer);

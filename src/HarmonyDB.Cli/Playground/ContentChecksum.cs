@@ -29,7 +29,7 @@ internal sealed class ContentChecksum : IDisposable
         Count++;
     }
 
-    /// <summary>The checksum of what was added, in hexadecimal digits; starts anew.</summary>
+    /// <summary>The checksum of what was added, in hexadecimal digits; resets the state.</summary>
     public string Finish() => Convert.ToHexStringLower(_hash.GetHashAndReset());
 
     /// <inheritdoc/>

@@ -9,7 +9,7 @@ internal static class ContentReader
     private const int PageKeys = 2000;
 
     /// <summary>
-    /// Reads all keys of a prefix, page by page, each page linearizable. Meaningful when nobody writes meanwhile.
+    /// Reads all keys of a prefix, page by page, each page linearizable. Meaningful only without concurrent writes.
     /// </summary>
     public static async Task<ContentSummary> ReadAsync(
         IHarmonyDb client, byte[] prefix, CancellationToken cancellationToken)

@@ -43,7 +43,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until every node answers and all of them know the same leader.</summary>
+    /// <summary>Waits until every node responds and all of them know the same leader.</summary>
     /// <exception cref="CommandException">A node ended, or there was no leader in time.</exception>
     public async Task<IReadOnlyList<EndpointReport>> WaitForLeaderAsync(CancellationToken cancellationToken)
     {
@@ -84,7 +84,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Tells how a node ended, with its last lines.</summary>
+    /// <summary>Describes how a node ended, with its last lines.</summary>
     public static async Task<string> DescribeEndAsync(ChildNode node)
     {
         var exitCode = await node.Exited;
@@ -92,7 +92,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
         return $"{node.Layout.Name} (process {node.ProcessId}) ended by itself with exit code {exitCode}{lines}";
     }
 
-    /// <summary>Stops all nodes at once: in good order, or by force when one does not.</summary>
+    /// <summary>Stops all nodes at once: gracefully, or by force if one does not stop.</summary>
     /// <returns>The names of those that had to be forced.</returns>
     public async Task<IReadOnlyList<string>> StopAsync()
     {

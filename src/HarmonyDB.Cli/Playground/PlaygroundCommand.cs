@@ -139,7 +139,7 @@ internal sealed class PlaygroundCommand : ICommand
             + $"{layout.Folder}{(isTemporary ? ", which is removed at the end; --dir keeps one." : ".")}");
     }
 
-    /// <summary>Reports nodes that end by themselves; the others go on, as a cluster does.</summary>
+    /// <summary>Reports nodes that end by themselves; the others continue, as a cluster does.</summary>
     private async Task<int> WatchAsync(PlaygroundCluster cluster, CancellationToken cancellationToken)
     {
         var running = cluster.Nodes.ToList();

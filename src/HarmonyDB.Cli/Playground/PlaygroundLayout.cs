@@ -7,7 +7,7 @@ using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.Playground;
 
-/// <summary>Names, ports, folders and configurations of a playground's nodes.</summary>
+/// <summary>Names, ports, directories and configurations of a playground's nodes.</summary>
 internal sealed class PlaygroundLayout
 {
     /// <summary>Distance between the ports of one node and of the next.</summary>
@@ -43,7 +43,7 @@ internal sealed class PlaygroundLayout
         }
     }
 
-    /// <summary>The folder of the playground, absolute.</summary>
+    /// <summary>The directory of the playground, absolute.</summary>
     public string Folder { get; }
 
     /// <summary>The nodes in the order of their names.</summary>
@@ -63,9 +63,9 @@ internal sealed class PlaygroundLayout
         return text.ToString();
     }
 
-    /// <summary>Writes folders and configurations.</summary>
+    /// <summary>Writes directories and configurations.</summary>
     /// <exception cref="CommandException">
-    /// The folder holds a playground of another shape, or cannot be written.
+    /// The directory holds a playground of another shape, or cannot be written.
     /// </exception>
     public void Write()
     {
@@ -149,7 +149,8 @@ internal sealed class PlaygroundLayout
     }
 
     /// <summary>
-    /// After its birth a cluster keeps its members and addresses in its log; other ones in the file would not reach it.
+    /// After the bootstrap a cluster keeps its members and addresses in its log, so changes to the file would have no
+    /// effect.
     /// </summary>
     private void RefuseOtherShape()
     {

@@ -6,7 +6,7 @@ namespace HarmonyDB.Cli.Playground;
 /// <param name="Name">Its name: n1, n2 …</param>
 /// <param name="ClientPort">Where clients reach it, on loopback.</param>
 /// <param name="RemotePort">Where its peers reach it, on loopback.</param>
-/// <param name="Folder">Its folder, absolute.</param>
+/// <param name="Folder">Its directory, absolute.</param>
 internal sealed record PlaygroundNodeLayout(string Name, int ClientPort, int RemotePort, string Folder)
 {
     /// <summary>The endpoint for clients.</summary>

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Cli.Playground;
 
-/// <summary>A fresh folder that is removed with all it contains when disposed.</summary>
+/// <summary>A fresh directory that is removed with all it contains when disposed.</summary>
 internal sealed class TemporaryFolder : IDisposable
 {
     /// <summary>Where it is.</summary>

@@ -7,7 +7,10 @@ using HarmonyDB.Tls;
 
 namespace HarmonyDB.Server.Client;
 
-/// <summary>Makes the connections of a client, so that each shows and trusts what the files have by then: certificates are replaced while programs run.</summary>
+/// <summary>
+/// Makes the connections of a client, so that each shows and trusts what the files have by then: certificates are
+/// replaced while programs run.
+/// </summary>
 internal sealed class TlsConnector
 {
     private readonly PemFile? _authorities;
@@ -24,7 +27,9 @@ internal sealed class TlsConnector
         _skipsVerification = options.InsecureSkipVerify;
         if (_certificate is null != _key is null)
         {
-            throw new ArgumentException("A certificate needs its private key, and the key its certificate: give both CertificateFile and KeyFile, or neither.");
+            throw new ArgumentException(
+                "A certificate needs its private key, and the key its certificate: "
+                + "give both CertificateFile and KeyFile, or neither.");
         }
 
         try
@@ -38,7 +43,8 @@ internal sealed class TlsConnector
     }
 
     /// <summary>Connects to an endpoint, as <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
-    public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    public async ValueTask<Stream> ConnectAsync(
+        SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
@@ -52,8 +58,11 @@ internal sealed class TlsConnector
             }
 
             var secured = new SslStream(stream);
-            var protocol = request.Version == HttpVersion.Version20 ? SslApplicationProtocol.Http2 : SslApplicationProtocol.Http11;
-            await secured.AuthenticateAsClientAsync(CreateOptions(context.DnsEndPoint.Host, protocol), cancellationToken);
+            var protocol = request.Version == HttpVersion.Version20
+                ? SslApplicationProtocol.Http2
+                : SslApplicationProtocol.Http11;
+            await secured.AuthenticateAsClientAsync(
+                CreateOptions(context.DnsEndPoint.Host, protocol), cancellationToken);
             return secured;
         }
         catch

@@ -3,11 +3,12 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Server.Client;
 
 /// <summary>
-/// Asks a watch's node how far it is, each time it is asked for, and the next node again if that one is lost before it answers. Questions that come while one is being sent are sent as one.
+/// Sends a watch's progress requests to its node, and repeats them on the next node if that one fails before it
+/// responds. Requests that arrive during a send are coalesced.
 /// </summary>
 internal sealed class ProgressRequests : IDisposable
 {
-    /// <summary>Not for a watch of the stream, but for all of it: etcd's sign of the answer.</summary>
+    /// <summary>The id by which etcd marks a progress response for the whole stream.</summary>
     public const long AllWatches = -1;
 
     private readonly WatchProgress? _progress;
@@ -17,7 +18,7 @@ internal sealed class ProgressRequests : IDisposable
     private bool _isUnsent;
     private bool _isSending;
 
-    /// <param name="progress">By which it is asked for; null when nobody will ask.</param>
+    /// <param name="progress">The source of the requests; null if there will be none.</param>
     public ProgressRequests(WatchProgress? progress)
     {
         _progress = progress;
@@ -27,7 +28,7 @@ internal sealed class ProgressRequests : IDisposable
         }
     }
 
-    /// <summary>The watch goes on with this stream. What the one before it has not answered is asked there.</summary>
+    /// <summary>The watch continues on this stream. Requests that the previous one left open are repeated.</summary>
     public void GoOnWith(EtcdStream<Etcd.WatchRequest, Etcd.WatchResponse> stream)
     {
         lock (_gate)
@@ -39,7 +40,7 @@ internal sealed class ProgressRequests : IDisposable
         _ = SendAsync();
     }
 
-    /// <summary>Takes note of an answer. What was asked once more before it came may have one of its own.</summary>
+    /// <summary>Records a response. A request that was made again before it arrived may get its own.</summary>
     public void Received(Etcd.WatchResponse response)
     {
         if (response is { WatchId: AllWatches, Created: false })
@@ -80,7 +81,7 @@ internal sealed class ProgressRequests : IDisposable
             }
             catch (EtcdException)
             {
-                // The call is over: whoever reads it learns how it ended, and goes on elsewhere.
+                // The call is over. Its reader learns how it ended, and fails over.
             }
 
             lock (_gate)
@@ -90,7 +91,7 @@ internal sealed class ProgressRequests : IDisposable
         }
     }
 
-    /// <summary>Takes the turn to send, if there is something to send and nobody is at it.</summary>
+    /// <summary>Takes the turn to send, if there is something to send and no other task is sending.</summary>
     private EtcdStream<Etcd.WatchRequest, Etcd.WatchResponse>? Next()
     {
         lock (_gate)

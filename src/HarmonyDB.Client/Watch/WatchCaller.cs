@@ -6,7 +6,10 @@ using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Client;
 
-/// <summary>A watch that outlives connections and nodes: it goes on elsewhere after the last revision that came whole, so that nothing is lost or doubled.</summary>
+/// <summary>
+/// A watch that outlives connections and nodes. It resumes elsewhere after the last complete revision, so that no event
+/// is lost or duplicated.
+/// </summary>
 internal sealed class WatchCaller
 {
     private readonly GrpcTransport _caller;
@@ -22,9 +25,12 @@ internal sealed class WatchCaller
 
     /// <inheritdoc cref="EtcdClient.WatchAsync(WatchCreateRequest, CancellationToken)"/>
     public async IAsyncEnumerable<Etcd.WatchResponse> WatchAsync(
-        WatchCreateRequest request, WatchProgress? progress, int first, [EnumeratorCancellation] CancellationToken cancellationToken)
+        WatchCreateRequest request,
+        WatchProgress? progress,
+        int first,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        // How far it is also if the caller does not ask: what a quiet watch began with may be compacted when it goes on elsewhere.
+        // Always request progress notices: an idle watch's start revision may be compacted by the time it fails over.
         var wanted = new WatchCreateRequest(request) { ProgressNotify = true };
         var isProgressWanted = request.ProgressNotify;
         var beginning = new Beginning(_endpoints.Count, _timeout);
@@ -47,7 +53,9 @@ internal sealed class WatchCaller
                     {
                         stream ??= await OpenAsync(endpoint, wanted, asked, cancellationToken);
                         response = await stream.ReadAsync(cancellationToken)
-                            ?? throw new EtcdException(GrpcStatusCode.Unavailable, "the node ended the watch", endpoint, mayHaveHappened: false);
+                            ?? throw new EtcdException(
+                                GrpcStatusCode.Unavailable, "the node ended the watch", endpoint,
+                                mayHaveHappened: false);
                     }
                     catch (EtcdException exception) when (exception.StatusCode
                         is GrpcStatusCode.Unavailable or GrpcStatusCode.Internal or GrpcStatusCode.Unknown
@@ -70,7 +78,8 @@ internal sealed class WatchCaller
 
                     logins = 0;
 
-                    // Events of a revision that came in part are not given on before the rest is there: after a break they would come again.
+                    // The events of a partly received revision are held until the rest arrives, since a reconnect would
+                    // repeat them.
                     whole = Join(whole, response);
                     if (whole.Fragment)
                     {
@@ -103,10 +112,13 @@ internal sealed class WatchCaller
         }
     }
 
-    /// <summary>The revisions of another cluster are others. One restored from a snapshot may be behind the watch: what it writes until it is there would be missing without a word.</summary>
-    /// <param name="cluster">The cluster that the watch began with; 0 before any has answered.</param>
-    /// <param name="header">That of an answer. Servers that stand before a cluster may leave out which it is.</param>
-    /// <param name="endpoint">Who answered.</param>
+    /// <summary>
+    /// Another cluster has other revisions. One that was restored from a snapshot may be behind the watch, which would
+    /// silently miss its writes until it catches up.
+    /// </summary>
+    /// <param name="cluster">The cluster that the watch began with; 0 before any has responded.</param>
+    /// <param name="header">A response's header. Proxies may omit the cluster id.</param>
+    /// <param name="endpoint">The node that responded.</param>
     private static void ThrowIfAnother(ref ulong cluster, Etcd.ResponseHeader? header, Uri endpoint)
     {
         var answering = header?.ClusterId ?? 0;
@@ -139,13 +151,17 @@ internal sealed class WatchCaller
         return before;
     }
 
-    /// <summary>Whether it only says how far the watch is, and nobody asked by <see cref="WatchProgress"/>.</summary>
-    private static bool IsNotice(Etcd.WatchResponse response) => response.Events.Count == 0 && response.WatchId != ProgressRequests.AllWatches;
+    /// <summary>
+    /// Whether it is only a progress notice that was not requested through <see cref="WatchProgress"/>.
+    /// </summary>
+    private static bool IsNotice(Etcd.WatchResponse response) =>
+        response.Events.Count == 0 && response.WatchId != ProgressRequests.AllWatches;
 
     private static long NextRevision(WatchCreateRequest wanted, Etcd.WatchResponse response) =>
         response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision + 1
 
-        // What was created from a past revision has everything still to come; what was created for now, or only says how far it is, has nothing before that.
+        // A watch created at a past revision has all its events still to come. After a watch created at the current
+        // revision, or a progress notice, nothing earlier follows.
         : response.Created && wanted.StartRevision != 0 ? wanted.StartRevision
         : response.Header.Revision + 1;
 
@@ -160,7 +176,10 @@ internal sealed class WatchCaller
         return stream;
     }
 
-    /// <summary>The attempts to begin a watch: one at each node, and more while one of them says that there is no leader. An election is waited out, as by other calls.</summary>
+    /// <summary>
+    /// The attempts to begin a watch: one at each node, and more while one of them says that there is no leader. An
+    /// election is waited out, as by other calls.
+    /// </summary>
     private sealed class Beginning(int nodes, TimeSpan timeout)
     {
         private readonly long _start = Stopwatch.GetTimestamp();

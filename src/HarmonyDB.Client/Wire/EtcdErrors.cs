@@ -4,8 +4,8 @@ using HarmonyDB.Server.Grpc;
 namespace HarmonyDB.Server.Client;
 
 /// <summary>
-/// The status and the text for each failure. Etcd's clients compare whole texts (its rpctypes package), so those that have a
-/// counterpart in etcd are etcd's to the letter and carry no detail of ours.
+/// The status and the text for each failure. Etcd's clients compare whole texts (its rpctypes package), so those that
+/// have a counterpart in etcd are etcd's to the letter and carry no detail of ours.
 /// </summary>
 internal static class EtcdErrors
 {
@@ -16,14 +16,20 @@ internal static class EtcdErrors
     public const string KeyTooLargePrefix = "etcdserver: key is too large: ";
 
     public static readonly GrpcStatus EmptyKey = new(GrpcStatusCode.InvalidArgument, "etcdserver: key is not provided");
-    public static readonly GrpcStatus RequestTooLarge = new(GrpcStatusCode.InvalidArgument, "etcdserver: request is too large");
-    public static readonly GrpcStatus TooManyRequests = new(GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests");
-    public static readonly GrpcStatus NoSpace = new(GrpcStatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded");
+    public static readonly GrpcStatus RequestTooLarge = new(
+        GrpcStatusCode.InvalidArgument, "etcdserver: request is too large");
+    public static readonly GrpcStatus TooManyRequests = new(
+        GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests");
+    public static readonly GrpcStatus NoSpace = new(
+        GrpcStatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded");
     public static readonly GrpcStatus Corrupt = new(GrpcStatusCode.DataLoss, "etcdserver: corrupt cluster");
-    public static readonly GrpcStatus Compacted = new(GrpcStatusCode.OutOfRange, "etcdserver: mvcc: required revision has been compacted");
-    public static readonly GrpcStatus FutureRevision = new(GrpcStatusCode.OutOfRange, "etcdserver: mvcc: required revision is a future revision");
+    public static readonly GrpcStatus Compacted = new(
+        GrpcStatusCode.OutOfRange, "etcdserver: mvcc: required revision has been compacted");
+    public static readonly GrpcStatus FutureRevision = new(
+        GrpcStatusCode.OutOfRange, "etcdserver: mvcc: required revision is a future revision");
     public static readonly GrpcStatus NoLeader = new(GrpcStatusCode.Unavailable, "etcdserver: no leader");
-    public static readonly GrpcStatus AuthNotEnabled = new(GrpcStatusCode.FailedPrecondition, "etcdserver: authentication is not enabled");
+    public static readonly GrpcStatus AuthNotEnabled = new(
+        GrpcStatusCode.FailedPrecondition, "etcdserver: authentication is not enabled");
     public static readonly GrpcStatus TimedOut = new(GrpcStatusCode.Unavailable, "etcdserver: request timed out");
     public static readonly GrpcStatus Stopped = new(GrpcStatusCode.Unavailable, "etcdserver: server stopped");
 
@@ -34,24 +40,30 @@ internal static class EtcdErrors
     public static readonly GrpcStatus LeaderNotGiven = new(GrpcStatusCode.Unknown, "\"leader\" field must be provided");
 
     /// <summary>
-    /// For calls that last, to a node that makes its store anew. Not <see cref="NoLeader"/>, for which etcd's clients end all watches of the stream: for any other text with this code they resume
-    /// them, on another node if they know one.
+    /// For long-lived calls to a node that is rebuilding its store. It is not <see cref="NoLeader"/>, for which etcd's
+    /// clients end all watches of the stream. For any other text with this code they resume them, on another node if
+    /// they know one.
     /// </summary>
     /// <remarks>The client of release 0.1.0 recognizes this text, so it must not change.</remarks>
     public static readonly GrpcStatus WatchInterrupted = new(GrpcStatusCode.Unavailable,
         "etcdserver: this member makes its store anew");
 
-    /// <summary>For a stream of watches that there is no room for just now. Etcd's clients resume, and wait a little before they do, unlike after a reset.</summary>
-    public static readonly GrpcStatus WatchWithoutRoom = new(GrpcStatusCode.Unavailable, "etcdserver: too many large events wait for watchers");
+    /// <summary>
+    /// For a watch stream that exceeds the server's capacity. etcd's clients resume after a short delay, unlike after a
+    /// reset.
+    /// </summary>
+    public static readonly GrpcStatus WatchWithoutRoom = new(
+        GrpcStatusCode.Unavailable, "etcdserver: too many large events wait for watchers");
 
     /// <summary>The one text by which etcd's clients know that a write may or may not have happened.</summary>
     public static readonly GrpcStatus OutcomeUnknown = new(
         GrpcStatusCode.Unavailable, "etcdserver: request timed out, possibly due to previous leader failure");
 
     /// <summary>The leader is still the same.</summary>
-    public static readonly GrpcStatus TransferTimedOut = new(GrpcStatusCode.Unavailable, "etcdserver: request timed out, leader transfer took too long");
+    public static readonly GrpcStatus TransferTimedOut = new(
+        GrpcStatusCode.Unavailable, "etcdserver: request timed out, leader transfer took too long");
 
-    /// <summary>For a refused request about a lease.</summary>
+    /// <summary>For a rejected request about a lease.</summary>
     public static GrpcStatus ToStatus(LeaseRefusal reason) => reason switch
     {
         LeaseRefusal.NotFound => new(GrpcStatusCode.NotFound, "etcdserver: requested lease not found"),
@@ -97,19 +109,28 @@ internal static class EtcdErrors
         [AuthRefusal.UserNameEmpty, AuthRefusal.InvalidToken, AuthRefusal.OldRevision],
         (AuthRefusal reason) => text.EndsWith(ToStatus(reason).Message, StringComparison.Ordinal));
 
-    /// <summary>For a refused change of members or of leadership.</summary>
+    /// <summary>For a rejected change of members or of leadership.</summary>
     public static GrpcStatus ToStatus(MembershipRefusal reason) => reason switch
     {
         MembershipRefusal.NotFound => new(GrpcStatusCode.NotFound, "etcdserver: member not found"),
-        MembershipRefusal.AddressTaken => new(GrpcStatusCode.FailedPrecondition, "etcdserver: Peer URLs already exists"),
-        MembershipRefusal.BadAddress => new(GrpcStatusCode.InvalidArgument, "etcdserver: given member URLs are invalid"),
-        MembershipRefusal.NotLearner => new(GrpcStatusCode.FailedPrecondition, "etcdserver: can only promote a learner member"),
-        MembershipRefusal.NotCaughtUp => new(GrpcStatusCode.FailedPrecondition, "etcdserver: can only promote a learner member which is in sync with leader"),
-        MembershipRefusal.TooFewVoters => new(GrpcStatusCode.FailedPrecondition, "etcdserver: re-configuration failed due to not enough started members"),
-        MembershipRefusal.TooManyMembers => new(GrpcStatusCode.FailedPrecondition, "etcdserver: too many learner members in cluster"),
+        MembershipRefusal.AddressTaken =>
+            new(GrpcStatusCode.FailedPrecondition, "etcdserver: Peer URLs already exists"),
+        MembershipRefusal.BadAddress =>
+            new(GrpcStatusCode.InvalidArgument, "etcdserver: given member URLs are invalid"),
+        MembershipRefusal.NotLearner =>
+            new(GrpcStatusCode.FailedPrecondition, "etcdserver: can only promote a learner member"),
+        MembershipRefusal.NotCaughtUp =>
+            new(
+                GrpcStatusCode.FailedPrecondition,
+                "etcdserver: can only promote a learner member which is in sync with leader"),
+        MembershipRefusal.TooFewVoters => new(
+            GrpcStatusCode.FailedPrecondition, "etcdserver: re-configuration failed due to not enough started members"),
+        MembershipRefusal.TooManyMembers =>
+            new(GrpcStatusCode.FailedPrecondition, "etcdserver: too many learner members in cluster"),
         MembershipRefusal.Busy => TooManyRequests,
         MembershipRefusal.NotLeader => new(GrpcStatusCode.FailedPrecondition, "etcdserver: not leader"),
-        MembershipRefusal.BadTransferTarget => new(GrpcStatusCode.FailedPrecondition, "etcdserver: bad leader transferee"),
+        MembershipRefusal.BadTransferTarget =>
+            new(GrpcStatusCode.FailedPrecondition, "etcdserver: bad leader transferee"),
         _ => TransferTimedOut,
     };
 
@@ -123,12 +144,18 @@ internal static class EtcdErrors
         InvalidRequestException invalid => invalid.Reason switch
         {
             InvalidRequestReason.EmptyKey => EmptyKey,
-            InvalidRequestReason.TooManyOperations => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: too many operations in txn request"),
-            InvalidRequestReason.DuplicateKey => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: duplicate key given in txn request"),
-            InvalidRequestReason.ValueProvided => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: value is provided"),
-            InvalidRequestReason.LeaseProvided => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: lease is provided"),
-            InvalidRequestReason.KeyNotFound => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: key not found"),
-            InvalidRequestReason.InvalidSortOption => new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: invalid sort option"),
+            InvalidRequestReason.TooManyOperations =>
+                new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: too many operations in txn request"),
+            InvalidRequestReason.DuplicateKey =>
+                new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: duplicate key given in txn request"),
+            InvalidRequestReason.ValueProvided =>
+                new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: value is provided"),
+            InvalidRequestReason.LeaseProvided =>
+                new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: lease is provided"),
+            InvalidRequestReason.KeyNotFound =>
+                new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: key not found"),
+            InvalidRequestReason.InvalidSortOption =>
+                new GrpcStatus(GrpcStatusCode.InvalidArgument, "etcdserver: invalid sort option"),
             InvalidRequestReason.KeyTooLarge =>
                 new GrpcStatus(GrpcStatusCode.InvalidArgument, KeyTooLargePrefix + invalid.Message),
             InvalidRequestReason.RequestTooLarge => RequestTooLarge,

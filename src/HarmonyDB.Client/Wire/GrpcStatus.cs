@@ -1,6 +1,6 @@
 namespace HarmonyDB.Server.Grpc;
 
-/// <summary>What the trailers of a call say.</summary>
+/// <summary>The status in a call's trailers.</summary>
 internal readonly record struct GrpcStatus(GrpcStatusCode Code, string Message)
 {
     public const string CodeHeader = "grpc-status";
@@ -9,8 +9,9 @@ internal readonly record struct GrpcStatus(GrpcStatusCode Code, string Message)
     public static GrpcStatus Ok { get; } = new(GrpcStatusCode.Ok, "");
 
     /// <summary>The server holds as much as it may; etcd's words.</summary>
-    public static GrpcStatus TooManyRequests { get; } = new(GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests");
+    public static GrpcStatus TooManyRequests { get; } = new(
+        GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests");
 
-    /// <summary>For the record: there is nobody left to read it.</summary>
+    /// <summary>Only for metrics and logs, since the caller is gone.</summary>
     public static GrpcStatus CallerGone { get; } = new(GrpcStatusCode.Cancelled, "the caller is gone");
 }

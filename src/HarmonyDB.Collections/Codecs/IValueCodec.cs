@@ -1,6 +1,6 @@
 namespace HarmonyDB.Collections;
 
-/// <summary>Converts the values of a collection to bytes and back. Must be safe for use from any thread.</summary>
+/// <summary>Converts the values of a collection to bytes and back. Must be thread-safe.</summary>
 /// <typeparam name="T">The type of the values.</typeparam>
 public interface IValueCodec<T>
 {

@@ -6,8 +6,8 @@ namespace HarmonyDB.Collections;
 /// <summary>A work queue with delays, claims that run out, retries with backoff, and dead letters.</summary>
 /// <remarks>
 /// Items are delivered at least once, in about the order of their due times. Writes in the transaction that
-/// acknowledges an item happen exactly once. Clocks that differ change timing, never safety. Safe for use from any
-/// thread. See <see cref="HarmonyCollections"/> for durability and errors.
+/// acknowledges an item happen exactly once. Clocks that differ change timing, never safety. Thread-safe. See
+/// <see cref="HarmonyCollections"/> for durability and errors.
 /// </remarks>
 /// <typeparam name="T">The type of the items.</typeparam>
 public sealed class HarmonyQueue<T>
@@ -130,7 +130,7 @@ public sealed class HarmonyQueue<T>
         }
     }
 
-    /// <summary>Moves the end of a claim to a delay from now: to go on working, or to try again later.</summary>
+    /// <summary>Moves the end of a claim to a delay from now: to keep working, or to try again later.</summary>
     /// <returns>The delivery to use from now on; the given one is lost.</returns>
     /// <exception cref="DeliveryLostException">The delivery no longer holds its item.</exception>
     public async ValueTask<Delivery<T>> DeferAsync(

@@ -65,7 +65,7 @@ internal sealed class QueueStore(StoredCollection stored, TransactionRunner runn
         TxnResult result = await runner.Database.TxnAsync(new TxnRequest { Success = [.. parts] })
             .ConfigureAwait(false);
 
-        // Comparisons precede all writes, so only the count tells a second acknowledgement in this request.
+        // Comparisons precede all writes, so only the count reveals a second acknowledgement in this request.
         return i => result.Results[i] is TxnResult { Results: [DeleteRangeResult { Deleted: 1 }, _] };
     }
 

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace HarmonyDB.Collections;
 
-/// <summary>The collections under one key prefix, with the program's indexes. Safe for use from any thread.</summary>
+/// <summary>The collections under one key prefix, with the program's indexes. Thread-safe.</summary>
 internal sealed class Catalog
 {
     private readonly string _root;

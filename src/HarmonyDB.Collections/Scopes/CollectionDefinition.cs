@@ -31,8 +31,10 @@ public abstract partial class CollectionDefinition
     internal static string ValidName(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return IsValidName(name) ? name : throw new ArgumentException(
-            $"\"{name}\" is not a valid name. Use 1 to 128 ASCII letters, digits, '.', '-' and '_'.", nameof(name));
+        return IsValidName(name)
+            ? name
+            : throw new ArgumentException(
+                $"\"{name}\" is not a valid name. Use 1 to 128 ASCII letters, digits, '.', '-' and '_'.", nameof(name));
     }
 
     [GeneratedRegex(@"^[A-Za-z0-9._-]{1,128}\z")]

@@ -48,7 +48,7 @@ public enum IndexState
 /// <param name="State">Whether it is complete.</param>
 public sealed record IndexDescriptor(string Name, string Key, bool Unique, IndexState State)
 {
-    /// <summary>Tells an unfinished build from one that began after the index was dropped.</summary>
+    /// <summary>Distinguishes an unfinished build from one that began after the index was dropped.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     internal Guid Build { get; init; }

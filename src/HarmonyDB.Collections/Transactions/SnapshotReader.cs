@@ -46,7 +46,7 @@ internal sealed class SnapshotReader(IHarmonyDb database) : ICollectionReader
         }
         catch (FutureRevisionException)
         {
-            // Another member answered, and has not applied the revision yet. A linearizable read waits for it.
+            // Another member responded, and has not applied the revision yet. A linearizable read waits for it.
             return await read(false).ConfigureAwait(false);
         }
     }

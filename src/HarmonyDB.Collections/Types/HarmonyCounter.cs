@@ -11,7 +11,7 @@ public sealed class CounterDefinition(string name)
 }
 
 /// <summary>An exact 64-bit counter whose adds never conflict. It starts at 0, and wraps on overflow.</summary>
-/// <remarks>Safe for use from any thread. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
+/// <remarks>Thread-safe. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
 public sealed class HarmonyCounter
 {
     // Each add is a key of its own. About every so many, they are folded into the state key.

@@ -28,7 +28,7 @@ public sealed class DictionaryDefinition<TKey, TValue>
 
 /// <summary>A dictionary with ordered keys, secondary indexes and entries that can expire.</summary>
 /// <remarks>
-/// Safe for use from any thread. Values are copies: change one and set it again. See <see cref="HarmonyCollections"/>
+/// Thread-safe. Values are copies: change one and set it again. See <see cref="HarmonyCollections"/>
 /// for durability and errors.
 /// </remarks>
 /// <typeparam name="TKey">The type of the keys.</typeparam>

@@ -15,7 +15,7 @@ public sealed class ListDefinition<T>(string name, IValueCodec<T>? codec = null)
 }
 
 /// <summary>A double-ended list. Its writers take turns, so it suits feeds; use a queue to hand out work.</summary>
-/// <remarks>Safe for use from any thread. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
+/// <remarks>Thread-safe. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
 /// <typeparam name="T">The type of the items.</typeparam>
 public sealed class HarmonyList<T>
 {

@@ -11,7 +11,7 @@ public sealed class SequenceDefinition(string name)
 }
 
 /// <summary>Hands out the numbers 1, 2, 3 and so on, each once.</summary>
-/// <remarks>Safe for use from any thread. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
+/// <remarks>Thread-safe. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
 public sealed class HarmonySequence
 {
     // The last number is the state key's version plus its value. A put that keeps the value takes one without a read.

@@ -11,7 +11,7 @@ public sealed class SetDefinition<T>(string name)
 }
 
 /// <summary>An ordered set.</summary>
-/// <remarks>Safe for use from any thread. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
+/// <remarks>Thread-safe. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
 /// <typeparam name="T">The type of the members.</typeparam>
 public sealed class HarmonySet<T>
     where T : notnull

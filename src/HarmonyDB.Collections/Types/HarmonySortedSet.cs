@@ -25,7 +25,7 @@ public sealed class SortedSetDefinition<T> : CollectionDefinition<HarmonySortedS
 }
 
 /// <summary>A set ordered by score, and among equal scores by member.</summary>
-/// <remarks>Safe for use from any thread. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
+/// <remarks>Thread-safe. See <see cref="HarmonyCollections"/> for durability and errors.</remarks>
 /// <typeparam name="T">The type of the members.</typeparam>
 public sealed class HarmonySortedSet<T>
     where T : notnull

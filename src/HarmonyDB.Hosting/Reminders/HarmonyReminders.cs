@@ -7,7 +7,7 @@ namespace HarmonyDB.Hosting;
 /// <summary>Durable timers for actors. They survive the restart of all nodes, and fire at least once.</summary>
 /// <remarks>
 /// The receiver gets the message by <c>Ask</c>, and must reply when it is done. Without a reply, or with a
-/// <see cref="Status.Failure"/>, the message is sent again with backoff. Safe for use from any thread.
+/// <see cref="Status.Failure"/>, the message is sent again with backoff. Thread-safe.
 /// </remarks>
 public sealed class HarmonyReminders
 {
@@ -56,7 +56,7 @@ public sealed class HarmonyReminders
 /// <param name="Attempts">How often the delivery of this occurrence has begun.</param>
 public sealed record Reminder(object Message, DateTimeOffset Due, TimeSpan? Period, int Attempts);
 
-/// <summary>The reminders of one actor or entity, each with a name. Safe for use from any thread.</summary>
+/// <summary>The reminders of one actor or entity, each with a name. Thread-safe.</summary>
 /// <remarks>Calls are durable when they return, and fail as those of <see cref="HarmonyCollections"/> do.</remarks>
 public sealed class ActorReminders
 {
@@ -134,7 +134,7 @@ public sealed class ActorReminders
         CancellationToken cancellationToken = default) =>
         ScheduleAsync(name, message, _time.GetUtcNow() + delay, period, cancellationToken);
 
-    /// <summary>Cancels a reminder, and returns whether it existed. A message on its way may still arrive.</summary>
+    /// <summary>Cancels a reminder, and returns whether it existed. A message in flight may still arrive.</summary>
     public Task<bool> CancelAsync(string name, CancellationToken cancellationToken = default) =>
         _scope.Open(_queue).CancelAsync(IdOf(name), cancellationToken).AsTask();
 

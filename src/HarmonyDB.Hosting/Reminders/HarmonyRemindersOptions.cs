@@ -35,7 +35,7 @@ public sealed class HarmonyRemindersOptions
 
     /// <summary>
     /// After how many failed deliveries in a row a reminder becomes a dead letter, which also ends a periodic one; at
-    /// least 1. Null, the default, retries for ever, at most 5 minutes apart.
+    /// least 1. Null, the default, retries forever, at most 5 minutes apart.
     /// </summary>
     public int? MaxAttempts
     {

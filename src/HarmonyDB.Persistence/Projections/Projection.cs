@@ -33,7 +33,7 @@ public abstract class Projection
     public bool StartsAtEnd { get; init; }
 
     /// <summary>
-    /// After so many failed attempts an event is recorded as parked, and skipped. Null retries for ever.
+    /// After so many failed attempts an event is recorded as parked, and skipped. Null retries forever.
     /// </summary>
     public int? ParkAfterAttempts
     {

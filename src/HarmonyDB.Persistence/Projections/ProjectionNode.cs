@@ -101,7 +101,7 @@ internal sealed class ProjectionNode : IExtension
                 context.Log.NoCompaction();
             }
 
-            // Without the flow, the tasks would inherit the caller's span and logging scopes for ever.
+            // Without the flow, the tasks would inherit the caller's span and logging scopes forever.
             using AsyncFlowControl detached = ExecutionContext.SuppressFlow();
             _runners.Add(Task.Run(() => context.Metrics.SampleAsync(context.Catalog, stopping)));
             if (role is null || _system.Settings.Config.GetStringList("akka.cluster.roles", []).Contains(role))

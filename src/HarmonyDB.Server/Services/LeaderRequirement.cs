@@ -129,7 +129,7 @@ internal sealed class LeaderRequirement : CallRequirement
         }
         catch (Db.TooManyRequestsException)
         {
-            // The node is computing the hash, so it is not rebuilding.
+            // The node is only busy, and would report its hash a little later.
         }
 
         return EtcdErrors.NoLeader;

@@ -18,7 +18,7 @@ public abstract class Disk
 
     /// <summary>
     /// Whether Windows' rules hold: an open file cannot be replaced, and a mapped one can be neither deleted nor
-    /// truncated. Both can be renamed. A refusal is an <see cref="UnauthorizedAccessException"/> and changes nothing.
+    /// truncated. Both can be renamed. A rejection is an <see cref="UnauthorizedAccessException"/> and changes nothing.
     /// </summary>
     public virtual bool ProtectsOpenFiles => false;
 

@@ -3,9 +3,9 @@ using System.ComponentModel;
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// Tries on the file system in use what all else relies on: that a lock keeps a second holder out, and that a flush of
-/// a file and of a directory succeeds and what was written can be read back. Some file systems, network and overlay
-/// ones above all, only pretend. A few milliseconds.
+/// Tests the file system's basic guarantees: that a lock excludes a second holder, that flushes of a file and a
+/// directory succeed, and that written data can be read back. Some file systems, especially network and overlay ones,
+/// only pretend. Takes a few milliseconds.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DiskSelfTest
@@ -39,10 +39,8 @@ public static class DiskSelfTest
     /// <summary>Writes, flushes, reads back and deletes a small file.</summary>
     /// <param name="disk">The disk.</param>
     /// <param name="directory">Full path of the directory, which the caller has locked.</param>
-    /// <returns>
-    /// Null, or what is wrong, as a clause without a full stop. A full disk is not wrong: the test is left out then.
-    /// </returns>
-    /// <remarks>A flush that fails latches the disk, as ever.</remarks>
+    /// <returns>Null, or what is wrong, as a clause without a full stop. On a full disk the test is skipped.</returns>
+    /// <remarks>A flush that fails latches the disk, as usual.</remarks>
     public static string? FindFlushProblem(Disk disk, string directory)
     {
         ArgumentNullException.ThrowIfNull(disk);

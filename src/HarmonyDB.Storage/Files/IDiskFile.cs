@@ -24,15 +24,15 @@ public interface IDiskFile : IDisposable
     void Write(long offset, ReadOnlySpan<byte> source);
 
     /// <summary>
-    /// Makes the file at least this long, with blocks allocated for all that is new, so that a later write there needs
-    /// no space. What it has already stays as it is, holes too.
+    /// Makes the file at least this long and allocates blocks for the new part, so that a later write there needs no
+    /// space. The existing part, including its holes, is unchanged.
     /// </summary>
     /// <exception cref="DiskFullException">
     /// No space is left; the file is as before or longer, never corrupt.
     /// </exception>
     void Allocate(long lengthBytes);
 
-    /// <summary>Cuts the file to a length, or extends it with zeros.</summary>
+    /// <summary>Truncates the file to a length, or extends it with zeros.</summary>
     /// <exception cref="UnauthorizedAccessException">
     /// The file is mapped, and <see cref="Disk.ProtectsOpenFiles"/>.
     /// </exception>
@@ -55,35 +55,31 @@ public interface IDiskFile : IDisposable
     /// <exception cref="IOException">The OS has no address space or memory for the mapping.</exception>
     IDiskMapping Map(long lengthBytes);
 
-    /// <summary>Waits before a read that failed is tried again. Only on a real disk does time pass.</summary>
+    /// <summary>Waits before a read that failed is tried again. A simulated disk does not wait.</summary>
     internal void Pause(TimeSpan duration)
     {
     }
 
-    /// <summary>
-    /// Makes the device, and not the system's cache, answer the next reads, as far as the system can.
-    /// </summary>
+    /// <summary>Makes the next reads come from the device instead of the page cache, as far as the OS allows.</summary>
     internal void DropCache()
     {
     }
 
     /// <summary>
-    /// Has the system begin to write what only its cache has so far of a part of the file, where it can; waits for no
-    /// more than a place in the device's queue. So less is left for <see cref="Flush"/>, which alone makes it durable,
-    /// and for the flushes of other files on the same device, which may have to wait for all that this one left.
+    /// Starts the writeback of a range of the file where the OS supports it, and waits only for a slot in the device's
+    /// queue. That leaves less for <see cref="Flush"/>, which alone makes it durable, and for flushes of other files on
+    /// the same device, which may have to wait for this file's dirty data.
     /// </summary>
-    /// <exception cref="DeviceFailedException">
-    /// The disk is latched, or the system has dropped what it was to write.
-    /// </exception>
+    /// <exception cref="DeviceFailedException">The disk is latched, or the OS has dropped the data.</exception>
     internal void StartWriting(long offset, long lengthBytes)
     {
     }
 
     /// <summary>
-    /// Has the device write what only the system's cache has so far of a part of the file, where the system can, and
-    /// waits for that. <see cref="Flush"/> alone makes it durable, and then finds less to do.
+    /// Writes a range's cached data to the device where the OS supports it, and waits for that. Only
+    /// <see cref="Flush"/> makes it durable, and then has less to do.
     /// </summary>
     /// <returns>How long the device took.</returns>
-    /// <exception cref="DeviceFailedException">The disk is latched, or the device did not take it.</exception>
+    /// <exception cref="DeviceFailedException">The disk is latched, or the device rejected the data.</exception>
     internal TimeSpan WriteOut(long offset, long lengthBytes) => TimeSpan.Zero;
 }

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Storage.Files;
 
-/// <summary>Reads of files that may have sectors which the device cannot give back.</summary>
+/// <summary>Reads files that may have unreadable sectors.</summary>
 internal static class SectorReader
 {
     /// <summary>The unit in which a file is found to be unreadable.</summary>
@@ -15,15 +15,15 @@ internal static class SectorReader
     ];
 
     /// <summary>
-    /// How long to wait after each read that failed: a path of a SAN that fails over, or a cloud volume that moves, is
-    /// back after seconds.
+    /// The delays after each failed read. A SAN path that fails over, or a cloud volume that moves, is back within
+    /// seconds.
     /// </summary>
     public static ReadOnlySpan<TimeSpan> Pauses => PausesBetweenTries;
 
     /// <summary>
-    /// Reads like <see cref="IDiskFile.Read"/>, and where that fails again, block by block and several times over some
-    /// seconds: a failure that passes was none of a sector. The first block that keeps failing is where the damage is,
-    /// if the device can read any other part of the file.
+    /// Reads like <see cref="IDiskFile.Read"/>. After a failure it retries block by block for some seconds, since a
+    /// transient failure is not a bad sector. The first block that keeps failing is the corrupt one, provided that the
+    /// device can read some other part of the file.
     /// </summary>
     /// <param name="file">The file.</param>
     /// <param name="offset">Where to begin.</param>
@@ -32,7 +32,7 @@ internal static class SectorReader
     /// <param name="unreadableAt">Where in the file the device cannot read.</param>
     /// <returns>Whether the device could read all of it.</returns>
     /// <exception cref="DeviceFailedException">
-    /// The device reads nothing of the file: that says nothing about what is in it.
+    /// The device can read no part of the file, which says nothing about its content.
     /// </exception>
     public static bool TryRead(
         IDiskFile file, long offset, Span<byte> destination, out int count, out long unreadableAt)
@@ -84,8 +84,8 @@ internal static class SectorReader
     }
 
     /// <summary>
-    /// Looks at the first block and at ever greater distances from it: the beginning of a file has been written. Zeros
-    /// prove nothing, for the system answers by itself where nothing was written yet.
+    /// Probes the first block and blocks at growing distances from it, since the start of a file has been written.
+    /// Zeros prove nothing: the OS returns them for unwritten ranges without reading the device.
     /// </summary>
     private static bool IsDeviceReading(IDiskFile file, long unreadable)
     {

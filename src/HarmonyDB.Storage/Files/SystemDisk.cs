@@ -242,8 +242,7 @@ public sealed class SystemDisk : Disk
     }
 
     /// <summary>
-    /// Tells a full or failing device from a refusal that says nothing about it, such as missing rights or a file that
-    /// exists.
+    /// Distinguishes a full or failing device from an unrelated error, such as missing permissions or an existing file.
     /// </summary>
     private void ThrowIfDeviceRefused(string operation, string path, int error)
     {

@@ -64,7 +64,7 @@ internal sealed class SystemFile : IDiskFile
             return;
         }
 
-        // XFS refuses a range that is longer than the free space, even if most of it has its blocks.
+        // XFS rejects a range that is longer than the free space, even if most of it has its blocks.
         if (!SystemCalls.TryAllocate(_handle, presentBytes, lengthBytes - presentBytes, out var error))
         {
             FillWithZeros(lengthBytes);

@@ -34,7 +34,7 @@ internal static class WindowsFiles
         catch (Exception e) when (e is UnauthorizedAccessException || SystemCalls.IsLocked(e.HResult))
         {
             // A parent that this user may not write to, such as the root of a drive. NTFS journals its changes in
-            // order, so the next flush of a file takes them along.
+            // order, so the next flush of a file covers them.
             return 0;
         }
     }

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace HarmonyDB.Storage.Log;
 
-/// <summary>Lays the records of one batch out one after the other, as they will lie in the segment.</summary>
+/// <summary>Encodes the records of one batch consecutively, as they will be stored in the segment.</summary>
 internal ref struct BatchEncoder
 {
     private readonly Span<byte> _destination;
@@ -17,7 +17,7 @@ internal ref struct BatchEncoder
         LastChecksum = segment.LastChecksum;
     }
 
-    /// <summary>Where in the segment the next record will lie.</summary>
+    /// <summary>The segment offset of the next record.</summary>
     public long Offset { get; private set; }
 
     public uint LastChecksum { get; private set; }

@@ -1,14 +1,13 @@
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// What a log refuses to append, whoever asks: a vote taken back, a committed entry replaced, entries that do not
-/// connect.
+/// What a log never appends: a revoked vote, a replacement of a committed entry, or entries that are not contiguous.
 /// </summary>
 internal static class BatchRules
 {
-    /// <summary>Refuses a hard state that would take back the vote of a term (R24).</summary>
+    /// <summary>Rejects a hard state that would revoke the vote of a term (R24).</summary>
     /// <param name="recorded">The hard state in force.</param>
-    /// <param name="next">The one that is to follow, if any.</param>
+    /// <param name="next">The next hard state, if any.</param>
     /// <exception cref="InvalidOperationException">It would.</exception>
     public static void ThrowIfInvalid(LogHardState recorded, LogHardState? next)
     {
@@ -21,13 +20,13 @@ internal static class BatchRules
         }
     }
 
-    /// <summary>Refuses entries that cannot follow those of the log.</summary>
-    /// <param name="index">What the log has.</param>
+    /// <summary>Rejects entries that cannot follow those of the log.</summary>
+    /// <param name="index">The log's current entries.</param>
     /// <param name="hardState">The hard state in force.</param>
     /// <param name="options">The limits.</param>
-    /// <param name="entries">What is to be appended.</param>
+    /// <param name="entries">The entries to append.</param>
     /// <exception cref="ArgumentException">
-    /// Gaps, falling terms, a payload over the limit, or entries that do not connect to the log.
+    /// Gaps, decreasing terms, a payload over the limit, or entries that do not connect to the log.
     /// </exception>
     /// <exception cref="InvalidOperationException">A committed entry would be replaced.</exception>
     public static void ThrowIfInvalid(

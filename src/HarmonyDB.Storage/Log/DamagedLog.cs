@@ -2,10 +2,10 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Log;
 
-/// <summary>A log that does not open, as something that had been flushed cannot be read back.</summary>
+/// <summary>A log that does not open, because flushed data cannot be read back.</summary>
 public static class DamagedLog
 {
-    // Retrying an unreadable block takes four seconds, so a segment with many is given up.
+    // Retrying an unreadable block takes four seconds, so a segment with many is abandoned.
     private const int UnreadableBlocksMaximum = 8;
 
     /// <summary>
@@ -36,7 +36,7 @@ public static class DamagedLog
         }
         catch (LogDamagedException)
         {
-            // It has opened the segments before it found that.
+            // The replay had opened the segments before it found the corruption.
         }
 
         foreach (var segment in replay.Index.Segments)
@@ -49,8 +49,8 @@ public static class DamagedLog
         }
     }
 
-    // A record's checksum counts in its segment and its place: what is left of another file, or copied into a value, is
-    // none.
+    // A record's checksum is bound to its segment and offset, so remains of another file, or a copy inside a value, are
+    // not valid records.
     private static bool TryFindEntry(
         SegmentReader reader, Segment segment, byte kind, ref long offset, out LogEntry entry)
     {
@@ -75,7 +75,7 @@ public static class DamagedLog
         }
         catch (LogDamagedException)
         {
-            // The device cannot read on.
+            // The device cannot read further.
         }
 
         return false;

@@ -45,8 +45,8 @@ internal sealed class EntryIndex
     {
         if (lastIndexKept < BaseIndex)
         {
-            // Segments before were removed after this cut was flushed, so the header of the first one left names an
-            // entry that the cut removed.
+            // Earlier segments were removed after this truncation was flushed, so the first remaining header names an
+            // entry that the truncation removed.
             Reset(lastIndexKept, termOfLastKept);
         }
 

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace HarmonyDB.Storage.Log;
 
-/// <summary>Reads entries by index, many with one system call where they lie close together.</summary>
+/// <summary>Reads entries by index, many with one system call where they are close together.</summary>
 internal sealed class EntryReader
 {
     private const int ReadBytes = 256 << 10;

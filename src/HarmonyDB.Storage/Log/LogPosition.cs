@@ -1,4 +1,4 @@
 namespace HarmonyDB.Storage.Log;
 
-/// <summary>A place in the log: everything before it, in this and all earlier segments.</summary>
+/// <summary>A position in the log. It covers everything before it, in this and all earlier segments.</summary>
 internal readonly record struct LogPosition(ulong Segment, long Offset);

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace HarmonyDB.Storage.Log;
 
-/// <summary>What a record is. The numbers are part of the format.</summary>
+/// <summary>A record's type. The numbers are part of the format.</summary>
 internal enum RecordType : byte
 {
     /// <summary>Begins each batch and names the position that was flushed when it was written.</summary>
@@ -11,7 +11,7 @@ internal enum RecordType : byte
     /// <summary>A <see cref="LogHardState"/>.</summary>
     HardState = 2,
 
-    /// <summary>Cuts the entries after an index.</summary>
+    /// <summary>Removes the entries after an index.</summary>
     TruncateSuffix = 3,
 
     /// <summary>A <see cref="LogEntry"/>.</summary>
@@ -19,9 +19,9 @@ internal enum RecordType : byte
 }
 
 /// <summary>
-/// A record as it lies in a segment (docs/format.md, "The log"). Its checksum is seeded by owner, segment and offset,
-/// so a record is valid only where it was written; it covers the checksum of the record before it, so a record belongs
-/// to one history only.
+/// A record as it is stored in a segment (docs/format.md, "The log"). Its checksum is seeded by owner, segment and
+/// offset, so a record is valid only where it was written; it covers the checksum of the record before it, so a record
+/// belongs to one history only.
 /// </summary>
 internal readonly ref struct LogRecord
 {

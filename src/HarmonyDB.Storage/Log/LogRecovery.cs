@@ -13,19 +13,19 @@ public sealed record LogRecovery
     public required long Records { get; init; }
 
     /// <summary>
-    /// Number of bytes of a torn tail that were cut: written but never flushed before the last crash. 0 after a clean
-    /// stop.
+    /// Number of bytes of a torn tail that were truncated: written but never flushed before the last crash. 0 after a
+    /// clean stop.
     /// </summary>
     public required long CutBytes { get; init; }
 
     /// <summary>Path of the segment that had a torn tail, or null.</summary>
     public required string? CutPath { get; init; }
 
-    /// <summary>Offset of the first byte cut.</summary>
+    /// <summary>Offset of the first truncated byte.</summary>
     public required long CutOffset { get; init; }
 
     /// <summary>
-    /// Number of files removed: left over from creating, resetting or shortening the log when it was interrupted.
+    /// The number of files removed, left over from an interrupted creation, reset or truncation of the log.
     /// </summary>
     public required int RemovedFiles { get; init; }
 }

@@ -3,9 +3,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// Reads a log back when it is opened. First <see cref="Read"/>, which changes nothing and refuses damage; then
-/// <see cref="Repair"/>, which removes leftovers and cuts a torn tail. A crash in between, or in the middle of the
-/// repair, leaves the same to be done again (W16).
+/// Reads a log back when it is opened. <see cref="Read"/> comes first; it changes nothing and rejects corruption.
+/// <see cref="Repair"/> then removes leftovers and truncates a torn tail. After a crash in between or during the
+/// repair, the same steps are repeated (W16).
 /// </summary>
 internal sealed class LogReplay : IDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class LogReplay : IDisposable
     public LogHardState HardState { get; private set; }
 
     /// <summary>Reads all segments.</summary>
-    /// <param name="progress">Told after each: bytes verified, and of how many.</param>
+    /// <param name="progress">Called after each segment, with the verified and the total bytes.</param>
     /// <exception cref="LogDamagedException">
     /// Something that had been flushed is missing, changed, or cannot be read.
     /// </exception>
@@ -110,7 +110,7 @@ internal sealed class LogReplay : IDisposable
             }
         }
 
-        // From the newest back to the one that made all before it void, whose files are leftovers whatever their state.
+        // Go from the newest segment back to the last reset. Older files are leftovers, whatever their state.
         names.Sort();
         var oldest = names.Count - 1;
         for (; oldest >= 0; oldest--)
@@ -226,9 +226,9 @@ internal sealed class LogReplay : IDisposable
     }
 
     /// <summary>
-    /// Decides what the bytes behind the last valid record are. Every batch names the position that was flushed before
-    /// it was written: if a batch that lies behind says that this place was flushed, it is damage (W4). If none does,
-    /// the place was never acknowledged: a torn tail.
+    /// Classifies the bytes after the last valid record. Every batch names the position that was flushed before it was
+    /// written. If a later batch shows that this position was flushed, it is corruption (W4). Otherwise it was never
+    /// acknowledged, and is a torn tail.
     /// </summary>
     private void FindTail(Segment segment, SegmentReader reader, long limit)
     {
@@ -266,8 +266,8 @@ internal sealed class LogReplay : IDisposable
     {
         segment.Clear(_tailEnd);
 
-        // What no mark vouches for may be in the cache only, and dropped there by a flush that failed before the
-        // restart (W8). Writing the same bytes again makes the flush below count.
+        // Data that no mark confirms may be only in the page cache, and marked clean by a flush that failed before the
+        // restart (W8). Writing the same bytes again makes the flush below effective.
         var start = _durable.Segment == segment.Header.Sequence ? _durable.Offset : SegmentHeader.Bytes;
         using var reader = new SegmentReader(segment, segment.End);
         for (var offset = start; offset < segment.End; offset += ScanBytes)

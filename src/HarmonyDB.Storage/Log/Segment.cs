@@ -2,7 +2,7 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Log;
 
-/// <summary>An open segment file, and where in it the entries lie that are still part of the log.</summary>
+/// <summary>An open segment file, and the offsets of its entries that are still part of the log.</summary>
 internal sealed class Segment : IDisposable
 {
     // Eight bytes an entry: offset in the upper half, record size in the lower. A segment is far smaller than 4 GiB.
@@ -28,7 +28,7 @@ internal sealed class Segment : IDisposable
     /// <summary>Checksum of the record before <see cref="End"/>, or of the header.</summary>
     public uint LastChecksum { get; set; }
 
-    /// <summary>End of what a failed write may have left behind <see cref="End"/>.</summary>
+    /// <summary>End of what a failed write may have left beyond <see cref="End"/>.</summary>
     public long LeftoverEnd { get; set; }
 
     /// <summary>Index of the first entry here that is part of the log; meaningless when there is none.</summary>
@@ -69,8 +69,7 @@ internal sealed class Segment : IDisposable
     }
 
     /// <summary>
-    /// Cuts what may lie behind the end: zeroes it, so that no later record can make it part of the log again (W6). Not
-    /// flushed.
+    /// Zeroes anything beyond the end, so that no later record can make it part of the log again (W6). Not flushed.
     /// </summary>
     public void Clear(long end)
     {

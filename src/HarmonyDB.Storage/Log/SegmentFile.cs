@@ -5,10 +5,10 @@ namespace HarmonyDB.Storage.Log;
 /// <summary>Creates segment files, and reads them.</summary>
 internal static class SegmentFile
 {
-    // Of no segment: numbers and indexes begin at 1. As an unfinished file it is removed when the log is opened.
+    // Not a valid segment name, since numbers and indexes begin at 1. Opening the log removes it as an unfinished file.
     private const string SpareName = "0000000000000000-0000000000000000" + SegmentHeader.UnfinishedSuffix;
 
-    /// <summary>Where the file of the next segment lies until it is one.</summary>
+    /// <summary>The path of the next segment's file until it is used.</summary>
     public static string SparePath(string directory) => Path.Combine(directory, SpareName);
 
     /// <summary>Reads a part of a segment.</summary>
@@ -32,7 +32,7 @@ internal static class SegmentFile
             AllocateAnew(file, header.LengthBytes));
     }
 
-    /// <summary>The same from a file that <see cref="CreateSpare"/> made, of the length that the header says.</summary>
+    /// <summary>The same, from a file that <see cref="CreateSpare"/> made with the header's length.</summary>
     public static Segment CreateFromSpare(Disk disk, string directory, SegmentHeader header)
     {
         return Finish(disk, directory, header, SparePath(directory), _ => { });

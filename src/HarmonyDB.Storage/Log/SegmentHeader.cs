@@ -5,7 +5,7 @@ namespace HarmonyDB.Storage.Log;
 
 /// <summary>
 /// The first block of a segment file. It is complete and flushed before the file gets its name, so a file with a
-/// segment's name and a header that does not check is damage, never an interrupted creation (W10).
+/// segment's name and an invalid header is corrupt, never the result of an interrupted creation (W10).
 /// </summary>
 internal sealed record SegmentHeader
 {
@@ -35,17 +35,17 @@ internal sealed record SegmentHeader
     public required ulong PreviousTerm { get; init; }
 
     /// <summary>
-    /// The hard state when the segment was created, so that earlier segments can go without taking a vote along.
+    /// The hard state when the segment was created, so that earlier segments can be deleted without losing a vote.
     /// </summary>
     public required LogHardState HardState { get; init; }
 
-    /// <summary>Where the segment before ends, all of it flushed; zero when there is none that counts.</summary>
+    /// <summary>Where the previous segment ends, all of it flushed; zero if there is no valid one.</summary>
     public required LogPosition PreviousEnd { get; init; }
 
     /// <summary>Checksum of the last record of the segment before.</summary>
     public required uint PreviousChecksum { get; init; }
 
-    /// <summary>Whether this segment begins a new log: all earlier ones are void.</summary>
+    /// <summary>Whether this segment begins a new log: all earlier ones are obsolete.</summary>
     public required bool IsReset { get; init; }
 
     /// <summary>Length the file was allocated with.</summary>
@@ -112,7 +112,7 @@ internal sealed record SegmentHeader
     /// <summary>Reads and checks a header.</summary>
     /// <returns>The header and its checksum, or what is wrong with it.</returns>
     /// <exception cref="NotSupportedException">
-    /// It is whole, but of a format version that this code does not know.
+    /// It is intact, but of a format version that this code does not know.
     /// </exception>
     public static (SegmentHeader? Header, uint Checksum, string? Finding) Parse(ReadOnlySpan<byte> block)
     {
@@ -128,7 +128,7 @@ internal sealed record SegmentHeader
             return (null, 0, "the header does not match its checksum");
         }
 
-        // Of a header that is whole: a later version keeps magic, version and checksum where they are.
+        // The header is intact: later versions keep magic, version and checksum at the same offsets.
         var version = BinaryPrimitives.ReadUInt32LittleEndian(block[8..]);
         if (version != FormatVersion)
         {

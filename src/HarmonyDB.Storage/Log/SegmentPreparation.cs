@@ -3,13 +3,12 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// Makes the file of the segment after the current one: allocated, flushed, without a header, under a name that the
-/// opening of a log removes. So the log needs only to write the header and give it its name when the time comes.
-/// <see cref="SegmentedLog.PrepareNextSegment"/> gives it out.
+/// Prepares the next segment's file: allocated and flushed, without a header, under a name that opening a log removes.
+/// The log then only has to write the header and rename it. <see cref="SegmentedLog.PrepareNextSegment"/> creates it.
 /// </summary>
 /// <remarks>
-/// <see cref="Run"/> may be called on any thread while the log is used on its own. The log waits for one that is at
-/// work when it needs the segment, and before it is closed.
+/// <see cref="Run"/> may be called on any thread while the log is used on its own. The log waits for a running
+/// preparation when it needs the segment, and before it is closed.
 /// </remarks>
 public sealed class SegmentPreparation
 {
@@ -30,8 +29,8 @@ public sealed class SegmentPreparation
     internal long LengthBytes { get; }
 
     /// <summary>
-    /// Makes the file; nothing if the log has gone on without it. A full disk, or a process with too many open files,
-    /// is no failure: the log finds out itself when it needs the segment.
+    /// Creates the file, unless the log has continued without it. A full disk or too many open files is not a failure
+    /// here: the log finds out itself when it needs the segment.
     /// </summary>
     /// <exception cref="DeviceFailedException">The device failed; the disk is latched, and with it the log.</exception>
     public void Run()
@@ -50,17 +49,19 @@ public sealed class SegmentPreparation
             }
             catch (DiskFullException)
             {
-                // What there is is for appends; the attempt was removed.
+                // The remaining space is for appends. The partial file was removed.
             }
             catch (TooManyOpenFilesException)
             {
-                // Others may have closed some by then.
+                // Descriptors may be free again when the log needs the segment.
             }
         }
     }
 
-    /// <summary>The log takes the file, or goes on without: after this nothing touches it any more.</summary>
-    /// <returns>Whether it is there, whole.</returns>
+    /// <summary>
+    /// Ends the preparation. The log takes the file or continues without it, and nothing else touches it afterwards.
+    /// </summary>
+    /// <returns>Whether the file is complete.</returns>
     internal bool End()
     {
         lock (_gate)

@@ -75,7 +75,7 @@ internal sealed class SegmentReader : IDisposable
         return bytes.Length == size && LogRecord.TryParse(bytes, _segment.Seed, offset, out record);
     }
 
-    /// <summary>Gives the buffer back: what was read from it is no longer valid.</summary>
+    /// <summary>Returns the buffer. Data that was read from it is no longer valid.</summary>
     public void Dispose()
     {
         ArrayPool<byte>.Shared.Return(_window);

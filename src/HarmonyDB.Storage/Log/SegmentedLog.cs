@@ -9,8 +9,8 @@ namespace HarmonyDB.Storage.Log;
 /// </summary>
 /// <remarks>
 /// For one thread at a time. What was appended is readable at once and durable after <see cref="Flush"/>. After any
-/// failure but a full disk the log takes no more work and has to be opened again; entries can still be read. Entries
-/// that a flush acknowledged are never lost by a crash; if the device loses them, opening says so with
+/// failure but a full disk the log accepts no more writes and has to be opened again; entries can still be read.
+/// Entries that a flush acknowledged are never lost by a crash; if the device loses them, opening says so with
 /// <see cref="LogDamagedException"/>.
 /// </remarks>
 public sealed class SegmentedLog : IDisposable
@@ -77,8 +77,8 @@ public sealed class SegmentedLog : IDisposable
     private Segment Active => _index.Segments[^1];
 
     /// <summary>
-    /// Opens the log in a directory; creates both when missing. Reads every segment; cuts a torn tail and reports it in
-    /// <see cref="Recovery"/>.
+    /// Opens the log in a directory; creates both when missing. Reads every segment; truncates a torn tail and reports
+    /// it in <see cref="Recovery"/>.
     /// </summary>
     /// <param name="disk">The disk.</param>
     /// <param name="directory">
@@ -123,7 +123,7 @@ public sealed class SegmentedLog : IDisposable
     /// <summary>The term of an entry.</summary>
     /// <param name="index">At most <see cref="LastIndex"/>.</param>
     /// <returns>
-    /// Its term; at <see cref="FirstIndex"/> - 1 the term remembered from before the log was shortened or reset; 0
+    /// Its term; at <see cref="FirstIndex"/> - 1 the term remembered from before the log was truncated or reset; 0
     /// below that, and at index 0.
     /// </returns>
     public ulong TermAt(ulong index)
@@ -133,15 +133,15 @@ public sealed class SegmentedLog : IDisposable
     }
 
     /// <summary>
-    /// Appends a batch with one write. Durable after <see cref="Flush"/>, and then in whole; a crash before it leaves a
-    /// first part of it, hard state first.
+    /// Appends a batch with one write. It is durable as a whole after <see cref="Flush"/>. A crash before that leaves a
+    /// prefix of it, hard state first.
     /// </summary>
     /// <param name="hardState">The new hard state, or null when it did not change.</param>
     /// <param name="entries">
     /// Entries without gaps. If the first one is not <see cref="LastIndex"/> + 1, it and all after it are replaced.
     /// </param>
     /// <exception cref="ArgumentException">
-    /// The entries have gaps, falling terms, a payload too large, or do not connect to the log.
+    /// The entries have gaps, decreasing terms, a payload too large, or do not connect to the log.
     /// </exception>
     /// <exception cref="InvalidOperationException">
     /// The batch would replace a committed entry, or change the vote of a term (R24).
@@ -149,7 +149,7 @@ public sealed class SegmentedLog : IDisposable
     /// <exception cref="DiskFullException">
     /// No space is left; nothing of the batch counts, and the log can continue.
     /// </exception>
-    /// <exception cref="DeviceFailedException">The device failed; the log takes no more work.</exception>
+    /// <exception cref="DeviceFailedException">The device failed; the log accepts no more writes.</exception>
     public void Append(LogHardState? hardState, IReadOnlyList<LogEntry> entries)
     {
         ArgumentNullException.ThrowIfNull(entries);
@@ -167,8 +167,8 @@ public sealed class SegmentedLog : IDisposable
     /// last one.
     /// </summary>
     /// <exception cref="DeviceFailedException">
-    /// The flush failed: nothing appended since the last one may be acknowledged, and the log takes no more work (N1,
-    /// W8).
+    /// The flush failed: nothing appended since the last one may be acknowledged, and the log accepts no more writes
+    /// (N1, W8).
     /// </exception>
     public void Flush()
     {
@@ -198,7 +198,7 @@ public sealed class SegmentedLog : IDisposable
     /// when idle, or corruption in the last batch looks like a torn tail. Costs a write and no flush.
     /// </summary>
     /// <exception cref="DiskFullException">No space is left; nothing else has changed.</exception>
-    /// <exception cref="DeviceFailedException">The device failed; the log takes no more work.</exception>
+    /// <exception cref="DeviceFailedException">The device failed; the log accepts no more writes.</exception>
     public void Vouch()
     {
         ThrowIfUnusable();
@@ -209,8 +209,9 @@ public sealed class SegmentedLog : IDisposable
     }
 
     /// <summary>
-    /// What makes the file of the next segment ahead of time, so that the append which needs it does not wait for its
-    /// blocks. Without it the segment is made when it is needed, which costs that one append some milliseconds.
+    /// Returns work that creates the file of the next segment ahead of time, so that the append which needs it does not
+    /// wait for its blocks. Without it the segment is made when it is needed, which costs that one append some
+    /// milliseconds.
     /// </summary>
     /// <returns>
     /// The work, to be run on any thread while this log continues; null while the current segment is less than half
@@ -230,12 +231,12 @@ public sealed class SegmentedLog : IDisposable
     /// <param name="fromIndex">The first one wanted.</param>
     /// <param name="toIndexExclusive">The one after the last one wanted; may be beyond the end.</param>
     /// <param name="maximumBytes">Stops before the payloads exceed this, but gives at least one entry.</param>
-    /// <param name="into">Where to add them. The payloads are the receiver's.</param>
+    /// <param name="into">Where to add them. The caller owns the payloads.</param>
     /// <returns>
     /// How many were added: 0 when <paramref name="fromIndex"/> is no longer, or not yet, in the log.
     /// </returns>
     /// <exception cref="LogDamagedException">
-    /// An entry does not match its checksum any more, or cannot be read; the log takes no more work.
+    /// An entry does not match its checksum any more, or cannot be read; the log accepts no more writes.
     /// </exception>
     /// <exception cref="DeviceFailedException">The device reads nothing of the segment, for some seconds.</exception>
     public int Read(ulong fromIndex, ulong toIndexExclusive, long maximumBytes, ICollection<LogEntry> into)
@@ -276,7 +277,7 @@ public sealed class SegmentedLog : IDisposable
     /// <exception cref="DiskFullException">
     /// The file system needs space to delete and has none; what is left is still part of the log, which can continue.
     /// </exception>
-    /// <exception cref="DeviceFailedException">The device failed; the log takes no more work.</exception>
+    /// <exception cref="DeviceFailedException">The device failed; the log accepts no more writes.</exception>
     public int TruncatePrefix(ulong firstIndexToKeep, long retainBytes = 0, int maximumSegments = int.MaxValue)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(firstIndexToKeep, LastIndex + 1);
@@ -299,8 +300,8 @@ public sealed class SegmentedLog : IDisposable
                     _void.Delete();
                 }
 
-                // One by one, so that no crash leaves a gap between segments, which would look like damage. While it is
-                // not deleted it is part of the log.
+                // One by one, so that no crash leaves a gap between segments, which would look like corruption. Until
+                // it is deleted, a segment is part of the log.
                 _disk.Delete(segment.File.Path);
                 _disk.FlushDirectory(_directory);
             }
@@ -327,7 +328,7 @@ public sealed class SegmentedLog : IDisposable
     /// <param name="hardState">The new hard state; it cannot revoke a vote.</param>
     /// <exception cref="InvalidOperationException">The hard state would change the vote of a term (R24).</exception>
     /// <exception cref="DiskFullException">No space is left; the log is as before.</exception>
-    /// <exception cref="DeviceFailedException">The device failed; the log takes no more work.</exception>
+    /// <exception cref="DeviceFailedException">The device failed; the log accepts no more writes.</exception>
     public void Reset(ulong index, ulong term, LogHardState hardState)
     {
         ThrowIfUnusable();
@@ -399,7 +400,7 @@ public sealed class SegmentedLog : IDisposable
         {
             _disposed = true;
 
-            // Whoever opens the log next must not find it at work.
+            // The next opener of the log must not find the preparation still running.
             _preparation?.End();
             foreach (var segment in _index.Segments)
             {
@@ -409,8 +410,8 @@ public sealed class SegmentedLog : IDisposable
     }
 
     /// <summary>
-    /// How far damage in each file is certain to be found when the log is opened: a durable record beyond it says that
-    /// everything before it had been flushed. For the simulator, which damages files and has to know what a node must
+    /// The length of each file within which opening the log certainly detects corruption, because a later durable
+    /// record shows that it had been flushed. For the simulator, which corrupts files and must know what a node has to
     /// notice.
     /// </summary>
     internal IReadOnlyList<(string Path, long Bytes)> ListVouchedRanges() =>
@@ -500,8 +501,8 @@ public sealed class SegmentedLog : IDisposable
         var segment = Active;
         if (segment.LeftoverEnd > segment.End)
         {
-            // A write failed for want of space and may have left whole records here. They must be gone for good before
-            // others come before them.
+            // A write failed for lack of space and may have left complete records here. They must be durably erased
+            // before other records are written ahead of them.
             segment.Clear(Math.Min(segment.LeftoverEnd, segment.Header.LengthBytes));
             segment.File.Flush();
             segment.LeftoverEnd = segment.End;
@@ -510,7 +511,7 @@ public sealed class SegmentedLog : IDisposable
         if (segment.End + batchBytes > segment.Header.LengthBytes
             || segment.Header.MaximumBodyBytes < _options.MaximumBodyBytes)
         {
-            // The next segment's header vouches for all of this one.
+            // The next segment's header declares all of this one flushed.
             Flush();
             _index.Segments.Add(CreateSegment(
                 CreateHeader(segment.Header.Sequence + 1, SegmentHeader.Bytes + batchBytes, segment, isReset: false)));

@@ -3,9 +3,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Log;
 
 /// <summary>
-/// The files that a reset of the log made void. They are so only as long as the segment is there that says it: without
-/// that one they would be taken for the beginning of the log. So what could not be deleted at once is remembered, and
-/// goes before that segment does.
+/// The segment files that a reset of the log made obsolete. They count as obsolete only while the reset's segment
+/// exists; without it they would be mistaken for the start of the log. So files that could not be deleted at once are
+/// remembered, and deleted before that segment.
 /// </summary>
 internal sealed class VoidSegments
 {
@@ -19,7 +19,7 @@ internal sealed class VoidSegments
         _directory = directory;
     }
 
-    /// <summary>Closes and deletes segments, as far as there is space to. Not durable yet.</summary>
+    /// <summary>Closes and deletes segments, as far as free space allows. Not durable yet.</summary>
     public void Take(IEnumerable<Segment> segments)
     {
         foreach (var segment in segments)
@@ -44,8 +44,8 @@ internal sealed class VoidSegments
     }
 
     /// <summary>
-    /// Deletes a file that means nothing; false when the file system needs space even for that and has none. The next
-    /// opening of the log removes it.
+    /// Deletes an obsolete file; false when the file system needs space even for that and has none. The next opening of
+    /// the log removes it.
     /// </summary>
     public bool TryDelete(string path)
     {

@@ -37,7 +37,7 @@ internal sealed class DumpReader
 
     internal InvalidDataException Fault(string problem) => new($"Line {Line} of the dump: {problem}.");
 
-    /// <summary>Reads a word up to a space or line feed, which is not taken.</summary>
+    /// <summary>Reads a word up to a space or line feed, which is not consumed.</summary>
     /// <param name="word">Working memory; grows.</param>
     /// <param name="lengthMaximum">Most bytes it may have, before escapes are resolved to one each.</param>
     internal ReadOnlySpan<byte> ReadWord(ref byte[] word, int lengthMaximum)

@@ -27,7 +27,7 @@ internal sealed class DumpWriter
     }
 
     /// <summary>
-    /// Bytes that are visible characters of ASCII stand for themselves, but for the backslash; all others are escaped.
+    /// Visible ASCII characters other than the backslash are written as they are; all other bytes are escaped.
     /// </summary>
     internal void WriteBytes(ReadOnlySpan<byte> bytes)
     {

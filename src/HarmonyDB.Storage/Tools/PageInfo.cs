@@ -2,7 +2,7 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Storage.Tools;
 
-/// <summary>What the first bytes of a page say, believed or not.</summary>
+/// <summary>A page's type according to its first bytes, which are not verified.</summary>
 public enum PageKind
 {
     /// <summary>A meta page.</summary>

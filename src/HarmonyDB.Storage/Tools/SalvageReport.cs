@@ -26,7 +26,7 @@ public sealed record SalvagedTree
     public required long OlderRecords { get; init; }
 
     /// <summary>
-    /// What of the salvaged state could not be read, the first <see cref="StoreSalvage.LostRangesMaximum"/> ranges.
+    /// The unreadable parts of the salvaged state: the first <see cref="StoreSalvage.LostRangesMaximum"/> ranges.
     /// </summary>
     public required IReadOnlyList<LostRange> LostRanges { get; init; }
 

@@ -4,8 +4,7 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>
-/// A store file that need not open as a store: its pages, as far as each proves itself by its checksum, number and
-/// layout.
+/// A store file that need not open as a store. A page is accepted if its checksum, number and layout are valid.
 /// </summary>
 internal sealed unsafe class SalvageSource : IDisposable
 {
@@ -75,7 +74,7 @@ internal sealed unsafe class SalvageSource : IDisposable
         HasLongKeys = meta.HasLongKeys,
     };
 
-    /// <summary>The node on a page, if there is a sound one.</summary>
+    /// <summary>The node on a page, if there is a valid one.</summary>
     internal bool TryGetNode(ulong pageId, int level, out NodePage node)
     {
         node = default;
@@ -93,8 +92,10 @@ internal sealed unsafe class SalvageSource : IDisposable
     /// <summary>The key of a slot.</summary>
     /// <param name="node">The node.</param>
     /// <param name="index">The slot.</param>
-    /// <param name="low">The key; of a long one whose run is damaged, the beginning that the node has.</param>
-    /// <param name="high">The key; of such a long one, the first key behind all with that beginning, if any is.</param>
+    /// <param name="low">The key. For a long key with a corrupt run, the prefix that the node holds.</param>
+    /// <param name="high">
+    /// The key. For such a long key, the first key after all those with its prefix, if there is one.
+    /// </param>
     /// <returns>Whether the key is known.</returns>
     internal bool TryGetKey(NodePage node, int index, out byte[] low, out byte[]? high)
     {
@@ -113,11 +114,13 @@ internal sealed unsafe class SalvageSource : IDisposable
     }
 
     /// <summary>
-    /// Whether the device can read a page. To be asked before touching one that did not prove itself yet.
+    /// Whether the device can read a page. Call it before touching a page that has not been verified.
     /// </summary>
     internal bool IsReadable(ulong pageId) => File.TryFetch(File.Mapping, pageId, 1, out _);
 
-    /// <summary>Whether a page is a sound node; throws nothing, for most pages of a file may be none.</summary>
+    /// <summary>
+    /// Whether a page is a valid node. It throws nothing, since most pages of a file may not be nodes.
+    /// </summary>
     internal bool IsNode(ulong pageId)
     {
         if (File.Mapping.IsVerified(pageId))

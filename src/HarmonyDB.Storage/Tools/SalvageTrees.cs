@@ -4,9 +4,9 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>
-/// Which trees a damaged file holds, in which versions. Every commit that changes a tree writes a new root of the tree
-/// of trees, so each such page that is left in the file is a whole state of the store; leaves whose values all describe
-/// trees give them away.
+/// Finds the trees in a corrupt file, and their versions. Every commit that changes a tree writes a new root of the
+/// tree of trees, so each such page that remains in the file is a complete state of the store. They are recognized by
+/// leaves whose values all describe trees.
 /// </summary>
 internal sealed unsafe class SalvageTrees
 {
@@ -24,12 +24,11 @@ internal sealed unsafe class SalvageTrees
     internal List<State> States { get; } = [];
 
     /// <summary>
-    /// All sound leaves in the file, whatever tree or version they belong to, but for those that look like part of a
-    /// tree of trees.
+    /// All valid leaves in the file, of any tree or version, except those that look like part of a tree of trees.
     /// </summary>
     internal List<ulong> Leaves { get; } = [];
 
-    /// <summary>Whether a meta page told which state to salvage.</summary>
+    /// <summary>Whether a meta page identified which state to salvage.</summary>
     internal bool HasMeta { get; private set; }
 
     /// <summary>
@@ -130,8 +129,8 @@ internal sealed unsafe class SalvageTrees
     }
 
     /// <summary>
-    /// Whether all values of a node's first leaf look like descriptions of trees, and whether one of those trees is
-    /// there.
+    /// Whether all values of a node's first leaf look like descriptions of trees, and whether one of those trees
+    /// exists.
     /// </summary>
     private bool FirstLeafDescribesTrees(NodePage node, out bool hasTrees)
     {
@@ -145,7 +144,7 @@ internal sealed unsafe class SalvageTrees
             }
         }
 
-        // The values of another tree may look like this by chance; they do not name the roots of trees that are there.
+        // The values of another tree may look like this by chance; but they do not name the roots of existing trees.
         bool areAllEmpty = true;
         for (int i = 0; i < node.Count; i++)
         {
@@ -170,7 +169,7 @@ internal sealed unsafe class SalvageTrees
     {
         record = default;
 
-        // Behind a long name the record does not fit into the leaf, and lies in an overflow run.
+        // With a long name the record does not fit into the leaf, and is in an overflow run.
         leaf.TryGetOverflow(index, out _, out int valueBytes);
         if (valueBytes != TreeRecord.SizeBytes)
         {

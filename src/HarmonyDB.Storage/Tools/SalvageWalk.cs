@@ -3,8 +3,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>
-/// The readable leaves below a root and the ranges of keys that are not readable. Beside what the checksums tell, a
-/// page that is newer than its parent is not the parent's child any more: its place was reused.
+/// The readable leaves below a root, and the unreadable key ranges. Besides the checksums it checks ages: a page that
+/// is newer than its parent has been reused, and is no longer that parent's child.
 /// </summary>
 internal sealed class SalvageWalk
 {
@@ -18,7 +18,7 @@ internal sealed class SalvageWalk
     /// <summary>Page numbers in key order.</summary>
     internal List<ulong> Leaves { get; } = [];
 
-    /// <summary>In key order; beside a damaged long key they may overlap.</summary>
+    /// <summary>In key order; next to a corrupt long key they may overlap.</summary>
     internal List<LostRange> Lost { get; } = [];
 
     internal long EntryCount { get; private set; }
@@ -57,7 +57,7 @@ internal sealed class SalvageWalk
         return apart;
     }
 
-    /// <summary>Whether a key lies in one of the ranges, which are in order and apart.</summary>
+    /// <summary>Whether a key is in one of the ranges, which are sorted and disjoint.</summary>
     internal static bool Contains(IReadOnlyList<LostRange> sorted, ReadOnlySpan<byte> key)
     {
         int low = 0;

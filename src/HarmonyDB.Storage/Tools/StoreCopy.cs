@@ -4,7 +4,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tools;
 
 /// <summary>
-/// Copies a snapshot record by record into a new store, which then has no free pages but those of its own making.
+/// Copies a snapshot record by record into a new store, which then has no free pages except those that the copy itself
+/// frees.
 /// </summary>
 public static class StoreCopy
 {

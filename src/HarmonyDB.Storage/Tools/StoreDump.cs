@@ -30,7 +30,7 @@ public static class StoreDump
     /// <param name="progress">Called periodically with the number of records written.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <exception cref="StoreDamagedException">
-    /// A page is corrupt; the text has no last line then, so it cannot be taken for whole.
+    /// A page is corrupt; the text has no last line then, so it cannot be mistaken for complete.
     /// </exception>
     public static DumpSummary Write(
         Store store,
@@ -80,7 +80,7 @@ public static class StoreDump
     /// <param name="progress">Called periodically with the number of records read.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <exception cref="InvalidDataException">
-    /// The text is not a dump, corrupt, or cut short. Part of it is in the store then.
+    /// The text is not a dump, corrupt, or truncated. Part of it is in the store then.
     /// </exception>
     public static DumpSummary Load(
         Store store, Stream input, Action<long>? progress = null, CancellationToken cancellationToken = default)

@@ -41,7 +41,7 @@ public static class StoreFileCheck
     /// <param name="disk">The disk it lives on.</param>
     /// <param name="page">The page.</param>
     /// <exception cref="DeviceFailedException">
-    /// The device reads nothing of the file, for some seconds: that says nothing about what is in it.
+    /// The device has read nothing of the file for some seconds, which says nothing about its content.
     /// </exception>
     /// <exception cref="FileNotFoundException">There is no such file.</exception>
     public static bool IsReadable(string path, Disk disk, PageId page)
@@ -54,7 +54,7 @@ public static class StoreFileCheck
             && count == bytes.Length;
     }
 
-    /// <summary>The store does not open. Walks its trees all the same, if a meta page tells where they are.</summary>
+    /// <summary>The store does not open. Walks its trees anyway, if a meta page locates them.</summary>
     private static CheckReport CheckWithoutOpening(
         string path,
         Disk disk,

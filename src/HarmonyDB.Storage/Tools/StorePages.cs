@@ -32,7 +32,7 @@ public sealed unsafe class StorePages : IDisposable
     }
 
     /// <summary>
-    /// Describes a page. A sound checksum is required for every kind but <see cref="PageKind.Unknown"/>.
+    /// Describes a page. A valid checksum is required for every kind but <see cref="PageKind.Unknown"/>.
     /// </summary>
     public PageInfo Describe(PageId page)
     {

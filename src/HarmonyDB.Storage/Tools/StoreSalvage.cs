@@ -7,9 +7,10 @@ namespace HarmonyDB.Storage.Tools;
 /// <remarks>
 /// The state that the newest valid meta page names is copied as far as its pages are sound. Keys in a range that is not
 /// readable are filled in from older versions of the same tree that are still in the file, the newest first: from older
-/// states of the store that can be told by their trees of trees, and, if the store has a single tree, from any sound
-/// leaf. With no meta page the newest state that is whole is taken; a transaction that was written but never committed
-/// can be such a state. With no tree of trees either, all records go into one tree, the newest version of each key.
+/// states of the store that can be identified by their trees of trees, and, if the store has a single tree, from any
+/// sound leaf. With no meta page the newest state that is whole is taken; a transaction that was written but never
+/// committed can be such a state. With no tree of trees either, all records go into one tree, the newest version of
+/// each key.
 /// <para>So what comes from older versions may have been deleted or changed since, and a file whose values imitate
 /// pages of a store can mislead the search; the salvaged state itself never contains a record that its pages did not
 /// prove by checksum.</para>
@@ -114,7 +115,7 @@ public sealed class StoreSalvage
 
     private static IEnumerable<byte[]> NamesOf(List<SalvageTrees.State> states)
     {
-        // A readable tree of trees is believed; with a hole in it, older ones tell what names may have been there.
+        // A readable tree of trees is trusted. If it has a hole, older ones show which names may have been there.
         IEnumerable<SalvageTrees.State> believed = states.Count > 0 && states[0].IsComplete ? states.Take(1) : states;
         var names = new SortedSet<byte[]>(Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
         foreach (SalvageTrees.State state in believed)
@@ -253,7 +254,7 @@ public sealed class StoreSalvage
             }
             catch (StoreDamagedException damage) when (damage.Path == _source.File.Path)
             {
-                // A large value is damaged, or of another version: the key is known, what it held is not.
+                // A large value is corrupt or of another version: the key is known, but its value is not.
                 unreadable?.Add(new LostRange(key, [.. key, 0]));
             }
         }

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>How far a compaction has come.</summary>
+/// <summary>A compaction's progress.</summary>
 /// <param name="MovedPages">Pages moved, by this step or by the whole run.</param>
 /// <param name="PageCount">Pages in use or free, meta pages included.</param>
 /// <param name="FileBytes">Length of the file in bytes.</param>

@@ -7,8 +7,8 @@ public enum Durability
     Flushed,
 
     /// <summary>
-    /// After the next <see cref="Store.Checkpoint()"/> or flushed commit. Until then a crash takes it back, whole, with
-    /// every other deferred commit since the last one.
+    /// After the next <see cref="Store.Checkpoint()"/> or flushed commit. Until then a crash rolls it back entirely,
+    /// with every other deferred commit since the last one.
     /// </summary>
     Deferred,
 }

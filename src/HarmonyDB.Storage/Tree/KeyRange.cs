@@ -47,8 +47,7 @@ public ref struct KeyRange
                 return new Entry(_cursor.Key, _cursor.Value);
             }
 
-            // Whoever disposes the transaction between a step and this must not be led to pages that may be unmapped
-            // (B19).
+            // The transaction may have been disposed since the last step, and its pages may be unmapped (B19).
             _cursor.ThrowIfEnded();
             return new Entry(_cursor.KeyAt(_run.Index), _cursor.ValueAt(_run.Index));
         }
@@ -70,7 +69,7 @@ public ref struct KeyRange
         return _cursor.IsOverWriter ? MoveCursor() : MoveToNextRun();
     }
 
-    /// <summary>Gives the buffers back.</summary>
+    /// <summary>Returns the buffers.</summary>
     public void Dispose()
     {
         _run = default;

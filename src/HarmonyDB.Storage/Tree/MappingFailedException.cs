@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// The OS refused to map the store's file, for example because address space or the number of mappings ran out. Nothing
+/// The OS failed to map the store's file, for example because address space or the number of mappings ran out. Nothing
 /// is lost.
 /// </summary>
 public sealed class MappingFailedException : IOException

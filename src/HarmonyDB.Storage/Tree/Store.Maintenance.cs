@@ -49,7 +49,7 @@ public sealed partial class Store
     /// Blocks the calling thread for the given time, like <see cref="Thread.Sleep(TimeSpan)"/>.
     /// </param>
     /// <param name="restMaximum">
-    /// How long it may rest in all: a log that the store is behind cannot be shortened meanwhile.
+    /// How long it may pause in total, since the log cannot be truncated while the store lags behind it.
     /// </param>
     /// <exception cref="DiskFullException">
     /// No space is left. Nothing has changed and the store stays usable.
@@ -96,7 +96,7 @@ public sealed partial class Store
     /// <param name="isFirst">
     /// Whether this step begins a compaction, which discards the state of an earlier, abandoned one.
     /// </param>
-    /// <returns>How far it has come. Call again until <see cref="CompactionProgress.IsFinished"/>.</returns>
+    /// <returns>The progress so far. Call again until <see cref="CompactionProgress.IsFinished"/>.</returns>
     /// <exception cref="InvalidOperationException">
     /// A write transaction is open, or the store was opened read-only.
     /// </exception>
@@ -124,7 +124,7 @@ public sealed partial class Store
     /// file.
     /// </returns>
     /// <inheritdoc cref="CompactStep" path="/exception"/>
-    /// <exception cref="OperationCanceledException">The work was cancelled; the store is whole.</exception>
+    /// <exception cref="OperationCanceledException">The work was cancelled; the store is intact.</exception>
     public CompactionProgress Compact(
         int maximumPagesPerStep = 1024,
         IProgress<CompactionProgress>? progress = null,
@@ -143,7 +143,7 @@ public sealed partial class Store
     /// shows in the copy (B8).
     /// </summary>
     /// <param name="destination">Receives the copy; need not seek. Neither flushed to a device nor closed.</param>
-    /// <param name="progress">Called with the number of pages written so far, now and then.</param>
+    /// <param name="progress">Called with the number of pages written so far, periodically.</param>
     /// <param name="cancellationToken">Cancels the work; <see cref="StoreBackup"/> rejects the partial output.</param>
     /// <exception cref="StoreDamagedException">A page is corrupt.</exception>
     /// <exception cref="ReaderOustedException">The backup's reader was ousted.</exception>
@@ -160,12 +160,11 @@ public sealed partial class Store
     /// <summary>
     /// Writes the state that a reader sees to a stream, as
     /// <see cref="Backup(Stream, IProgress{long}, CancellationToken)"/> does with the newest. The same state gives the
-    /// same bytes each time, whether it is in the file yet or waits in memory, so a copy that broke off can be gone on
-    /// with.
+    /// same bytes each time, whether it is in the file yet or waits in memory, so an interrupted copy can be resumed.
     /// </summary>
     /// <param name="state">The state to back up. The caller owns it, and keeps it open until the end.</param>
     /// <param name="destination">Receives the copy; need not seek. Neither flushed to a device nor closed.</param>
-    /// <param name="progress">Called with the number of pages written so far, now and then.</param>
+    /// <param name="progress">Called with the number of pages written so far, periodically.</param>
     /// <param name="cancellationToken">Ends the work; what was written by then is no backup.</param>
     /// <exception cref="ArgumentException">The reader is another store's.</exception>
     /// <exception cref="StoreDamagedException">A page is corrupt.</exception>
@@ -188,8 +187,8 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// The highest page in use, the page from which on a file without gaps would have none, and the number of free
-    /// pages: for the compaction.
+    /// For the compaction: the highest page in use, the page count of a file without gaps, and the number of free
+    /// pages.
     /// </summary>
     internal (ulong Highest, ulong Target, long Free) MeasureTail()
     {
@@ -214,10 +213,10 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// Cuts the file behind the last page that a durable state counts, but for what is kept for deleting on a full
-    /// disk, once no reader can reach beyond.
+    /// Truncates the file after the last page that a durable state counts, plus the reserve for deletions on a full
+    /// disk, once no reader can reach beyond that.
     /// </summary>
-    /// <returns>Whether nothing is left to cut.</returns>
+    /// <returns>Whether nothing is left to truncate.</returns>
     internal bool TryShrink()
     {
         using (EnterDurability())
@@ -340,7 +339,7 @@ public sealed partial class Store
         }
     }
 
-    // Who comes has a checkpoint hurry that leaves the disk to others.
+    // Entering makes a paced checkpoint finish at full speed.
     private Lock.Scope EnterDurability()
     {
         Interlocked.Increment(ref _durabilityAwaited);
@@ -355,8 +354,8 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// For a transaction that the file has no room for: makes the newest commit durable in both meta pages, so that no
-    /// place is kept for the states before it, and none for what every commit replaces.
+    /// For a transaction that does not fit the file. Makes the newest commit durable in both meta pages, which frees
+    /// the pages of earlier states and those that every commit replaces.
     /// </summary>
     private void MakeRoom()
     {
@@ -376,8 +375,8 @@ public sealed partial class Store
     }
 
     /// <summary>
-    /// Transactions leave places for the space map; a checkpoint that went before may have taken them, and left those
-    /// of older maps.
+    /// Transactions leave pages free for the space map. An earlier checkpoint may have used them, while those of older
+    /// maps are not free yet.
     /// </summary>
     private void MakeRoomForMap()
     {

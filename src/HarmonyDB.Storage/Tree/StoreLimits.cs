@@ -13,7 +13,7 @@ public static class StoreLimits
     public const int ValueBytesMaximum = 1 << 30;
 
     /// <summary>
-    /// Most levels a tree can have. Reaching it takes more entries than a file can hold; it bounds what a damaged file
+    /// Most levels a tree can have. Reaching it takes more entries than a file can hold; it bounds what a corrupt file
     /// can make a reader do.
     /// </summary>
     internal const int DepthMaximum = 40;
@@ -24,7 +24,7 @@ public static class StoreLimits
     public const int DefaultMaxKeyBytes = 32 << 10;
 
     /// <summary>
-    /// Longest key, in bytes, that a file can hold: 32 KiB behind an application's prefix of 256 bytes.
+    /// Longest key, in bytes, that a file can hold: 32 KiB after an application's prefix of 256 bytes.
     /// </summary>
     public const int MaxKeyBytes = DefaultMaxKeyBytes + 256;
 
@@ -36,9 +36,9 @@ public static class StoreLimits
         Math.Max(DefaultMaxKeyBytes, MaxInlineKeyBytes(pageSizeBytes));
 
     /// <summary>
-    /// Longest key, in bytes, that lies in a page: 5/16 of the page, so that any three fit into
-    /// one; 1,280 with pages of 4 KiB. A longer key takes pages of its own, and the first one raises the file's format
-    /// to version 3, which release 0.1.0 does not open.
+    /// Longest key, in bytes, that is stored inline: 5/16 of the page, so that any three fit into one; 1,280 with pages
+    /// of 4 KiB. A longer key takes pages of its own, and the first one raises the file's format to version 3, which
+    /// release 0.1.0 does not open.
     /// </summary>
     /// <param name="pageSizeBytes">The page size of the store.</param>
     public static int MaxInlineKeyBytes(int pageSizeBytes) => pageSizeBytes / 16 * 5;

@@ -39,14 +39,14 @@ public sealed class StoreOptions
     public bool IsLockedByCaller { get; init; }
 
     /// <summary>
-    /// For tests: whether disposing the store checks all of it first, and throws if something is not in order.
+    /// For tests: whether disposing the store checks all of it first, and throws if it finds a problem.
     /// </summary>
     internal bool ChecksOnDispose { get; init; }
 
     /// <summary>
     /// Longest the file may become, in bytes; no limit unless set. A commit that would make it longer fails with
-    /// <see cref="StoreSizeLimitException"/>. A file that is longer already is not cut. A store of fewer than 40 pages
-    /// may have no room for a single entry.
+    /// <see cref="StoreSizeLimitException"/>. A file that is longer already is not truncated. A store of fewer than 40
+    /// pages may have no room for a single entry.
     /// </summary>
     public long MaximumBytes { get; init; } = long.MaxValue;
 

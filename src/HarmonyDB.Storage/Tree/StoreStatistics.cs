@@ -8,7 +8,7 @@ namespace HarmonyDB.Storage.Tree;
 /// <param name="IsOusted">Whether it was ousted and has not been disposed yet.</param>
 public readonly record struct ReaderInfo(long Id, string? Name, TxId TxId, TimeSpan Age, bool IsOusted);
 
-/// <summary>What a store looks like at one moment.</summary>
+/// <summary>A store's statistics at one moment.</summary>
 public sealed record StoreStatistics
 {
     /// <summary>Page size in bytes.</summary>

@@ -5,7 +5,7 @@ public sealed partial class TreeWriter
 {
     /// <summary>Removes an entry.</summary>
     /// <param name="key">The key.</param>
-    /// <returns>Whether it was there.</returns>
+    /// <returns>Whether it existed.</returns>
     /// <exception cref="StoreDamagedException">
     /// A page on the way is corrupt; the transaction can only be disposed.
     /// </exception>
@@ -53,7 +53,7 @@ public sealed partial class TreeWriter
         _transaction.BeginOperation();
         try
         {
-            // The caller's spans may lie in pages that change.
+            // The caller's spans may point into pages that change.
             return DeleteCopiedRange(start, end.ToArray());
         }
         catch (Exception exception)

@@ -2,7 +2,7 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>A named tree within a write transaction: reads see what the transaction wrote.</summary>
 /// <remarks>
-/// Belongs to the thread that uses the transaction, and is dead once that is committed or disposed (B31).
+/// Belongs to the thread that uses the transaction, and is invalid once that is committed or disposed (B31).
 /// </remarks>
 public sealed partial class TreeWriter
 {
@@ -13,7 +13,8 @@ public sealed partial class TreeWriter
     private TreeWriterMemory? _memory;
 
     /// <summary>
-    /// The <see cref="Version"/> at which <see cref="Path"/> led to the place behind the last entry; -1 if it does not.
+    /// The <see cref="Version"/> at which <see cref="Path"/> led to the position after the last entry; -1 if it does
+    /// not.
     /// </summary>
     private long _endVersion = -1;
     private bool _isAtEnd;
@@ -57,7 +58,7 @@ public sealed partial class TreeWriter
     /// <summary>Counts changes, so that cursors notice them.</summary>
     internal long Version { get; private set; }
 
-    /// <summary>Whether the tree of trees must be told.</summary>
+    /// <summary>Whether the tree of trees must be updated.</summary>
     internal bool HasChanged { get; set; }
 
     internal UncommittedPages Pages => _pages;
@@ -137,8 +138,8 @@ public sealed partial class TreeWriter
 
     /// <summary>Writes a value, replacing the one that exists. Key and value are copied.</summary>
     /// <remarks>
-    /// Keys that come in ascending order, each behind the last one of the tree, are noticed: they fill their pages, and
-    /// need no descent.
+    /// Keys that come in ascending order, each after the tree's last key, are detected: they fill their pages, and need
+    /// no descent.
     /// </remarks>
     /// <param name="key">From 1 to <see cref="KeyBytesMaximum"/> bytes.</param>
     /// <param name="value">From 0 to <see cref="StoreLimits.ValueBytesMaximum"/> bytes.</param>
@@ -217,7 +218,7 @@ public sealed partial class TreeWriter
     }
 
     /// <summary>
-    /// Opens a cursor over the tree as the transaction sees it. It stays right while the tree changes under it (B10,
+    /// Opens a cursor over the tree as the transaction sees it. It stays valid while the tree changes under it (B10,
     /// B12).
     /// </summary>
     public Cursor OpenCursor()
@@ -273,7 +274,7 @@ public sealed partial class TreeWriter
 
     internal void ThrowIfTransactionEnded() => _transaction.ThrowIfEnded();
 
-    /// <summary>The transaction has ended: gives back its working memory.</summary>
+    /// <summary>The transaction has ended: returns its working memory.</summary>
     internal void End()
     {
         if (_memory is not null)
@@ -350,7 +351,7 @@ public sealed partial class TreeWriter
     {
         bool isSoughtKey = _soughtVersion == Version && key.SequenceEqual(Input.AsSpan(0, _soughtBytes));
 
-        // The caller's spans may lie in pages that the insert moves.
+        // The caller's spans may point into pages that the insert moves.
         key = Memory.CopyKey(key);
         Span<byte> payload = Input.AsSpan(key.Length);
         uint header = (uint)value.Length;

@@ -1,8 +1,6 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>
-/// What a lookup of many keys says about one of them; <see cref="TreeReader.ValueOf"/> makes it a value.
-/// </summary>
+/// <summary>The result for one key of a multi-key lookup; <see cref="TreeReader.ValueOf"/> returns its value.</summary>
 /// <remarks>
 /// Valid until the read transaction it came from is disposed. The default says that there is no such key.
 /// </remarks>

@@ -4,8 +4,8 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>The one open write transaction of a store. Readers see nothing of it before <see cref="Commit"/>.</summary>
 /// <remarks>
-/// Not safe for several threads at once. Changed pages stay in memory up to <see cref="StoreOptions.MaxDirtyBytes"/>;
-/// the rest, and large values, go to free space in the file before the commit.
+/// Not thread-safe. Changed pages stay in memory up to <see cref="StoreOptions.MaxDirtyBytes"/>; the rest, and large
+/// values, go to free space in the file before the commit.
 /// </remarks>
 public sealed class WriteTransaction : IDisposable
 {
@@ -19,7 +19,7 @@ public sealed class WriteTransaction : IDisposable
     private bool _isReleased;
     private Exception? _broken;
 
-    /// <summary>Operations under way, one inside the other. Only the transaction's own thread changes it.</summary>
+    /// <summary>The depth of nested operations in progress. Only the transaction's own thread changes it.</summary>
     private int _operations;
 
     internal WriteTransaction(Store store, Snapshot state, UncommittedPages pages)
@@ -145,7 +145,7 @@ public sealed class WriteTransaction : IDisposable
         }
     }
 
-    /// <summary>Gives the changes up if they were not committed: the store is exactly as before.</summary>
+    /// <summary>Discards the changes if they were not committed: the store is exactly as before.</summary>
     public void Dispose()
     {
         Volatile.Write(ref _operations, _operations + 1);
@@ -163,21 +163,21 @@ public sealed class WriteTransaction : IDisposable
     }
 
     /// <summary>
-    /// Ends the transaction because the store is disposed, perhaps by another thread: after the change or commit that
-    /// is under way.
+    /// Ends the transaction because the store is disposed, perhaps by another thread: after the change or commit in
+    /// progress.
     /// </summary>
     internal void EndWithStore()
     {
         Volatile.Write(ref _isEnded, true);
 
-        // In place of a barrier in each operation: it has begun and is waited for, or sees that the transaction has
-        // ended.
+        // This replaces a barrier in each operation: an operation has either begun and is waited for, or sees that the
+        // transaction has ended.
         Interlocked.MemoryBarrierProcessWide();
         SpinWait.SpinUntil(() => Volatile.Read(ref _operations) == 0);
         End(isCommitted: false);
     }
 
-    /// <summary>Begins what a disposing store has to wait for.</summary>
+    /// <summary>Begins an operation that a disposing store must wait for.</summary>
     /// <exception cref="ObjectDisposedException">The transaction has ended.</exception>
     internal void BeginOperation()
     {
@@ -232,7 +232,7 @@ public sealed class WriteTransaction : IDisposable
         }
     }
 
-    /// <summary>Notes that the transaction is broken half way.</summary>
+    /// <summary>Notes that the transaction failed in the middle of an operation.</summary>
     /// <exception cref="StoreFailedException">
     /// The reason is a failed write, so the store has failed with it.
     /// </exception>

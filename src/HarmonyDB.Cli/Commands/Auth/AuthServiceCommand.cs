@@ -11,7 +11,7 @@ namespace HarmonyDB.Cli.Commands.Auth;
 /// A command of <c>harmony user</c>, <c>role</c> or <c>auth</c>: it calls the Auth service and prints a result.
 /// </summary>
 /// <param name="host">Where it prints.</param>
-/// <param name="globals">Whom it calls.</param>
+/// <param name="globals">The options that select the cluster.</param>
 /// <param name="syntax">Its name, description, arguments and options.</param>
 /// <param name="example">A command line for its help.</param>
 /// <param name="call">Makes the calls.</param>

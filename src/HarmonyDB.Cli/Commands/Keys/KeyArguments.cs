@@ -7,7 +7,7 @@ namespace HarmonyDB.Cli.Commands.Keys;
 /// <summary>Keys and values on the command line: text, or hexadecimal digits with <c>--hex</c>.</summary>
 internal sealed class KeyArguments
 {
-    // What .NET puts in the place of bytes that are not UTF-8; they are lost by then.
+    // What .NET substitutes for bytes that are not UTF-8; they are lost by then.
     private const char Replacement = '\ufffd';
 
     /// <summary>The option that switches to hexadecimal, for arguments and for output.</summary>

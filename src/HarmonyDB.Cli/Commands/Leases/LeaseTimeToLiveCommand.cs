@@ -5,7 +5,7 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Cli.Commands.Leases;
 
-/// <summary><c>harmony lease timetolive</c>: what is left of a lease.</summary>
+/// <summary><c>harmony lease timetolive</c>: a lease's remaining time.</summary>
 internal sealed class LeaseTimeToLiveCommand(CommandHost host, GlobalOptions globals) : LeaseCommand(host, globals)
 {
     private readonly Argument<long> _id = LeaseId.Argument();

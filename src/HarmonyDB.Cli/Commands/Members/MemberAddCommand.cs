@@ -4,7 +4,9 @@ using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.Commands.Members;
 
-/// <summary><c>harmony member add</c>: makes room for a node that is then started with a blank data folder.</summary>
+/// <summary>
+/// <c>harmony member add</c>: adds a member, whose node is then started with an empty data directory.
+/// </summary>
 internal sealed class MemberAddCommand : MemberChangeCommand
 {
     private readonly Argument<string> _address = AddressArgument();

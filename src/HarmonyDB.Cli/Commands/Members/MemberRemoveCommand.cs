@@ -4,7 +4,7 @@ using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.Commands.Members;
 
-/// <summary><c>harmony member remove</c>: takes a member out for good.</summary>
+/// <summary><c>harmony member remove</c>: removes a member permanently.</summary>
 internal sealed class MemberRemoveCommand : MemberChangeCommand
 {
     private readonly Argument<string> _id = MemberId.Argument("The member to remove.");

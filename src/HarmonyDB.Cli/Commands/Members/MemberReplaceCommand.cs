@@ -8,8 +8,8 @@ using HarmonyDB.Server.Client;
 namespace HarmonyDB.Cli.Commands.Members;
 
 /// <summary>
-/// <c>harmony member replace</c>: a new node takes the place of a member; the old one goes as the new one gets its
-/// vote, in one change.
+/// <c>harmony member replace</c>: a new node replaces a member. The old one is removed and the new one promoted in one
+/// change.
 /// </summary>
 internal sealed class MemberReplaceCommand : MemberChangeCommand
 {
@@ -95,7 +95,7 @@ internal sealed class MemberReplaceCommand : MemberChangeCommand
         {
             if ((await client.MembersAsync(cancellationToken)).FirstOrDefault(m => m.Id == id) is { IsLearner: false })
             {
-                // It was there before, was added to vote, and got its vote since this began.
+                // It existed before, was added as a future voter, and was promoted since this command began.
                 return (await client.MemberRemoveAsync(new() { ID = old }, cancellationToken)).Members.ToMembers();
             }
 

@@ -62,7 +62,7 @@ internal sealed class MoveLeaderCommand : MemberChangeCommand
             endpoints.Select(endpoint =>
                 EndpointReport.AskAsync(endpoint, one => Globals.ConnectEtcd(arguments, one), cancellationToken)));
 
-        // A leader that was deposed may not know it yet; whoever is of the newest term does.
+        // A deposed leader may not know it yet; the node with the newest term does.
         EndpointReport? newest = reports.Where(report => report.IsHealthy).MaxBy(report => report.Status!.RaftTerm);
         if (newest is null)
         {

@@ -142,6 +142,6 @@ internal sealed class NodeArguments(CommandHost host)
 
 /// <summary>A node's configuration that has passed its checks.</summary>
 /// <param name="Config">What was given, without defaults.</param>
-/// <param name="Settings">What the node makes of it.</param>
+/// <param name="Settings">The settings that the node derives from it.</param>
 /// <param name="Source">The file that it came from, or words for another source.</param>
 internal sealed record LoadedConfig(Config Config, HarmonySettings Settings, string Source);

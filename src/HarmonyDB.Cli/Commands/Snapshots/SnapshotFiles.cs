@@ -53,7 +53,9 @@ internal static class SnapshotFiles
     }
 
     /// <summary>Does something with a snapshot.</summary>
-    /// <exception cref="CommandException">It is none, is damaged, or a file cannot be read or written.</exception>
+    /// <exception cref="CommandException">
+    /// The file is no snapshot or is corrupt, or a file cannot be read or written.
+    /// </exception>
     public static T Guard<T>(Func<T> work)
     {
         try

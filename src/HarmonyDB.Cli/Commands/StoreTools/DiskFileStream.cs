@@ -2,7 +2,9 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Cli.Commands.StoreTools;
 
-/// <summary>A new file as a stream to write to from beginning to end, with the one kind of flush that reports a failure.</summary>
+/// <summary>
+/// A new file as a stream to write to from beginning to end, with the one kind of flush that reports a failure.
+/// </summary>
 internal sealed class DiskFileStream : Stream
 {
     private const string WrittenOnly = "This stream is only written, from its beginning to its end.";

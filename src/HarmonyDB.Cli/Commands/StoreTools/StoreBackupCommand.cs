@@ -16,7 +16,10 @@ internal sealed class StoreBackupCommand(CommandHost host, GlobalOptions globals
 
     /// <inheritdoc/>
     public override string[] Examples =>
-        ["harmony store backup data/store.hdb monday.backup", "harmony store backup data/store.hdb - | gzip > monday.backup.gz"];
+    [
+        "harmony store backup data/store.hdb monday.backup",
+        "harmony store backup data/store.hdb - | gzip > monday.backup.gz",
+    ];
 
     /// <inheritdoc/>
     public override string Notes =>
@@ -62,7 +65,8 @@ internal sealed class StoreBackupCommand(CommandHost host, GlobalOptions globals
         });
         Terminal.WriteLine(IsJson(arguments)
             ? Json(summary)
-            : $"{ByteText.Number(summary.PageCount)} pages of transaction {summary.TxId} written to {target}: {ByteText.Size(summary.LengthBytes)}");
+            : $"{ByteText.Number(summary.PageCount)} pages of transaction {summary.TxId} written to {target}: "
+                + $"{ByteText.Size(summary.LengthBytes)}");
         return ExitCode.Success;
     }
 }

@@ -18,7 +18,8 @@ internal sealed class StoreDumpCommand(CommandHost host, GlobalOptions globals) 
     };
 
     /// <inheritdoc/>
-    public override string[] Examples => ["harmony store dump data/store.hdb -o store.txt", "harmony store dump data/store.hdb | gzip > store.txt.gz"];
+    public override string[] Examples =>
+        ["harmony store dump data/store.hdb -o store.txt", "harmony store dump data/store.hdb | gzip > store.txt.gz"];
 
     /// <inheritdoc/>
     public override string Notes =>
@@ -34,7 +35,8 @@ internal sealed class StoreDumpCommand(CommandHost host, GlobalOptions globals) 
     {
         using var store = OpenReadOnly(path);
         using var reader = store.BeginRead();
-        var total = reader.ListStoredTrees().Sum(name => reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0);
+        var total = reader.ListStoredTrees()
+            .Sum(name => reader.TryOpenTree(name, out TreeReader tree) ? tree.Count : 0);
         var target = arguments.GetRequiredValue(_output);
         if (target == "-")
         {
@@ -46,13 +48,15 @@ internal sealed class StoreDumpCommand(CommandHost host, GlobalOptions globals) 
         var summary = await StoreReplacement.WriteAsync(Disk, FullPathOfNewFile(target), async temporary =>
         {
             await using var file = new DiskFileStream(Disk, temporary);
-            var written = await WithRecordsAsync("dumping", total, progress => StoreDump.Write(store, reader, file, progress, cancellationToken));
+            var written = await WithRecordsAsync(
+                "dumping", total, progress => StoreDump.Write(store, reader, file, progress, cancellationToken));
             file.FlushToDevice();
             return written;
         });
         Terminal.WriteLine(IsJson(arguments)
             ? StoreLoadCommand.Json(summary)
-            : $"{ByteText.Number(summary.RecordCount)} records of {ByteText.Number(summary.TreeCount)} trees written to {target}");
+            : $"{ByteText.Number(summary.RecordCount)} records of {ByteText.Number(summary.TreeCount)} trees "
+                + $"written to {target}");
         return ExitCode.Success;
     }
 }

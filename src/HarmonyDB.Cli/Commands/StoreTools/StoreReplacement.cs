@@ -18,7 +18,9 @@ internal static class StoreReplacement
     /// <param name="replaces">
     /// Whether a file that has the name is replaced; otherwise it stays, even if it came while this one was written.
     /// </param>
-    /// <exception cref="CommandException">Somebody made a file of that name meanwhile, or writes one now.</exception>
+    /// <exception cref="CommandException">
+    /// Another process created a file of that name meanwhile, or is writing one.
+    /// </exception>
     public static async Task<T> WriteAsync<T>(
         Disk disk, string path, Func<string, Task<T>> write, bool replaces = false)
     {
@@ -43,8 +45,8 @@ internal static class StoreReplacement
         {
             DeleteStore(disk, temporary);
 
-            // While it is held, so that it is nobody else's. Windows keeps what is open: there it stays, empty, and
-            // keeps nobody out.
+            // Delete it while it is held, so that it cannot be another process's. Windows cannot delete an open file:
+            // there it stays, empty and harmless.
             if (!OperatingSystem.IsWindows())
             {
                 disk.Delete(lockPath);
@@ -62,7 +64,7 @@ internal static class StoreReplacement
                 return held;
             }
 
-            // Its last holder deleted it after it was opened here: it keeps nobody out.
+            // Its last holder deleted it after it was opened here, so it no longer excludes other processes.
             held.Dispose();
             throw new FileLockedException(lockPath);
         }

@@ -45,7 +45,7 @@ internal sealed class StoreRestoreCommand(CommandHost host, GlobalOptions global
             ? StoreBackupCommand.Json(summary)
             : $"{ByteText.Number(summary.PageCount)} pages of transaction {summary.TxId} restored to {path}");
 
-        // Last: whoever writes the standard input may keep it open.
+        // This comes last, since the writer of the standard input may keep it open.
         if (input.ReadByte() >= 0)
         {
             Terminal.WriteError("the file has data after the backup, which was not read");

@@ -6,7 +6,7 @@ using HarmonyDB.Storage.Tools;
 
 namespace HarmonyDB.Cli.Commands.StoreTools;
 
-/// <summary><c>harmony store salvage</c>: copies what can be read of a damaged store file.</summary>
+/// <summary><c>harmony store salvage</c>: copies what can be read of a corrupt store file.</summary>
 internal sealed class StoreSalvageCommand(CommandHost host, GlobalOptions globals) : StoreToolCommand(host, globals)
 {
     private const int RangesShown = 20;

@@ -9,9 +9,7 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Cli.Commands.StoreTools;
 
-/// <summary>
-/// A command that works on a store file which nobody else has open: its lock is held from the beginning to the end.
-/// </summary>
+/// <summary>A command that works on a store file exclusively: it holds the file's lock from start to end.</summary>
 internal abstract class StoreToolCommand : ICommand
 {
     private readonly Argument<string> _file = new("FILE") { Description = "The store file, such as DATA/store.hdb." };
@@ -60,8 +58,7 @@ internal abstract class StoreToolCommand : ICommand
                     "the store.hdb in a node's data directory");
             }
 
-            // A file that has no lock beside it was never opened for writing by anybody; a look at it leaves nothing
-            // behind.
+            // A file without a lock file was never opened for writing, and inspecting it must leave nothing behind.
             using var held = !OpensForWriting(arguments) && File.Exists(path + ".lock")
                 ? Disk.Lock(path + ".lock")
                 : null;
@@ -135,7 +132,7 @@ internal abstract class StoreToolCommand : ICommand
     }
 
     /// <summary>Runs long work off the terminal's thread, showing how many pages are done.</summary>
-    /// <param name="title">What is going on.</param>
+    /// <param name="title">The title of the progress display.</param>
     /// <param name="total">Pages there are, 0 if unknown.</param>
     /// <param name="work">The work.</param>
     protected Task<T> WithPagesAsync<T>(string title, long total, Func<Action<long>, T> work) =>
@@ -144,7 +141,7 @@ internal abstract class StoreToolCommand : ICommand
             "pages");
 
     /// <summary>Runs long work off the terminal's thread, showing how far it is in records.</summary>
-    /// <param name="title">What is going on.</param>
+    /// <param name="title">The title of the progress display.</param>
     /// <param name="total">Records there are, 0 if unknown.</param>
     /// <param name="work">The work.</param>
     protected Task<T> WithRecordsAsync<T>(string title, long total, Func<Action<long>, T> work) =>

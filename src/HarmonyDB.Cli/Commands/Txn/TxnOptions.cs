@@ -5,8 +5,8 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Cli.Commands.Txn;
 
 /// <summary>
-/// The words of an operation after its name: options, anywhere among them, and the rest in order. Each option is taken
-/// once; what nobody takes is refused.
+/// The words of an operation after its name: options, at any position, and the rest in order. Each option is consumed
+/// once; unconsumed ones are rejected.
 /// </summary>
 internal sealed class TxnOptions
 {
@@ -42,19 +42,19 @@ internal sealed class TxnOptions
     /// <summary>The words that are no options.</summary>
     public List<string> Words { get; } = [];
 
-    /// <summary>The value of an option that has one; null if it is not there.</summary>
+    /// <summary>The value of an option that has one; null if it is absent.</summary>
     public string? Take(string name)
     {
         var option = _options.Find(given => given.StartsWith(name + "=", StringComparison.Ordinal));
         return option is not null && _options.Remove(option) ? option[(name.Length + 1)..] : null;
     }
 
-    /// <summary>The value of an option that is a number; 0 if it is not there.</summary>
+    /// <summary>The value of an option that is a number; 0 if it is absent.</summary>
     public long TakeNumber(string name) => Take(name) is not { } text ? 0
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
         : throw TxnWords.Problem(_line, $"{name} takes a number");
 
-    /// <summary>Whether an option without a value is there.</summary>
+    /// <summary>Whether an option without a value is present.</summary>
     public bool TakeFlag(string name) => _options.Remove(name);
 
     /// <summary>The key, which is the first word.</summary>
@@ -78,7 +78,7 @@ internal sealed class TxnOptions
         };
     }
 
-    /// <summary>Refuses options that mean nothing here.</summary>
+    /// <summary>Rejects the options that were not consumed.</summary>
     public void ThrowIfAnyIsLeft()
     {
         if (_options.Count > 0)

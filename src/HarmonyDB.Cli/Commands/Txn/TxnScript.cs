@@ -6,19 +6,19 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Cli.Commands.Txn;
 
 /// <summary>
-/// A transaction as etcdctl reads it: lines with what must hold, an empty line, lines with what is done if all of it
-/// does, an empty line, lines with what is done if not.
+/// A transaction as etcdctl reads it: comparisons, an empty line, the success operations, an empty line, and the
+/// failure operations.
 /// </summary>
 internal static class TxnScript
 {
-    // What a node takes by default is 128; this is where a mistake is told instead of read on for ever.
+    // A node accepts 128 by default. This limit only reports runaway input instead of reading it forever.
     private const int LinesMax = 10_000;
 
     /// <summary>Reads a transaction.</summary>
     /// <param name="input">The lines; read to the end of the third part.</param>
-    /// <param name="begin">Is told which part begins.</param>
+    /// <param name="begin">Called when a part begins.</param>
     /// <exception cref="CommandException">
-    /// A line is none of a transaction, or the input ends before the empty line after the third part.
+    /// A line is invalid, or the input ends before the empty line after the third part.
     /// </exception>
     public static TxnRequest Read(TxnInput input, Action<string> begin)
     {

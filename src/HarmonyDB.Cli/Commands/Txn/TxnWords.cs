@@ -11,7 +11,7 @@ namespace HarmonyDB.Cli.Commands.Txn;
 internal static class TxnWords
 {
     /// <summary>The words of a line.</summary>
-    /// <exception cref="CommandException">A quote is not closed, or an escape is none.</exception>
+    /// <exception cref="CommandException">A quote is not closed, or an escape is invalid.</exception>
     public static List<TxnWord> Split(string line)
     {
         var words = new List<TxnWord>();
@@ -65,7 +65,7 @@ internal static class TxnWords
     /// <summary>Reads a text in double quotes.</summary>
     /// <param name="line">The line.</param>
     /// <param name="at">Where the quote is; then what follows the closing one.</param>
-    /// <exception cref="CommandException">There is no quote, it is not closed, or an escape is none.</exception>
+    /// <exception cref="CommandException">There is no quote, it is not closed, or an escape is invalid.</exception>
     public static string Quoted(string line, ref int at)
     {
         if (at >= line.Length || line[at] != '"')

@@ -8,7 +8,7 @@ using HarmonyDB.Cli.Output;
 namespace HarmonyDB.Cli.Import.Journal;
 
 /// <summary>Reads and checks a journal's export. Blocks while it waits for input.</summary>
-/// <param name="input">The file, plain or compressed. It stays its owner's.</param>
+/// <param name="input">The file, plain or compressed. The caller still owns it.</param>
 /// <param name="cancellationToken">Ends a waiting read.</param>
 internal sealed class JournalFileReader(InputBuffer input, CancellationToken cancellationToken)
 {

@@ -2,7 +2,7 @@ using System.ComponentModel;
 
 namespace HarmonyDB.Storage.Files;
 
-/// <summary>What a <see cref="SimulatedDisk"/> was asked to change.</summary>
+/// <summary>The kinds of changes to a <see cref="SimulatedDisk"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DiskOperationKind
 {
@@ -15,7 +15,7 @@ public enum DiskOperationKind
     /// <summary>Blocks were allocated.</summary>
     Allocate,
 
-    /// <summary>A file was cut or extended.</summary>
+    /// <summary>A file was truncated or extended.</summary>
     SetLength,
 
     /// <summary>A file was flushed.</summary>
@@ -37,11 +37,13 @@ public enum DiskOperationKind
 /// <param name="Kind">What was asked.</param>
 /// <param name="Path">Full path of the file or directory.</param>
 /// <param name="Offset">First byte of a write, else 0.</param>
-/// <param name="LengthBytes">Number of bytes of a write, length asked of an allocation or cut, else 0.</param>
+/// <param name="LengthBytes">
+/// Number of bytes of a write, the requested length of an allocation or truncation, else 0.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct DiskOperation(DiskOperationKind Kind, string Path, long Offset, long LengthBytes);
 
-/// <summary>What a <see cref="SimulatedDisk"/> does wrong when an injected fault comes due.</summary>
+/// <summary>The faults that can be injected into a <see cref="SimulatedDisk"/>'s operations.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DiskFault
 {
@@ -55,22 +57,20 @@ public enum DiskFault
     DiskFull,
 
     /// <summary>
-    /// The power goes: the operation is started but not flushed, and everything throws <see cref="PowerCutException"/>
+    /// Power is lost: the operation is started but not flushed, and everything throws <see cref="PowerCutException"/>
     /// until <see cref="SimulatedDisk.Crash"/>.
     /// </summary>
     PowerCut,
 }
 
-/// <summary>
-/// What a read of a file on a <see cref="SimulatedDisk"/> does wrong when an injected fault comes due.
-/// </summary>
+/// <summary>The faults that can be injected into a <see cref="SimulatedDisk"/>'s reads.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DiskReadFault
 {
     /// <summary>It fails with an I/O error. The disk does not latch: nothing that was written is in doubt.</summary>
     DeviceError,
 
-    /// <summary>It returns what lies one sector further on, as if that had been asked for.</summary>
+    /// <summary>It returns the data of the next sector instead.</summary>
     Misdirected,
 }
 
@@ -81,12 +81,12 @@ public enum CrashKind
     /// <summary>Only the process ended: everything written is still there, flushed or not.</summary>
     ProcessKilled,
 
-    /// <summary>The power went and nothing that was not flushed arrived.</summary>
+    /// <summary>Power was lost, and no unflushed data arrived.</summary>
     PowerLost,
 
     /// <summary>
-    /// The power went while the device was writing: a random subset of the unflushed 512-byte sectors, either length of
-    /// each file, and a random first part of the unflushed directory changes arrived.
+    /// Power was lost while the device was writing: a random subset of the unflushed 512-byte sectors, either length of
+    /// each file, and a random prefix of the unflushed directory changes arrived.
     /// </summary>
     PowerLostTorn,
 }

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Storage.Files;
 
-// What goes wrong with it while it runs: operations and reads that fail, sectors that change.
+// Fault injection: operations and reads that fail, and sectors that change.
 public sealed partial class SimulatedDisk
 {
     private readonly List<InjectedFault> _faults = [];
@@ -62,13 +62,13 @@ public sealed partial class SimulatedDisk
     }
 
     /// <summary>
-    /// Changes what the device holds of a 512-byte sector, as decay or a write to the wrong place does. What was read
-    /// before is still in the cache: the change shows after the next power cut, or <see cref="DropCaches"/>, unless the
-    /// sector is written and flushed again before that.
+    /// Changes a 512-byte sector on the device, as decay or a misdirected write does. Earlier reads are still cached,
+    /// so the change shows only after the next power cut or <see cref="DropCaches"/>, unless the sector is written and
+    /// flushed again before that.
     /// </summary>
     /// <param name="path">The file.</param>
     /// <param name="sector">Which sector, from 0.</param>
-    /// <param name="content">What it holds from now on: 512 bytes.</param>
+    /// <param name="content">The new content: 512 bytes.</param>
     /// <returns>False when the sector waits for a flush, which would undo the change; nothing was done.</returns>
     public bool TryChangeOnDevice(string path, long sector, ReadOnlySpan<byte> content)
     {
@@ -80,8 +80,8 @@ public sealed partial class SimulatedDisk
     }
 
     /// <summary>
-    /// Makes a 512-byte sector one that the device cannot read: every read of it fails until it is written again. What
-    /// is read through a mapping is not, where a real one would end the process.
+    /// Makes a 512-byte sector unreadable: every read of it fails until it is written again. Reads through a mapping
+    /// are not affected, though on a real disk they would end the process.
     /// </summary>
     /// <param name="path">The file.</param>
     /// <param name="sector">Which sector, from 0.</param>

@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// A disk in memory that keeps apart what was written and what was flushed, so that a crash can take the difference
-/// away. Deterministic: the same seed and the same calls give the same disk.
+/// A disk in memory that distinguishes written from flushed data, so that a crash can lose the difference.
+/// Deterministic: the same seed and the same calls give the same disk.
 /// </summary>
 /// <remarks>
 /// Directories are durable at once; files, their entries and their contents only once flushed, each by itself: flushing
@@ -47,7 +47,7 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
     /// <inheritdoc/>
     public override DeviceFailedException? Failure => Volatile.Read(ref _failure);
 
-    /// <summary>What was asked of the disk so far.</summary>
+    /// <summary>The operation counts so far.</summary>
     public DiskCounters Counters
     {
         get
@@ -139,7 +139,7 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
     /// The disk that a crash at this moment would leave, as another disk; this one continues. Faults and recorded
     /// operations are not copied.
     /// </summary>
-    /// <param name="kind">What the crash takes away.</param>
+    /// <param name="kind">What the crash loses.</param>
     /// <param name="seed">Decides what survives a torn crash, and seeds the new disk.</param>
     public SimulatedDisk CrashedCopy(CrashKind kind, ulong seed)
     {
@@ -165,8 +165,8 @@ public sealed partial class SimulatedDisk : Disk, IDisposable
     }
 
     /// <summary>
-    /// A disk that holds nothing but one file, as a power cut at this moment leaves it that lets exactly some of its
-    /// unflushed sectors arrive: for tests that try all of them.
+    /// A disk with only one file, as it would be after a power cut at this moment in which exactly the given unflushed
+    /// sectors arrive. For tests that try all subsets.
     /// </summary>
     /// <param name="path">The file.</param>
     /// <param name="arrives">Whether an unflushed sector reached the device.</param>

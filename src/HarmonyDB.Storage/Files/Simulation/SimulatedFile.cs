@@ -147,7 +147,7 @@ internal sealed class SimulatedFile : IDiskFile
 
     private int ReadMisdirected(long offset, Span<byte> destination)
     {
-        // The length is told by the file system, which is not mistaken.
+        // The length comes from the file system, and is always right.
         var count = _inode.Read(offset, destination);
         _inode.Read(offset + SimulatedInode.SectorBytes, destination[..count]);
         return count;

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// The open files and the mappings of a <see cref="SimulatedDisk"/>, and what Windows refuses because of them. These
+/// The open files and the mappings of a <see cref="SimulatedDisk"/>, and what Windows rejects because of them. These
 /// are its strictest rules, those of file systems without POSIX semantics. Guarded by the disk's lock.
 /// </summary>
 internal sealed class SimulatedHandles
@@ -40,7 +40,7 @@ internal sealed class SimulatedHandles
         }
     }
 
-    /// <summary>Refuses to delete or truncate a mapped file.</summary>
+    /// <summary>Rejects the deletion or truncation of a mapped file.</summary>
     public void ThrowIfMapped(string path, SimulatedInode inode)
     {
         if (_holders.Any(holder => holder.Value == inode && holder.Key is IDiskMapping))
@@ -49,7 +49,7 @@ internal sealed class SimulatedHandles
         }
     }
 
-    /// <summary>Refuses to give a name to a file while an open file has it.</summary>
+    /// <summary>Rejects a name that an open file still has.</summary>
     public void ThrowIfTaken(string path, SimulatedInode? current)
     {
         if (_deleted.ContainsKey(path) || (current is not null && _holders.ContainsValue(current)))

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// The content of a simulated file, now and as the device has it: beside the current bytes, each sector written since
-/// the last flush keeps what the device still holds.
+/// A simulated file's current content and its content on the device. For each sector written since the last flush, it
+/// also keeps the device's old bytes.
 /// </summary>
 internal sealed class SimulatedInode
 {
@@ -15,7 +15,7 @@ internal sealed class SimulatedInode
     private bool _anyDropped;
     private long _durableLengthBytes;
 
-    // Behind it all is zero.
+    // All bytes from here on are zero.
     private long _writtenEnd;
 
     /// <summary>Creates an empty file.</summary>
@@ -46,7 +46,7 @@ internal sealed class SimulatedInode
         return count;
     }
 
-    /// <summary>Whether the device can give back all of a range.</summary>
+    /// <summary>Whether the device can read all of a range.</summary>
     public bool IsReadable(long offset, long count)
     {
         return Unreadable.Count == 0
@@ -141,7 +141,7 @@ internal sealed class SimulatedInode
         {
             if (_unflushed.IsDropped(sector))
             {
-                // Of a sector that the file was cut in, or behind which it was, the rest is nobody's.
+                // In a sector at or beyond a truncation, the remaining bytes are undefined.
                 var start = sector * SectorBytes;
                 var count = (int)Math.Clamp(LengthBytes - start, 0, SectorBytes);
                 _unflushed.DurableOf(sector)[..count].CopyTo(Memory.Slice(start, count));
@@ -153,7 +153,7 @@ internal sealed class SimulatedInode
         _anyDropped = false;
     }
 
-    /// <summary>The file as a power cut leaves it, as another one.</summary>
+    /// <summary>A copy of the file as a power cut leaves it.</summary>
     /// <param name="reservedBytes">Size the new file can grow to.</param>
     /// <param name="random">Chooses what arrived, or null when nothing did.</param>
     public SimulatedInode AfterPowerCut(long reservedBytes, Random? random)
@@ -164,8 +164,7 @@ internal sealed class SimulatedInode
     }
 
     /// <summary>
-    /// The power goes: what was not flushed is lost, or arrived in part. Whoever had the file open or mapped has
-    /// nothing to do with it any more.
+    /// Cuts the power: unflushed data is lost or partly written. Open handles and mappings are detached from the file.
     /// </summary>
     /// <param name="random">Chooses what arrived, or null when nothing did.</param>
     public void CutPower(Random? random)
@@ -206,7 +205,7 @@ internal sealed class SimulatedInode
             .Order(),
     ];
 
-    /// <summary>The file as a power cut leaves it that lets exactly some sectors arrive.</summary>
+    /// <summary>The file after a power cut in which exactly the given sectors arrive.</summary>
     public SimulatedInode AfterPowerCut(long reservedBytes, Func<long, bool> arrives, bool lengthArrives)
     {
         var survivor = new SimulatedInode(reservedBytes, _kind)
@@ -231,7 +230,7 @@ internal sealed class SimulatedInode
         return survivor;
     }
 
-    /// <summary>The same file, with what is flushed and what is not, in memory of its own.</summary>
+    /// <summary>A copy of the file in its own memory, with the same flushed and unflushed state.</summary>
     public SimulatedInode Copy(long reservedBytes)
     {
         var copy = new SimulatedInode(reservedBytes, _kind)
@@ -247,7 +246,7 @@ internal sealed class SimulatedInode
         return copy;
     }
 
-    /// <summary>Nothing refers to the file by name any more: its memory goes with the last handle.</summary>
+    /// <summary>Nothing refers to the file by name any more: its memory is freed with the last handle.</summary>
     public void Release()
     {
         _unflushed.Release();

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// A mapping of a simulated file: the memory that holds the file. Whoever writes to it changes the file behind the
-/// disk's back, and a crash will not take that away.
+/// A mapping of a simulated file: the memory that holds the file. A write to it bypasses the disk, so a crash does not
+/// undo it.
 /// </summary>
 internal sealed unsafe class SimulatedMapping : IDiskMapping
 {
@@ -18,7 +18,7 @@ internal sealed unsafe class SimulatedMapping : IDiskMapping
         _memory = inode.Memory;
         _memory.AddReference();
 
-        // What lies beyond the longest file there can be is never touched.
+        // Memory beyond the maximum file length is never touched.
         LengthBytes = Math.Min(lengthBytes, _memory.LengthBytes);
     }
 

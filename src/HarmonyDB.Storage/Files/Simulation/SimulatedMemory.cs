@@ -9,9 +9,9 @@ namespace HarmonyDB.Storage.Files;
 /// valid while the file grows.
 /// </summary>
 /// <remarks>
-/// Those of which little was touched are used again: simulations make and lose thousands of files a second, and zeroing
-/// that costs far less than fresh pages do. How much address space they have does not matter. They stay among their
-/// kind: what a large file has touched is lost on a small one, and the next large one would touch as much anew.
+/// Lightly used blocks are pooled: simulations create and drop thousands of files a second, and zeroing a block costs
+/// far less than fresh pages. Their address space does not matter. They are pooled by kind, since a large file's
+/// touched pages would be wasted on a small file, and the next large file would touch as many again.
 /// </remarks>
 internal sealed unsafe class SimulatedMemory : SafeHandle
 {
@@ -19,8 +19,7 @@ internal sealed unsafe class SimulatedMemory : SafeHandle
     private const long PooledLengthMaximum = 64 << 20;
     private const long PooledTouchedBytesMaximum = 4 << 20;
 
-    // Of all that wait to be used again: what they take of memory, each counted for as much at least. A cluster has a
-    // thousand log segments.
+    // The pool's total memory, and the minimum that each block counts for. A cluster has a thousand log segments.
     private const long PoolBytesMaximum = 256 << 20;
     private const long PooledBytesMinimum = 64 << 10;
 
@@ -28,7 +27,7 @@ internal sealed unsafe class SimulatedMemory : SafeHandle
         long LengthBytes, string Kind), ConcurrentStack<(nint Memory, long TouchedBytes)>> Pool = new();
     private static long _poolBytes;
 
-    // Whoever had it before touched as much; it is zero again.
+    // The previous user touched this much; it has been zeroed.
     private readonly long _touchedBefore;
     private readonly string _kind;
 
@@ -38,7 +37,7 @@ internal sealed unsafe class SimulatedMemory : SafeHandle
     /// <summary>Takes memory.</summary>
     /// <param name="lengthBytes">Its address space.</param>
     /// <param name="kind">
-    /// What it is for: one of a few words, by which those that will touch about as much find each other's.
+    /// Its purpose, one of a few words. Blocks of the same kind touch about as much memory, and share a pool.
     /// </param>
     public SimulatedMemory(long lengthBytes, string kind)
         : base(invalidHandleValue: 0, ownsHandle: true)

@@ -83,7 +83,7 @@ internal sealed class SimulatedNames
         return survivors;
     }
 
-    /// <summary>The power goes: what was not flushed is lost, or arrived in part.</summary>
+    /// <summary>Cuts the power: unflushed data is lost or partly written.</summary>
     /// <param name="random">Chooses what arrived, or null when nothing that was not flushed did.</param>
     public void CutPower(Random? random)
     {
@@ -104,7 +104,7 @@ internal sealed class SimulatedNames
         _durable = new SortedDictionary<string, SimulatedInode>(names, StringComparer.Ordinal);
     }
 
-    /// <summary>The same names and files, with what is flushed and what is not, in memory of their own.</summary>
+    /// <summary>A copy of the names and files in its own memory, with the same flushed and unflushed state.</summary>
     public SimulatedNames Copy(long reservedBytes)
     {
         var copies = All().Distinct().ToDictionary(inode => inode, inode => inode.Copy(reservedBytes));
@@ -129,7 +129,7 @@ internal sealed class SimulatedNames
         }
     }
 
-    /// <summary>Gives up all files; their memory goes with their last open handle or mapping.</summary>
+    /// <summary>Releases all files. Their memory is freed with their last open handle or mapping.</summary>
     public void Release()
     {
         foreach (var inode in All().Distinct())
@@ -142,7 +142,7 @@ internal sealed class SimulatedNames
     {
         var names = new SortedDictionary<string, SimulatedInode>(_durable, StringComparer.Ordinal);
 
-        // A file system's journal writes its changes in order, so what arrives is a first part of them.
+        // A file system's journal writes its changes in order, so what arrives is a prefix of them.
         foreach (var change in _unflushed.Take(random?.Next(_unflushed.Count + 1) ?? 0))
         {
             change.ApplyTo(names);

@@ -6,31 +6,31 @@ namespace HarmonyDB.Storage.Files;
 /// The sectors of a simulated file whose content on the device is not the current one, with what the device holds of
 /// each. A sector may be dropped: it differs, and yet counts as flushed.
 /// </summary>
-/// <remarks>Looked up by arrays: every write to a simulated disk comes by here, sector by sector.</remarks>
+/// <remarks>Uses arrays, since every write to a simulated disk passes through here, sector by sector.</remarks>
 internal sealed class UnflushedSectors
 {
     private const int SectorBytes = SimulatedInode.SectorBytes;
     private const int KeptBytesMaximum = 64 << 10;
 
-    // For each sector its slot, counted from 1; 0 for one that is not here, and negative for one that was dropped.
+    // Each sector's slot, counted from 1; 0 for an untracked sector, and negative for a dropped one.
     private int[] _slots = [];
     private long[] _sectors = [];
     private byte[] _durable = [];
 
-    // By slot: what the device holds is zeros, which nobody has put down yet.
+    // By slot: whether the device holds zeros, which have not been materialized yet.
     private bool[] _isZero = [];
     private int _count;
 
-    /// <summary>All of them, in no order that means anything.</summary>
+    /// <summary>All tracked sectors, in no particular order.</summary>
     public ReadOnlySpan<long> Sectors => _sectors.AsSpan(0, _count);
 
-    /// <summary>Whether a sector is here.</summary>
+    /// <summary>Whether a sector is tracked.</summary>
     public bool Contains(long sector) => sector < _slots.Length && _slots[sector] != 0;
 
-    /// <summary>Whether one that is here was dropped.</summary>
+    /// <summary>Whether a tracked sector was dropped.</summary>
     public bool IsDropped(long sector) => _slots[sector] < 0;
 
-    /// <summary>What the device holds of one that is here; until another is added.</summary>
+    /// <summary>The device's content of a tracked sector. Valid until another is added.</summary>
     public Span<byte> DurableOf(long sector)
     {
         var slot = Math.Abs(_slots[sector]) - 1;
@@ -44,13 +44,10 @@ internal sealed class UnflushedSectors
         return durable;
     }
 
-    /// <summary>
-    /// Adds one that is not here, and of which the device holds zeros: most of what is written is written to new
-    /// places.
-    /// </summary>
+    /// <summary>Tracks a new sector for which the device holds zeros. Most writes go to new sectors.</summary>
     public void AddZero(long sector) => Take(sector, isZero: true);
 
-    /// <summary>Adds one that is not here.</summary>
+    /// <summary>Tracks a new sector.</summary>
     /// <returns>Where to put what the device holds of it.</returns>
     public Span<byte> Add(long sector)
     {
@@ -58,10 +55,10 @@ internal sealed class UnflushedSectors
         return DurableOf(sector);
     }
 
-    /// <summary>One that is here was written again: it waits for the next flush.</summary>
+    /// <summary>A tracked sector was written again, and waits for the next flush.</summary>
     public void WrittenAgain(long sector) => _slots[sector] = Math.Abs(_slots[sector]);
 
-    /// <summary>One that is here counts as flushed.</summary>
+    /// <summary>Treats a tracked sector as flushed.</summary>
     public void Drop(long sector) => _slots[sector] = -Math.Abs(_slots[sector]);
 
     /// <summary>All count as flushed.</summary>
@@ -99,14 +96,14 @@ internal sealed class UnflushedSectors
         }
     }
 
-    /// <summary>Forgets all, and gives up the memory for it until it is needed again.</summary>
+    /// <summary>Forgets all sectors, and releases the memory until it is needed again.</summary>
     public void Release()
     {
         Clear();
         ResizeDurable(0);
     }
 
-    /// <summary>Takes over what another one has; this one has none.</summary>
+    /// <summary>Copies another instance's sectors into this empty one.</summary>
     public void CopyFrom(UnflushedSectors other)
     {
         _slots = [.. other._slots];

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// The slots of one leaf that lie in a range, in the order of an enumeration, while the leaf after it is fetched.
+/// The slots of one leaf that are in a range, in the order of an enumeration, while the leaf after it is fetched.
 /// </summary>
 internal unsafe struct LeafRun
 {

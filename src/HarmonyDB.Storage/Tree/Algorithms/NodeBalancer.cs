@@ -2,7 +2,7 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
 /// Makes room in a full leaf by moving entries to a neighbour that has some, instead of splitting it. Pages filled by
-/// random inserts are then about four fifths full instead of two thirds.
+/// random inserts are then about 80 % full instead of 67 %.
 /// </summary>
 internal static unsafe class NodeBalancer
 {

@@ -12,7 +12,7 @@ internal static unsafe class NodeMerger
     internal static ulong Rebalance(UncommittedPages pages, TreePath path) => Rebalance(pages, path, isWhole: false);
 
     /// <summary>
-    /// The same where nodes above one that is full enough may not be: after whole subtrees were taken out.
+    /// The same, when ancestors of a sufficiently full node may be underfull, as after whole subtrees were removed.
     /// </summary>
     internal static ulong RebalanceWholePath(UncommittedPages pages, TreePath path) =>
         Rebalance(pages, path, isWhole: true);

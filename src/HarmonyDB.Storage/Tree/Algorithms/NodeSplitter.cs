@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Inserts an entry where its node may be full: rebuilds the node, or splits it by bytes and goes on in its parent.
+/// Inserts an entry where its node may be full: rebuilds the node, or splits it by bytes and continues in its parent.
 /// </summary>
 internal static unsafe class NodeSplitter
 {
@@ -45,7 +45,7 @@ internal static unsafe class NodeSplitter
         }
     }
 
-    /// <returns>The separator as the parent is to store it, or null if the rebuilt node holds the entry.</returns>
+    /// <returns>The separator for the parent, or null if the rebuilt node holds the entry.</returns>
     private static byte[]? Split(
         UncommittedPages pages,
         NodeEditor editor,
@@ -85,16 +85,16 @@ internal static unsafe class NodeSplitter
                 return null;
             }
 
-            // Ascending inserts leave full pages behind instead of half full ones.
+            // Ascending inserts leave full pages instead of half full ones.
             int cut = isLast ? entries.Count - 1 : entries.FindSplit();
             while (isLast && !entries.Fits(0, cut))
             {
-                // A page can hold more without a prefix of its keys than with one, where keys are as short as their
-                // heads; and it is written with one.
+                // With keys as short as their heads, a page can hold more without a common prefix than with one, but it
+                // is written with one.
                 cut--;
             }
 
-            // A branch gives its middle key away, with its run if it has one.
+            // A branch moves its middle key up, with its run if it has one.
             byte[] separator = level > 0 ? entries[cut].KeyToArray() : StoreKey(pages, ShortestSeparator(pages, cut));
             right = pages.AllocateNode(level);
             entries.Write(0, cut, node.Pointer, node.Id, pages.Transaction);

@@ -1,12 +1,12 @@
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>The way from a root to a leaf: a page and the slot taken in it for each level.</summary>
+/// <summary>The path from a root to a leaf: a page and the slot taken in it for each level.</summary>
 internal sealed class TreePath
 {
     private readonly ulong[] _pageIds = new ulong[StoreLimits.DepthMaximum];
     private readonly int[] _indexes = new int[StoreLimits.DepthMaximum];
 
-    /// <summary>Number of pages on the way; the leaf is the last.</summary>
+    /// <summary>Number of pages on the path; the leaf is the last.</summary>
     internal int Depth { get; private set; }
 
     internal void Clear() => Depth = 0;

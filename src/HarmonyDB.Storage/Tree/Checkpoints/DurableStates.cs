@@ -15,8 +15,8 @@ internal sealed class DurableStates
     private bool _isOtherTakenBack;
 
     /// <summary>
-    /// Whether the newest meta page, and what it lists, may be in the system's cache only: nobody saw its flush
-    /// succeed.
+    /// Whether the newest meta page and the pages it lists may be only in the page cache, because no flush of them is
+    /// known to have succeeded.
     /// </summary>
     private bool _isNewestUnflushed;
 
@@ -35,8 +35,8 @@ internal sealed class DurableStates
     }
 
     /// <summary>
-    /// Held by whoever writes pages from memory to the file, until he has noted it: then their memory is used for
-    /// others. Not held while a flush is waited for.
+    /// Held while pages are written from memory to the file, until that is recorded and their memory can be reused. Not
+    /// held while waiting for a flush.
     /// </summary>
     internal Lock PageWriting { get; } = new();
 
@@ -61,31 +61,29 @@ internal sealed class DurableStates
     internal bool TryMoveMap(ulong target) => _freelist.TryMoveMap(_map, target);
 
     /// <summary>
-    /// Writes what is in memory only of a state, and makes it durable. On return it survives power loss; until then the
-    /// older two do.
+    /// Writes a state's unwritten pages, and makes it durable. On return it survives power loss; until then the older
+    /// two do.
     /// </summary>
     /// <param name="step">What <see cref="Prepare"/> noted.</param>
     /// <param name="isAllUnwritten">
-    /// Whether what the step lists as unwritten is all that lies between the newest durable state and this one. If it
-    /// is also little, it is flushed together with the meta page; otherwise before it.
+    /// Whether the step's unwritten pages are all the changes since the newest durable state. If they are also few,
+    /// they are flushed together with the meta page; otherwise before it.
     /// </param>
-    /// <param name="rest">
-    /// Waits, to leave the disk to others for most of the time; null if the caller is in a hurry.
-    /// </param>
-    /// <exception cref="DiskFullException">No room for the space map. Nothing has changed.</exception>
+    /// <param name="rest">Pauses, to leave the disk idle most of the time; null for full speed.</param>
+    /// <exception cref="DiskFullException">No space for the space map. Nothing has changed.</exception>
     /// <exception cref="StoreSizeLimitException">The same, because of the store's own limit.</exception>
     internal void MakeDurable(DurableStep step, bool isAllUnwritten, Action<TimeSpan>? rest = null)
     {
         try
         {
-            // 1. The state's pages, and a record of which pages it uses, go to places that no durable state uses.
+            // 1. The state's pages, and a record of which pages it uses, are written to pages that no durable state
+            // uses.
             _file.EnsureLength(step.PageCount);
             List<WrittenPage>? listed = WritePages(step, lists: !_isNewestUnflushed && isAllUnwritten);
             step.Map.Write(_file);
 
-            // 2. Unless the meta page can tell whether they arrived, the state's pages, its space map and the file's
-            // length must be durable
-            //    before anything points to them (W15).
+            // 2. Unless the meta page can verify that they arrived, the state's pages, its space map and the file's
+            // length must be durable before anything points to them (W15).
             if (listed is null)
             {
                 RewriteNewestIfUnflushed();
@@ -119,9 +117,9 @@ internal sealed class DurableStates
     }
 
     /// <summary>
-    /// Says in the other meta page too that the newest state is whole. From then on a page of it that does not match
-    /// its checksum is damage, where before it could have been a commit that a power cut interrupted. And no other
-    /// state is found again that opening did not take.
+    /// Records in the other meta page too that the newest state is complete. From then on a checksum mismatch in its
+    /// pages is corruption, not a commit that a power cut interrupted. It also keeps a state that opening rejected from
+    /// being found again.
     /// </summary>
     internal void Confirm()
     {
@@ -132,11 +130,9 @@ internal sealed class DurableStates
     }
 
     /// <summary>
-    /// Flushes what a process before this one made the newest state, and may have been killed before it did.
+    /// Flushes the newest state, which an earlier process may have written and not flushed before it was killed.
     /// </summary>
-    /// <exception cref="DiskFullException">
-    /// No room to write again what is there already. Nothing has changed.
-    /// </exception>
+    /// <exception cref="DiskFullException">No space to rewrite existing data. Nothing has changed.</exception>
     internal void FlushNewest()
     {
         if (_isNewestUnflushed)
@@ -147,7 +143,7 @@ internal sealed class DurableStates
         }
     }
 
-    /// <summary>Writes the newest state over the older one, whose pages nobody needs then.</summary>
+    /// <summary>Writes the newest state over the older one, whose pages are then no longer needed.</summary>
     internal void ReplaceOlder()
     {
         if (Older is not null && Older.TxId != Newest.TxId)
@@ -161,7 +157,7 @@ internal sealed class DurableStates
         FlushNewest();
         if (_isOtherUnreadable)
         {
-            // To write a part of a block the system reads the rest of it first, which would fail.
+            // To write part of a block, the OS first reads the rest of it, which would fail.
             _file.Write((1L - _newestSlot) * _file.PageSizeBytes, new byte[_file.PageSizeBytes]);
             _isOtherUnreadable = false;
         }
@@ -178,7 +174,7 @@ internal sealed class DurableStates
         }
     }
 
-    /// <returns>The pages as the meta page is to list them, if it is to and they are few enough.</returns>
+    /// <returns>The pages for the meta page's list, if a list is wanted and they are few enough.</returns>
     private List<WrittenPage>? WritePages(DurableStep step, bool lists)
     {
         lock (PageWriting)
@@ -204,8 +200,8 @@ internal sealed class DurableStates
     }
 
     /// <summary>
-    /// What a process before this one wrote may have failed to reach the disk and yet count as clean in the system's
-    /// cache, so that flushing it again would do nothing (W8). Written again, it is dirty again.
+    /// An earlier process's writes may have failed to reach the disk and still be marked clean in the page cache, so
+    /// another flush would do nothing (W8). Rewriting them makes them dirty again.
     /// </summary>
     private void RewriteNewestIfUnflushed()
     {
@@ -255,7 +251,7 @@ internal sealed class DurableStates
         }
         catch (DiskFullException exception)
         {
-            // Both metas lie in allocated blocks. A system that has no room for them leaves it open what they hold.
+            // Both meta pages are in allocated blocks. If the OS has no space for them, their content is unknown.
             throw new StoreFailedException(_file.Path, exception);
         }
     }

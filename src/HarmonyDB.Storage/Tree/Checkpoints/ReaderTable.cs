@@ -91,8 +91,8 @@ internal sealed class ReaderTable
     }
 
     /// <summary>
-    /// Ousts readers beyond the greatest age, then the oldest ones until those left keep no more from reuse than
-    /// allowed (B21).
+    /// Ousts the readers that exceed the maximum age, and then the oldest ones until the rest pin no more than allowed
+    /// (B21).
     /// </summary>
     internal void OustOverdue(Freelist freelist, int pageSizeBytes)
     {

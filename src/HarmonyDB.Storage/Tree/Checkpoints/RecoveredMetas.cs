@@ -9,7 +9,7 @@ namespace HarmonyDB.Storage.Tree;
 /// <param name="NewestSlot">The meta page that says so, 0 or 1.</param>
 /// <param name="Older">The state of the other one, null if that is of no use.</param>
 /// <param name="DiscardedTxId">
-/// A commit that is not whole, because power was lost before it returned; 0 if there is none.
+/// A commit that is incomplete, because power was lost before it returned; 0 if there is none.
 /// </param>
 internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage? Older, ulong DiscardedTxId)
 {
@@ -22,9 +22,9 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
     /// <summary>Whether this process has flushed the newest state: it has just created the store.</summary>
     internal bool IsFlushed { get; init; }
 
-    /// <summary>Decides which meta page to believe.</summary>
+    /// <summary>Decides which meta page to trust.</summary>
     /// <exception cref="StoreDamagedException">
-    /// Neither is valid, or what the valid one describes is not there.
+    /// Neither is valid, or the state that the valid one describes is missing.
     /// </exception>
     /// <exception cref="NotSupportedException">The file has a format version that this code does not know.</exception>
     internal static RecoveredMetas Read(IDiskFile file)
@@ -37,8 +37,8 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
         ulong discarded = 0;
         if (newest.Listed.Count > 0 && !IsWhole(file, newest))
         {
-            // This commit was under way when the power went: its meta page arrived, not all of its pages. The one
-            // before it had returned by then, so whatever is missing of that is damage.
+            // Power was lost during this commit: its meta page arrived, but not all of its pages. The previous commit
+            // had returned by then, so anything missing from that one is corruption.
             discarded = newest.TxId;
             newest = older ?? throw new StoreDamagedException(file.Path, new PageId((ulong)slot),
                 "the commit it records is incomplete and the other meta page is not valid");
@@ -54,9 +54,7 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
         return new RecoveredMetas(newest, slot, older, discarded) { IsOtherUnreadable = isAnyUnreadable };
     }
 
-    /// <summary>
-    /// Of two records of the same state, the one that says that its pages were flushed is the better.
-    /// </summary>
+    /// <summary>Of two records of the same state, prefer the one that declares its pages flushed.</summary>
     private static bool IsNewer(MetaPage? meta, MetaPage? than) => meta is not null
         && (than is null || meta.TxId > than.TxId || (meta.TxId == than.TxId && meta.Listed.Count == 0));
 
@@ -97,8 +95,7 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
     }
 
     /// <summary>
-    /// Reads both meta pages. The second lies one page into the file, so with a torn first one every page size is
-    /// tried.
+    /// Reads both meta pages. The second is one page into the file, so with a torn first one every page size is tried.
     /// </summary>
     internal static MetaPage?[] ReadBoth(IDiskFile file, out bool isAnyUnreadable)
     {
@@ -122,7 +119,7 @@ internal sealed record RecoveredMetas(MetaPage Newest, int NewestSlot, MetaPage?
             : [first, second];
     }
 
-    // A page that cannot be read is no commit that was cut short: it had been written.
+    // An unreadable page had been written, so it is not an interrupted commit.
     private static int ReadPage(IDiskFile file, long offset, Span<byte> page) =>
         SectorReader.TryRead(file, offset, page, out int count, out _)
             ? count

@@ -12,7 +12,7 @@ internal sealed class Snapshot
 
     internal required ulong TreeCount { get; init; }
 
-    /// <summary>Pages that the state may point to; all of them lie within <see cref="Mapping"/>.</summary>
+    /// <summary>Pages that the state may point to; all of them are within <see cref="Mapping"/>.</summary>
     internal required ulong PageCount { get; init; }
 
     internal required Mapping Mapping { get; init; }

@@ -56,7 +56,7 @@ internal static class StoreOpener
     }
 
     /// <summary>
-    /// A store comes into being whole, by a rename: an existing file without a valid meta page is always damage.
+    /// A store is created atomically, by a rename, so an existing file without a valid meta page is always corrupt.
     /// </summary>
     private static void Create(string path, StoreOptions options)
     {

@@ -3,15 +3,15 @@ using System.Numerics;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// A stretch of the file for the pages that nearly every commit makes anew: roots and the space map. Kept together they
-/// go to the device in one piece, which takes half the time of as many pieces. Nothing but a preference: its pages are
-/// as free, used or pending as any.
+/// A region of the file for the pages that nearly every commit rewrites: roots and the space map. Kept together they
+/// reach the device in one write, which takes half the time of separate ones. It is only a preference: its pages are
+/// free, used or pending like any others.
 /// </summary>
 internal sealed class CommitWindow(ulong first)
 {
     internal const int PageCount = 32;
 
-    /// <summary>Pages that a small commit takes from the window, about.</summary>
+    /// <summary>The approximate number of pages that a small commit takes from the window.</summary>
     private const int PagesPerCommit = 6;
 
     private const int TakesMinimum = 1024;
@@ -31,7 +31,7 @@ internal sealed class CommitWindow(ulong first)
 
     internal bool Contains(ulong page) => page - first < PageCount;
 
-    /// <summary>Takes the next free page round and round, so that what one commit takes lies side by side.</summary>
+    /// <summary>Takes the next free page in rotation, so that one commit's pages are adjacent.</summary>
     internal bool TryTake(out ulong page)
     {
         if (_free == 0)
@@ -48,7 +48,7 @@ internal sealed class CommitWindow(ulong first)
         return true;
     }
 
-    /// <summary>Gives a page back; the last one taken is the next to be taken.</summary>
+    /// <summary>Returns a page; the last one taken is the next to be taken.</summary>
     /// <returns>False if it was free.</returns>
     internal bool Return(ulong page)
     {

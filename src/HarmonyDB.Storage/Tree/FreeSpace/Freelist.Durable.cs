@@ -34,8 +34,7 @@ internal sealed partial class Freelist
     }
 
     /// <summary>
-    /// Has the next map do without the pages of the durable one that lie behind a page, if there is room for all of it
-    /// before that.
+    /// Makes the next map avoid the durable map's pages beyond a given page, if all of it fits before that page.
     /// </summary>
     internal bool TryMoveMap(SpaceMap durable, ulong target)
     {
@@ -49,7 +48,7 @@ internal sealed partial class Freelist
         return true;
     }
 
-    /// <summary>Takes back <see cref="CreateMap"/>.</summary>
+    /// <summary>Rolls back <see cref="CreateMap"/>.</summary>
     internal void UndoMap(SpaceMapChange change, SpaceMap durable)
     {
         foreach (WrittenPage page in change.Written)
@@ -63,7 +62,7 @@ internal sealed partial class Freelist
         Debug.Assert(change.Map != durable, "A durable space map was rolled back.");
     }
 
-    /// <summary>Takes over what the durable states use; what neither does is free.</summary>
+    /// <summary>Loads the pages that the durable states use. All others are free.</summary>
     internal void Load(
         PageBitmap used, SpaceMap map, ulong txId, PageBitmap olderUsed, SpaceMap? olderMap, ulong olderTxId)
     {

@@ -11,9 +11,9 @@ namespace HarmonyDB.Storage.Tree;
 /// <remarks>
 /// A page written by transaction <c>b</c> and unlinked by transaction <c>t</c> is needed by the state <c>s</c> exactly
 /// if <c>b &lt;= s &lt; t</c>. States to respect (pins) are those of open readers, of both durable metas and of a
-/// checkpoint under way. A page that was born after the newest durable meta and is read by nobody is reusable at once:
-/// that keeps the file bounded between checkpoints. Not safe for several threads: callers hold
-/// <see cref="Store.StateLock"/>. Memory: some bits for each page of the file, and what is pending.
+/// checkpoint in progress. A page that was written after the newest durable meta and has no reader is reusable at once:
+/// that keeps the file bounded between checkpoints. Not thread-safe: callers hold <see cref="Store.StateLock"/>.
+/// Memory: some bits for each page of the file, and what is pending.
 /// </remarks>
 internal sealed partial class Freelist
 {
@@ -22,10 +22,12 @@ internal sealed partial class Freelist
     /// </summary>
     private const ulong WindowFromPageCount = 1024;
 
-    /// <summary>Looking for a window takes passing over free pages, so that it is not done for each page.</summary>
+    /// <summary>Finding a window scans the free pages, so it is not done for each allocation.</summary>
     private const int TakesBetweenWindows = 64;
 
-    /// <summary>What a transaction that deletes an entry sets aside: for each level of its tree, and besides.</summary>
+    /// <summary>
+    /// The pages that a transaction reserves to delete an entry: for each level of its tree, and in addition.
+    /// </summary>
     private const int PagesPerLevel = 4;
 
     private const int PagesPerDelete = 5;
@@ -59,16 +61,16 @@ internal sealed partial class Freelist
     /// <summary>Pages in use or free, meta pages included; the file may be longer.</summary>
     internal ulong PageCount { get; private set; }
 
-    /// <summary>Is told that a page that was in memory only is in the file now.</summary>
+    /// <summary>Called when a page that was only in memory has been written to the file.</summary>
     internal Action<ulong> Written { get; init; } = static _ => { };
 
-    /// <summary>Is told that a place is free, and what was in it needed by nobody.</summary>
+    /// <summary>Called when a page is free and its content is no longer needed.</summary>
     internal Action<ulong> Released { get; init; } = static _ => { };
 
-    /// <summary>Tells how many pages the file has room for without growing.</summary>
+    /// <summary>Returns how many pages the file can hold without growing.</summary>
     internal Func<ulong> Capacity { get; init; } = static () => ulong.MaxValue;
 
-    /// <summary>The free places, but for those kept for what every commit replaces.</summary>
+    /// <summary>The free pages, except those in the commit window.</summary>
     internal PageBitmap Free => _free;
 
     internal long FreeCount => _free.Count + (_window?.FreeCount ?? 0);
@@ -142,9 +144,7 @@ internal sealed partial class Freelist
         return true;
     }
 
-    /// <summary>
-    /// Allocates a page for the open write transaction if there is one that is free: never extends the file.
-    /// </summary>
+    /// <summary>Allocates a page for the open write transaction if one is free. It never extends the file.</summary>
     internal bool TryAllocateFree(out ulong page)
     {
         if (!_free.TryTakeLowest(out page))
@@ -157,8 +157,8 @@ internal sealed partial class Freelist
     }
 
     /// <summary>
-    /// Allocates places for some pages of the open write transaction, side by side where it can: what is flushed
-    /// together then goes to the device in fewer pieces.
+    /// Allocates pages for the open write transaction, adjacent where possible, so that they reach the device in fewer
+    /// writes.
     /// </summary>
     /// <param name="places">Receives the places.</param>
     internal void AllocateNeighbours(Span<ulong> places)
@@ -191,7 +191,7 @@ internal sealed partial class Freelist
     /// <summary>Allocates a page for a space map; it belongs to no transaction.</summary>
     internal ulong AllocateForMap() => TakeFrequent();
 
-    /// <summary>Gives back pages that were never part of a committed state, or that nobody needs any more.</summary>
+    /// <summary>Frees pages that were never part of a committed state, or are no longer needed.</summary>
     internal void Release(ulong first, int count)
     {
         for (ulong i = first; i < first + (ulong)count; i++)
@@ -205,7 +205,7 @@ internal sealed partial class Freelist
     }
 
     /// <summary>
-    /// Takes back every allocation of the open write transaction, down to the page count it began with where the tail
+    /// Rolls back every allocation of the open write transaction, down to the page count it began with where the tail
     /// is free (B4).
     /// </summary>
     internal void Abort(ulong pageCountBefore)
@@ -222,8 +222,8 @@ internal sealed partial class Freelist
     }
 
     /// <summary>
-    /// Gives up free pages at the end of the file. No durable state, and no reader, needs them; the metas may still
-    /// count them.
+    /// Drops free pages at the end of the file. No durable state, and no reader, needs them; the metas may still count
+    /// them.
     /// </summary>
     /// <param name="pageCountMinimum">How many pages there are to be at least.</param>
     internal void TrimTail(ulong pageCountMinimum)
@@ -281,7 +281,7 @@ internal sealed partial class Freelist
     /// <summary>Ends the write transaction after <see cref="Apply"/>.</summary>
     internal void Commit() => _uncommitted.Clear();
 
-    /// <summary>Takes back <see cref="Apply"/> for a commit that did not happen.</summary>
+    /// <summary>Rolls back <see cref="Apply"/> for a commit that did not happen.</summary>
     internal void Undo(ulong txId, RetiredList retired)
     {
         foreach (int word in _uncommitted.Words)
@@ -305,7 +305,7 @@ internal sealed partial class Freelist
         int count = 0;
         foreach (ulong page in unwritten)
         {
-            // The others were unlinked since; only readers need them, and those have them.
+            // The others were unlinked since; only readers need them, and they find them in memory.
             if (_used.Contains(page))
             {
                 pages[count++] = page;
@@ -315,7 +315,7 @@ internal sealed partial class Freelist
         return count == pages.Length ? pages : pages[..count];
     }
 
-    /// <summary>Of some pages those that are in memory only.</summary>
+    /// <summary>Those of the given pages that are only in memory.</summary>
     /// <returns>The front of the span.</returns>
     internal ReadOnlySpan<ulong> TakeUnwritten(Span<ulong> pages)
     {
@@ -398,7 +398,8 @@ internal sealed partial class Freelist
             return true;
         }
 
-        // Random writes leave free pages scattered. The file's headroom will do, but the file does not grow for this.
+        // Random writes leave free pages scattered. The file's headroom may be used, but the file does not grow for
+        // this.
         if (PageCount + CommitWindow.PageCount > Capacity())
         {
             return false;

@@ -8,7 +8,7 @@ internal sealed class PageBitmap
     /// <summary>How far from the lowest page to look for neighbours: 64 MiB of pages of 4 KiB.</summary>
     private const ulong NeighbourhoodPages = 16384;
 
-    /// <summary>Most lengths of runs for which to remember how far they were looked for.</summary>
+    /// <summary>The most run lengths for which the search position is remembered.</summary>
     private const int SearchedLengthsMaximum = 1024;
 
     /// <summary>For lengths of runs, the page before which none begins. Forgotten when a page is added.</summary>
@@ -19,7 +19,7 @@ internal sealed class PageBitmap
 
     internal long Count { get; private set; }
 
-    /// <summary>Words of 64 pages from page 0 on: as many as are looked at to go through the set.</summary>
+    /// <summary>The number of 64-page words, from page 0, that a scan of the set visits.</summary>
     internal int WordCount => _words.Length;
 
     /// <summary>Words of 64 pages that were looked at in search of runs.</summary>
@@ -115,7 +115,7 @@ internal sealed class PageBitmap
     /// <summary>64 pages at once, as bits.</summary>
     internal ulong Word(int index) => index < _words.Length ? _words[index] : 0;
 
-    /// <summary>Adds up to 64 pages at once, as bits; those that are there already stay.</summary>
+    /// <summary>Adds up to 64 pages at once, as bits; pages already in the set stay.</summary>
     internal void AddWord(int index, ulong bits)
     {
         if (bits == 0)
@@ -133,7 +133,7 @@ internal sealed class PageBitmap
         NoteAdded(index);
     }
 
-    /// <summary>Removes up to 64 pages at once, as bits; those that are not there are ignored.</summary>
+    /// <summary>Removes up to 64 pages at once, as bits; pages not in the set are ignored.</summary>
     internal void RemoveWord(int index, ulong bits)
     {
         if (index < _words.Length)
@@ -152,7 +152,7 @@ internal sealed class PageBitmap
         }
     }
 
-    /// <summary>Takes out the lowest page.</summary>
+    /// <summary>Removes the lowest page.</summary>
     internal bool TryTakeLowest(out ulong page)
     {
         for (int i = _lowestWord; i < _words.Length && Count > 0; i++)
@@ -174,7 +174,7 @@ internal sealed class PageBitmap
     }
 
     /// <summary>
-    /// Takes out neighbours: the lowest run that is long enough, or the longest there is, among the lowest pages.
+    /// Removes adjacent pages from among the lowest: the first run that is long enough, or else the longest.
     /// </summary>
     /// <param name="wanted">How many pages would be best, at least 1.</param>
     /// <param name="first">The first page.</param>
@@ -216,7 +216,7 @@ internal sealed class PageBitmap
     }
 
     /// <summary>
-    /// Takes out the lowest run of consecutive pages, if it lies before a page. Until pages are added, no search for
+    /// Removes the lowest run of consecutive pages, if it starts before a limit. Until pages are added, no search for
     /// the same length goes over the same words again.
     /// </summary>
     internal bool TryTakeRun(int length, ulong limit, out ulong first)
@@ -245,7 +245,7 @@ internal sealed class PageBitmap
     public Enumerator GetEnumerator() => new(_words, Math.Min(_lowestWord, _words.Length));
 
     /// <param name="length">How many pages it is to have.</param>
-    /// <param name="limit">Where to end the search; what is found may lie behind it.</param>
+    /// <param name="limit">Where to end the search. The run that is found may extend beyond it.</param>
     /// <param name="first">Its first page; if there is none, the page before which none begins.</param>
     private bool TryFindRun(int length, ulong limit, out ulong first)
     {

@@ -3,7 +3,7 @@ namespace HarmonyDB.Storage.Tree;
 /// <summary>
 /// Pages that transactions unlinked and that a reader, a durable meta or a checkpoint may still need.
 /// </summary>
-/// <param name="release">Is told the pages that nobody needs any more.</param>
+/// <param name="release">Receives the pages that are no longer needed.</param>
 internal sealed class PendingPages(Action<ulong> release)
 {
     private readonly List<PendingGroup> _groups = [];
@@ -64,7 +64,7 @@ internal sealed class PendingPages(Action<ulong> release)
     internal long PinnedCount(ulong txId) =>
         _groups.Where(group => group.Barrier == txId).Sum(static group => group.Pages.PageCount);
 
-    /// <summary>Takes back what a transaction unlinked.</summary>
+    /// <summary>Rolls back a transaction's unlinks.</summary>
     internal void TakeBack(ulong txId)
     {
         foreach (PendingGroup group in _groups.FindAll(group => group.UnlinkedBy == txId))
@@ -109,8 +109,8 @@ internal sealed class PendingPages(Action<ulong> release)
         internal ulong UnlinkedBy { get; } = unlinkedBy;
 
         /// <summary>
-        /// The newest pinned state below <see cref="UnlinkedBy"/> when the group was last looked at; all pages left
-        /// were born at or before it.
+        /// The newest pinned state below <see cref="UnlinkedBy"/> when the group was last checked; all remaining pages
+        /// were written at or before it.
         /// </summary>
         internal ulong Barrier { get; set; } = ulong.MaxValue;
 

@@ -76,7 +76,7 @@ internal sealed class RetiredList
         _mergeAt = Math.Max(MinEntriesToMerge, 2 * kept);
     }
 
-    /// <summary>Takes out the pages that were written after a state.</summary>
+    /// <summary>Removes the pages that were written after a state.</summary>
     /// <param name="txId">The state.</param>
     /// <param name="release">Called with each of them.</param>
     internal void RemoveBornAfter(ulong txId, Action<ulong> release)

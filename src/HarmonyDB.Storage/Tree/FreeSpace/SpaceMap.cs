@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Which pages the trees of a durable state use, as that state's meta page leads to it: a bitmap cut into pages
-/// (chunks), and above it index pages that say where the chunks are. Copied on write like a tree, so that recording a
-/// state costs as much as changed since the state before, however many pages are free. Immutable.
+/// The pages that a durable state's trees use, reachable from its meta page: a bitmap split into pages (chunks), with
+/// index pages above that locate the chunks. It is copy-on-write like a tree, so recording a state costs in proportion
+/// to the changes since the previous one, however many pages are free. Immutable.
 /// </summary>
 /// <remarks>
-/// The map has no bits for its own pages: whoever reads it passes through all of them and so knows them. That is what
-/// keeps a change of the map from changing the map.
+/// The map has no bits for its own pages, since a reader visits all of them and so knows them. That keeps a change of
+/// the map from changing the map again.
 /// </remarks>
 internal sealed unsafe class SpaceMap
 {
@@ -54,7 +54,7 @@ internal sealed unsafe class SpaceMap
 
     internal static SpaceMap Empty(int pageSizeBytes) => new([], pageSizeBytes);
 
-    /// <summary>A map from nothing, whose pages follow all others.</summary>
+    /// <summary>A new map, whose pages follow all others.</summary>
     /// <returns>The map, and the number of pages with those of the map.</returns>
     internal static (SpaceMapChange Change, ulong PageCount) Create(
         int pageSizeBytes, ulong txId, PageBitmap used, ulong pageCount)
@@ -78,7 +78,7 @@ internal sealed unsafe class SpaceMap
     /// <summary>The map of the next durable state.</summary>
     /// <param name="txId">The state.</param>
     /// <param name="used">Pages that its trees use.</param>
-    /// <param name="changedChunks">Chunks in which a page was taken or given up since the state of this map.</param>
+    /// <param name="changedChunks">Chunks in which a page was allocated or freed since the state of this map.</param>
     /// <param name="pageCount">Number of pages of the state.</param>
     /// <param name="allocate">Takes a page that no state needs.</param>
     internal SpaceMapChange With(
@@ -123,12 +123,12 @@ internal sealed unsafe class SpaceMap
     }
 
     /// <summary>
-    /// Reads a map, believing nothing: place, checksum, transaction and range of every page (B2, B29).
+    /// Reads a map, and verifies the position, checksum, transaction and range of every page (B2, B29).
     /// </summary>
     /// <param name="file">The store file.</param>
     /// <param name="meta">The state.</param>
     /// <param name="used">Receives the pages that the state's trees use.</param>
-    /// <exception cref="StoreDamagedException">Something does not hold.</exception>
+    /// <exception cref="StoreDamagedException">A check failed.</exception>
     internal static SpaceMap Read(StoreFile file, MetaPage meta, PageBitmap used)
     {
         if (meta.MapRoot == 0)
@@ -170,8 +170,8 @@ internal sealed unsafe class SpaceMap
     }
 
     /// <summary>
-    /// Chunks that have to be written anew so that no page of the map is left behind another page: with a chunk go the
-    /// index pages above it.
+    /// The chunks that must be rewritten so that no page of the map is beyond a given page. The index pages above a
+    /// chunk move with it.
     /// </summary>
     internal IEnumerable<int> ChunksToMove(ulong target)
     {

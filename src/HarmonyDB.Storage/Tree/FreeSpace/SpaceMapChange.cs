@@ -1,7 +1,7 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// What lies between the space maps of two durable states: pages to write, and pages that the newer one does without.
+/// The difference between the space maps of two durable states: pages to write, and pages that the newer one drops.
 /// </summary>
 internal sealed class SpaceMapChange
 {

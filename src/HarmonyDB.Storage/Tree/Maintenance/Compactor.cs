@@ -1,13 +1,15 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Makes the file shorter while it is in use: passes over all trees move pages from its end to free places before, in
-/// write transactions of bounded size; what is free at the end then drops out of both durable states, and is cut off
-/// once no reader's mapping reaches there.
+/// Shrinks the file while it is in use. Passes over all trees move pages from its end to free pages earlier in it, in
+/// write transactions of bounded size. The free pages at the end then drop out of both durable states, and are
+/// truncated once no reader's mapping reaches them.
 /// </summary>
 internal sealed class Compactor
 {
-    /// <summary>Commits after which what was unlinked is out of both durable states, and both say so.</summary>
+    /// <summary>
+    /// The number of commits after which unlinked pages are out of both durable states, and both record that.
+    /// </summary>
     private const int SettlingSteps = 3;
 
     /// <summary>How often the space map is moved at most: other writers may put it back each time.</summary>
@@ -26,7 +28,7 @@ internal sealed class Compactor
         _store = store;
     }
 
-    /// <summary>Held by whoever compacts.</summary>
+    /// <summary>Held during a compaction.</summary>
     internal Lock Gate { get; } = new();
 
     internal CompactionProgress Run(
@@ -68,7 +70,7 @@ internal sealed class Compactor
         bool isFinished = isCut && _settled >= SettlingSteps;
         if (isFinished)
         {
-            // The next one looks anew, for what was deleted since.
+            // The next compaction starts over, to cover later deletions.
             Restart();
         }
 
@@ -81,7 +83,7 @@ internal sealed class Compactor
     {
         if (_mover is null)
         {
-            // What was deleted lately becomes free only commits later, so a pass that got nowhere may get somewhere
+            // Recently deleted pages become free only some commits later, so a pass that made no progress may succeed
             // with more free pages.
             (ulong highest, ulong target, long free) = _store.MeasureTail();
             if (highest < target || (highest >= _highestBefore && free <= _freeBefore))

@@ -5,11 +5,11 @@ using System.Runtime.Intrinsics;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Search in the sorted heads of a page. Few heads are all compared, eight at a time and without a branch that could be
-/// predicted wrong. Among many the place is guessed by interpolation, which for evenly spread keys is off by less than
-/// a cache line; where three guesses fail, bisection takes over.
+/// Searches the sorted heads of a page. A few heads are all compared, eight at a time and without branches. Among many,
+/// the position is guessed by interpolation, which for evenly spread keys is off by less than a cache line. After three
+/// failed guesses, bisection takes over.
 /// </summary>
-/// <remarks>Damaged order gives a senseless result, but one within the bounds.</remarks>
+/// <remarks>A corrupt order gives a meaningless result, but one within the bounds.</remarks>
 internal static unsafe class HeadSearch
 {
     private const int CountedMaximum = 32;
@@ -36,7 +36,7 @@ internal static unsafe class HeadSearch
     /// <summary>How many of the first heads, one after another, equal the given one.</summary>
     internal static int CountEqual(uint* heads, int count, uint head)
     {
-        // Equal heads lie together, so bisection finds their end.
+        // Equal heads are adjacent, so bisection finds their end.
         int low = 0;
         int high = count;
         while (low < high)
@@ -55,7 +55,7 @@ internal static unsafe class HeadSearch
         return low;
     }
 
-    /// <summary>Reads up to 28 bytes beyond the last head; every page has that much behind its heads.</summary>
+    /// <summary>Reads up to 28 bytes beyond the last head; every page has that much after its heads.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int CountBelow(uint* heads, int count, uint head)
     {

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// The first four bytes of a key after its page's common prefix, as a big-endian integer. The heads of a page lie side
-/// by side, so a search reads one or two cache lines of integers and touches a cell only where two heads are equal.
+/// The first four bytes of a key after its page's common prefix, as a big-endian integer. The heads of a page are
+/// contiguous, so a search reads one or two cache lines of integers and touches a cell only where two heads are equal.
 /// </summary>
 internal static class KeyHead
 {

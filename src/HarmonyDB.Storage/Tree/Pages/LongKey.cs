@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// A key that does not fit into a node lies in an overflow run, and the node holds a stub: the longest beginning that
+/// A key that does not fit into a node is stored in an overflow run, and the node holds a stub: the longest prefix that
 /// fits, four zeros, the length of the key and the reference to the run. Each stub owns its run.
 /// </summary>
 /// <remarks>
@@ -12,7 +12,7 @@ namespace HarmonyDB.Storage.Tree;
 /// </remarks>
 internal static class LongKey
 {
-    /// <summary>What follows the beginning of the key in a stub.</summary>
+    /// <summary>The bytes that follow the key's prefix in a stub.</summary>
     internal const int TailBytes = KeyHead.SizeBytes + sizeof(int) + OverflowReference.SizeBytes;
 
     internal static int StubBytes(int pageSizeBytes) => StoreLimits.MaxInlineKeyBytes(pageSizeBytes) + TailBytes;
@@ -27,7 +27,7 @@ internal static class LongKey
     }
 
     /// <summary>Reads the end of a stub.</summary>
-    /// <param name="reference">Where its reference lies.</param>
+    /// <param name="reference">The address of its reference.</param>
     /// <param name="keyBytes">The length of the key.</param>
     internal static unsafe OverflowReference ReadTail(byte* reference, out int keyBytes)
     {

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// What one of the two meta pages says: where a durable state of the store begins. 128 bytes, and the pages that the
-/// commit wrote if it was flushed together with them: then the meta page is believed only if each of these pages is
-/// there as listed.
+/// The content of one of the two meta pages: where a durable state of the store begins. It has 128 bytes, followed by a
+/// list of the commit's pages if it was flushed together with them. It is then trusted only if each listed page
+/// matches.
 /// </summary>
 internal sealed record MetaPage
 {
@@ -58,7 +58,7 @@ internal sealed record MetaPage
     /// </summary>
     internal IReadOnlyList<WrittenPage> Listed { get; init; } = [];
 
-    /// <returns>Number of bytes that make up the page; the rest of it means nothing.</returns>
+    /// <returns>Number of bytes that make up the page; the rest of it is undefined.</returns>
     internal int Write(Span<byte> page, int slot)
     {
         page[..SizeBytes].Clear();
@@ -86,9 +86,9 @@ internal sealed record MetaPage
         return HeaderBytes + (Listed.Count * ListedBytes);
     }
 
-    /// <summary>Reads a meta page; false if it is torn, damaged, or of another slot (W14, W19).</summary>
+    /// <summary>Reads a meta page; false if it is torn, corrupt, or of another slot (W14, W19).</summary>
     /// <exception cref="NotSupportedException">
-    /// The page is whole, but of a format version that this code does not know.
+    /// The page is intact, but of a format version that this code does not know.
     /// </exception>
     internal static bool TryRead(ReadOnlySpan<byte> page, int slot, out MetaPage? meta)
     {

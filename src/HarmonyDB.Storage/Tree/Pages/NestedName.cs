@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// The names of nested trees in the tree of trees: a marker, each ancestor's name behind its length, two zero bytes,
-/// and the tree's own name. So a nested tree is an ordinary one to every tool, and the file's format is unchanged.
+/// The names of nested trees in the tree of trees: a marker, each ancestor's name after its length, two zero bytes, and
+/// the tree's own name. So a nested tree is an ordinary one to every tool, and the file's format is unchanged.
 /// </summary>
 internal static class NestedName
 {

@@ -179,8 +179,8 @@ internal readonly unsafe struct NodeEditor
     }
 
     /// <summary>
-    /// Moves all cells before a value, and the key of its own, so that it ends where it did. To remove and insert the
-    /// entry would leave a gap as large as it is, and few of those make a page need compacting.
+    /// Resizes a value in place by moving its own key and all cells before it, so that it ends where it did. Removing
+    /// and reinserting the entry would leave a gap of its size, and a few of those force a compaction of the page.
     /// </summary>
     private void ResizeValue(int index, int valueBytes, int growthBytes)
     {

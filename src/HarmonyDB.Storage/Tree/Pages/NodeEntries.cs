@@ -72,7 +72,7 @@ internal sealed unsafe class NodeEntries
     {
         int best = FindBalance();
 
-        // A key that does not share the page's prefix lies outside all others, so cutting beside it always works.
+        // A key that does not share the page's prefix sorts outside all others, so splitting next to it always works.
         Debug.Assert(Larger(best) <= _pageSizeBytes - PageHeader.SizeBytes, "No split makes both halves fit.");
         return best;
     }
@@ -172,7 +172,7 @@ internal sealed unsafe class NodeEntries
 
     private int FirstKeyed(int from) => _level == 0 ? from : from + 1;
 
-    /// <summary>Of a single key no prefix is taken: the next insert would only have to take it back.</summary>
+    /// <summary>A single key gets no prefix, since the next insert would only undo it.</summary>
     /// <remarks>A prefix never reaches into the tail of a stub.</remarks>
     private int CommonPrefixBytes(int from, int to) => to - from < 2
         ? 0
@@ -188,7 +188,7 @@ internal sealed unsafe class NodeEntries
         }
     }
 
-    /// <summary>The prefix and the zeros behind it.</summary>
+    /// <summary>The prefix and the zeros after it.</summary>
     private static void WritePrefix(in NodeEntry entry, byte* target, int prefixBytes)
     {
         byte[] key = ArrayPool<byte>.Shared.Rent(entry.KeyBytes);

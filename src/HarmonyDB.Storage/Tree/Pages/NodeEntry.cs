@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// One entry of a node while the node is being rebuilt: pointers to its parts wherever they lie. Valid as long as those
+/// One entry of a node while the node is being rebuilt: pointers to its parts wherever they are. Valid as long as those
 /// stay in place.
 /// </summary>
 internal unsafe struct NodeEntry

@@ -5,13 +5,13 @@ using System.Runtime.Intrinsics.X86;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Read-only view of a branch or leaf page. After the header lie the prefix that all keys of the page share, the key
+/// Read-only view of a branch or leaf page. After the header come the prefix that all keys of the page share, the key
 /// heads, in a branch the children, then the cell offsets; cells grow from the end of the page towards them.
 /// </summary>
 /// <remarks>
-/// A key is the prefix, the head's bytes and the rest, which alone lies in the cell. Slot 0 of a branch has no key: its
-/// child holds everything below the key of slot 1. A page that passed <see cref="FindFault"/> can be read through this
-/// view without leaving the page, whatever its contents.
+/// A key is the prefix, the head's bytes and the rest, which alone is stored in the cell. Slot 0 of a branch has no
+/// key: its child holds everything below the key of slot 1. A page that passed <see cref="FindFault"/> can be read
+/// through this view without leaving the page, whatever its contents.
 /// </remarks>
 internal readonly unsafe struct NodePage
 {
@@ -25,10 +25,10 @@ internal readonly unsafe struct NodePage
     internal const int LeafCellBytes = 2 * sizeof(ushort);
     internal const int BranchCellBytes = sizeof(ushort);
 
-    /// <summary>In a value header as this code hands it around: the value lies in an overflow run.</summary>
+    /// <summary>A flag in the value header as this code passes it around: the value is in an overflow run.</summary>
     internal const uint OverflowFlag = 1u << 31;
 
-    /// <summary>In a cell: in place of the value lie its length and the reference to its overflow run.</summary>
+    /// <summary>In a cell: the value is replaced by its length and the reference to its overflow run.</summary>
     internal const ushort OverflowMark = 1 << 15;
 
     private readonly byte* _page;
@@ -89,7 +89,7 @@ internal readonly unsafe struct NodePage
 
     internal static int SlotBytesOf(int level) => level == 0 ? LeafSlotBytes : BranchSlotBytes;
 
-    /// <summary>Bytes that the prefix takes: heads lie at multiples of four.</summary>
+    /// <summary>Bytes that the prefix takes: heads are aligned to multiples of four.</summary>
     internal static int PaddedPrefixBytes(int prefixBytes) =>
         (prefixBytes + KeyHead.SizeBytes - 1) & -KeyHead.SizeBytes;
 
@@ -148,7 +148,7 @@ internal readonly unsafe struct NodePage
 
     internal ulong Child(int index) => Unsafe.ReadUnaligned<ulong>(Children + index);
 
-    /// <summary>Length of the value, and <see cref="OverflowFlag"/> if it lies in an overflow run.</summary>
+    /// <summary>Length of the value, and <see cref="OverflowFlag"/> if it is in an overflow run.</summary>
     internal uint ValueHeader(int index)
     {
         byte* cell = _page + Offsets[index];
@@ -158,7 +158,7 @@ internal readonly unsafe struct NodePage
             : OverflowFlag | Unsafe.ReadUnaligned<uint>(cell + LeafCellBytes + RestBytes(*(ushort*)cell));
     }
 
-    /// <summary>Where the value lies, or the reference to its overflow run.</summary>
+    /// <summary>The address of the value, or of the reference to its overflow run.</summary>
     internal byte* Payload(int index)
     {
         byte* cell = _page + Offsets[index];
@@ -166,7 +166,7 @@ internal readonly unsafe struct NodePage
         return *(ushort*)(cell + sizeof(ushort)) < OverflowMark ? payload : payload + sizeof(uint);
     }
 
-    /// <summary>The value of a leaf's slot, unless it lies in an overflow run.</summary>
+    /// <summary>The value of a leaf's slot, unless it is in an overflow run.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal bool TryGetInlineValue(int index, out ReadOnlySpan<byte> value)
     {
@@ -175,7 +175,7 @@ internal readonly unsafe struct NodePage
         return cell[1] < OverflowMark;
     }
 
-    /// <summary>Whether the value lies in an overflow run, and in which.</summary>
+    /// <summary>Whether the value is in an overflow run, and in which.</summary>
     internal bool TryGetOverflow(int index, out OverflowReference reference, out int valueBytes)
     {
         uint header = ValueHeader(index);
@@ -185,7 +185,7 @@ internal readonly unsafe struct NodePage
         return isLarge;
     }
 
-    /// <summary>Whether the slot has the stub of a long key, and in which overflow run that key lies.</summary>
+    /// <summary>Whether the slot has the stub of a long key, and in which overflow run that key is.</summary>
     internal bool TryGetLongKey(int index, out OverflowReference reference, out int keyBytes)
     {
         if (KeyBytes(index) != LongKey.StubBytes(_sizeBytes))
@@ -244,7 +244,7 @@ internal readonly unsafe struct NodePage
         int index = HeadSearch.LowerBound(Heads, 0, Count, KeyHead.Of(key));
         if (Sse.IsSupported)
         {
-            // Behind the last slot this is no offset, but fetching ahead never faults.
+            // After the last slot this is not an offset, but a prefetch never faults.
             byte* cell = _page + Offsets[index];
             Sse.Prefetch0(cell);
             Sse.Prefetch0(cell + 64);
@@ -269,7 +269,7 @@ internal readonly unsafe struct NodePage
     }
 
     /// <summary>Takes the page's prefix off a key.</summary>
-    /// <param name="key">The key; what follows the prefix afterwards.</param>
+    /// <param name="key">The key. On return, the part after the prefix.</param>
     /// <param name="isBelow">
     /// If the key has another prefix: whether it is below all keys of the page, or else above them.
     /// </param>
@@ -381,7 +381,7 @@ internal readonly unsafe struct NodePage
 
     private static int RestBytes(int suffixBytes) => Math.Max(0, suffixBytes - KeyHead.SizeBytes);
 
-    // How many of a leaf's first slots are sound and have neither a long key nor an overflow value: mostly all.
+    // How many of a leaf's first slots are valid and have neither a long key nor an overflow value: usually all.
     private int CountPlainLeafSlots()
     {
         ushort* offsets = Offsets;
@@ -464,7 +464,7 @@ internal readonly unsafe struct NodePage
                 .SequenceCompareTo(suffix[KeyHead.SizeBytes..]);
         }
 
-        // One of the two ends within the head, and the other has only zeros there: it is the longer one that is above.
+        // One of the two ends within the head, and the other has only zeros there, so the longer one is greater.
         return suffixBytes - suffix.Length;
     }
 }

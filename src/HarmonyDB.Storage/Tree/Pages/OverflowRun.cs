@@ -10,7 +10,7 @@ internal static unsafe class OverflowRun
 {
     internal const int ChunkBytes = 65536;
 
-    /// <summary>Values up to here are copied behind their header: that costs less than a second write.</summary>
+    /// <summary>Values up to here are copied after their header: that costs less than a second write.</summary>
     private const int CopiedBytesMaximum = 16 << 10;
 
     internal static int ChunkCount(int valueBytes) => (int)(((long)valueBytes + ChunkBytes - 1) / ChunkBytes);
@@ -22,7 +22,7 @@ internal static unsafe class OverflowRun
     internal static int PageCount(int valueBytes, int pageSizeBytes) =>
         (int)((ValueOffset(valueBytes) + (long)valueBytes + pageSizeBytes - 1) / pageSizeBytes);
 
-    /// <summary>Writes a value into pages that were allocated for it and that nobody reads yet.</summary>
+    /// <summary>Writes a value into pages that were allocated for it and that have no reader yet.</summary>
     internal static void Write(StoreFile file, ulong firstPageId, ulong txId, ReadOnlySpan<byte> value)
     {
         int headerBytes = ValueOffset(value.Length);

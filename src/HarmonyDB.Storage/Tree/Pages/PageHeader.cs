@@ -29,7 +29,7 @@ internal static unsafe class PageHeader
     internal const int DeadBytesOffset = 26;
     internal const int CellsStartOffset = 28;
 
-    // Overflow runs: the value's length. Pages of the space map: their place in their level.
+    // Overflow runs: the value's length. Pages of the space map: their index in their level.
     internal const int TailOffset = 24;
 
     internal static uint Checksum(byte* page) => *(uint*)(page + ChecksumOffset);
@@ -57,7 +57,7 @@ internal static unsafe class PageHeader
     }
 
     /// <summary>
-    /// Checksum over everything after the checksum itself; page id and transaction id lie in that range (W19).
+    /// Checksum over everything after the checksum itself; page id and transaction id are in that range (W19).
     /// </summary>
     internal static uint ComputeChecksum(byte* page, int coveredBytes) =>
         Crc32C.Compute(new ReadOnlySpan<byte>(page + TypeOffset, coveredBytes - TypeOffset));

@@ -4,36 +4,36 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Memory for pages that are not in the file yet. It is used over and over: fresh memory costs a page fault for each
-/// page, which takes longer than most of what is done to one.
+/// Memory for pages that are not in the file yet. It is reused: fresh memory costs a page fault for each page, which
+/// takes longer than most operations on a page.
 /// </summary>
 /// <remarks>
 /// Readers find a page's memory by its number and may hold its address until they end. So the memory of a page that was
-/// written is used again only when no reader is left that was open while the page was here. Safe for several threads.
+/// written is used again only when no reader is left that was open while the page was here. Thread-safe.
 /// </remarks>
 internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
 {
     private const int ChunkBytesMinimum = 64 << 10;
     private const int ChunkBytesMaximum = 1 << 20;
 
-    /// <summary>How much of what was given back to the system is taken again at once.</summary>
+    /// <summary>How many pages that were returned to the OS are reacquired at once.</summary>
     private const int TakenTogetherMaximum = 64;
 
-    /// <summary>How much is given back to the system at once, while the writer waits.</summary>
+    /// <summary>How much is returned to the OS at once, while the writer waits.</summary>
     private const int GivenBackMaximum = 1024;
 
-    /// <summary>How much more than unwritten pages may take is kept for those to come: this part of it.</summary>
+    /// <summary>The spare memory for future pages, as a divisor of the limit on unwritten pages.</summary>
     private const int SparePart = 4;
 
     private readonly Lock _lock = new();
     private readonly List<nint> _chunks = [];
 
     /// <summary>
-    /// Free memory; the last used, which the processor may still have in its caches, is taken first, from the end.
+    /// Free memory. The most recently used block, which may still be in the CPU's caches, is taken first, from the end.
     /// </summary>
     private readonly List<nint> _free = [];
 
-    /// <summary>Free memory that was given back to the system: its addresses are still ours.</summary>
+    /// <summary>Free memory that was returned to the OS. Its addresses are still reserved.</summary>
     private readonly Stack<nint> _returned = new();
 
     /// <summary>Memory of pages that were written since the last <see cref="Reclaim"/>.</summary>
@@ -44,7 +44,7 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
 
     private long _pageCount;
 
-    /// <summary>Whether the system takes no memory back.</summary>
+    /// <summary>Whether the OS does not support returning memory.</summary>
     private bool _keepsAll;
 
     /// <summary>Bytes that pages take, or are kept for the next ones.</summary>
@@ -75,7 +75,7 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
         }
     }
 
-    /// <summary>Takes the memory of a page back that no reader can have seen, or whose readers have ended.</summary>
+    /// <summary>Frees the memory of a page that no reader can have seen, or whose readers have ended.</summary>
     internal void Return(byte* page)
     {
         lock (_lock)
@@ -84,7 +84,7 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
         }
     }
 
-    /// <summary>Takes the memory of a page back that readers find in the file from now on.</summary>
+    /// <summary>Retires the memory of a page that readers find in the file from now on.</summary>
     /// <param name="page">The memory.</param>
     /// <param name="birth">The transaction that made the page: readers of older states cannot have it.</param>
     internal void Leave(byte* page, ulong birth)
@@ -96,11 +96,13 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
     }
 
     /// <summary>
-    /// Frees the memory of written pages that no reader can have any more, and gives the system back what is free
-    /// beyond what the next pages will need.
+    /// Frees the memory of written pages that no reader can still reference, and returns free memory beyond the
+    /// expected need to the OS.
     /// </summary>
     /// <param name="readers">The states that readers are open on, ascending.</param>
-    /// <param name="newest">The newest state: later readers have seen none of what was left by now.</param>
+    /// <param name="newest">
+    /// The newest state. Later readers cannot have seen any memory that was retired by now.
+    /// </param>
     /// <param name="maximumUnwrittenBytes">How much the pages that are not in the file may take.</param>
     internal void Reclaim(ReadOnlySpan<ulong> readers, ulong newest, long maximumUnwrittenBytes)
     {
@@ -146,7 +148,7 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
     {
         foreach (ulong state in _held.Keys)
         {
-            // Removing is the one change that may be made while the keys are gone through; what is held on is noted
+            // Removal is the only change allowed while the keys are enumerated. Memory that stays held is recorded
             // below.
             if (readers.BinarySearch(state) < 0 && _held.Remove(state, out List<LeftPage>? pages))
             {

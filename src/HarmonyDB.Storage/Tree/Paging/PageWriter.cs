@@ -9,7 +9,7 @@ internal static unsafe class PageWriter
     /// </summary>
     private const int CoalescedBytesMaximum = 16 << 10;
 
-    /// <summary>How many pages are looked at to tell which are old.</summary>
+    /// <summary>How many pages are sampled to find the old ones.</summary>
     private const int SampleCount = 256;
 
     private const int OldestPart = 8;
@@ -65,7 +65,7 @@ internal static unsafe class PageWriter
         return pageIds[..taken];
     }
 
-    /// <summary>What a meta page lists of pages that were written.</summary>
+    /// <summary>The list of written pages for a meta page.</summary>
     internal static List<WrittenPage> List(Mapping mapping, ReadOnlySpan<ulong> pageIds)
     {
         var written = new List<WrittenPage>(pageIds.Length);

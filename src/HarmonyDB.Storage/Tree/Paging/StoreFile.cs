@@ -10,21 +10,21 @@ internal sealed class StoreFile : IDisposable
     private const long GrowthBytesMinimum = 64 * 1024;
     private const long GrowthBytesMaximum = 256L << 20;
 
-    /// <summary>Address space that is asked for where it costs nothing: hardly any store outgrows it.</summary>
+    /// <summary>The address space to request where that is free. Hardly any store outgrows it.</summary>
     private const long MappedBytesWanted = 64L << 30;
 
-    /// <summary>Steps in which a mapping grows where the system does not give that much.</summary>
+    /// <summary>The growth step of a mapping where the OS does not grant that much.</summary>
     private const long MappedStepBytes = 256L << 20;
 
-    /// <summary>The file grows by this part of its length: more saves calls, less saves space.</summary>
+    /// <summary>The file grows by this fraction of its length: more saves calls, less saves space.</summary>
     private const int GrowthPart = 32;
 
-    /// <summary>After so much that stays as it is the system begins to write it.</summary>
+    /// <summary>Writeback starts after this many bytes that will not change again.</summary>
     private const long LastingBytesMaximum = 1 << 20;
 
     private const long LastingBytesMinimum = 64 << 10;
 
-    /// <summary>The device has so much in a few milliseconds.</summary>
+    /// <summary>The device writes this much in a few milliseconds.</summary>
     private const int SteadyBytes = 1 << 20;
 
     private const int RestPerWriting = 3;
@@ -84,15 +84,15 @@ internal sealed class StoreFile : IDisposable
     }
 
     /// <summary>
-    /// Writes what is not changed any more, as large values are not. The system begins with it soon instead of at the
-    /// next checkpoint, when the flushes of the log would have to wait for all of it. For the writer.
+    /// Writes data that will not change again, such as large values. The OS starts its writeback soon, instead of at
+    /// the next checkpoint, when the log's flushes would have to wait for all of it. Only the writer calls this.
     /// </summary>
     internal void WriteLasting(long offset, ReadOnlySpan<byte> source)
     {
         if (offset < _lastingTo || offset > _lastingTo + LastingBytesMaximum)
         {
-            // Elsewhere in the file: between the two there may be much that changes again. A few pages are left to the
-            // checkpoint: their places may be used again before it.
+            // The write is not contiguous with the last, and the pages in between may change again. A few pages are
+            // left to the checkpoint, since they may be reused before it.
             if (_lastingTo - _lastingFrom >= LastingBytesMinimum)
             {
                 StartWritingLasting();
@@ -112,8 +112,8 @@ internal sealed class StoreFile : IDisposable
     internal int Read(long offset, Span<byte> destination) => _file.Read(offset, destination);
 
     /// <summary>
-    /// Has the system read pages before they are touched for the first time: what the device cannot read is damage, and
-    /// not the end of the process.
+    /// Prefetches pages before their first access, so that an unreadable page is reported as corruption instead of
+    /// ending the process.
     /// </summary>
     /// <param name="mapping">Where they are to be touched.</param>
     /// <param name="first">The first page.</param>
@@ -142,8 +142,8 @@ internal sealed class StoreFile : IDisposable
     internal void Flush() => _file.Flush();
 
     /// <summary>
-    /// Has the device write what it does not have yet, part by part, and leaves it to others for most of the time, so
-    /// that nobody has to wait for all of it.
+    /// Writes the dirty data to the device in steps, and leaves the device idle for most of the time, so that no other
+    /// flush waits for all of it.
     /// </summary>
     /// <param name="rest">Waits.</param>
     internal void WriteOut(Action<TimeSpan> rest)
@@ -191,11 +191,11 @@ internal sealed class StoreFile : IDisposable
     /// <param name="mappedCount">How many pages need an address.</param>
     /// <param name="pageCount">How many the file has to hold, no fewer.</param>
     /// <param name="unwritten">
-    /// Tells which pages are nowhere but in memory, when the mapping has to be replaced.
+    /// Identifies the pages that are only in memory, in case the mapping has to be replaced.
     /// </param>
     /// <exception cref="DiskFullException">No space is left.</exception>
     /// <exception cref="StoreSizeLimitException">The store's own limit is reached.</exception>
-    /// <exception cref="MappingFailedException">The system has no address space for it.</exception>
+    /// <exception cref="MappingFailedException">The OS has no address space for it.</exception>
     internal void EnsureCapacity(ulong mappedCount, ulong pageCount, Func<ReadOnlyMemory<ulong>> unwritten)
     {
         if (mappedCount <= _mapping.PageCount)
@@ -206,7 +206,7 @@ internal sealed class StoreFile : IDisposable
 
         ReadOnlyMemory<ulong> pages = unwritten();
 
-        // Both at once: in between the file could be cut to where the mapping ended.
+        // Both at once: in between the file could be truncated to where the mapping ended.
         lock (_writing)
         {
             EnsureLength(pageCount);
@@ -215,7 +215,7 @@ internal sealed class StoreFile : IDisposable
     }
 
     /// <summary>
-    /// Replaces the mapping by one of fewer pages. The file can be cut once nobody reads through a longer one.
+    /// Replaces the mapping with a shorter one. The file can be truncated once no reader uses a longer one.
     /// </summary>
     internal void ShrinkMapping(ulong pageCount, ReadOnlySpan<ulong> unwritten)
     {
@@ -226,8 +226,8 @@ internal sealed class StoreFile : IDisposable
     }
 
     /// <summary>
-    /// Cuts the file behind a page, unless an older mapping is left: a reader must never touch what lies beyond the
-    /// end.
+    /// Truncates the file after a page, unless an older mapping remains: a reader must never touch memory beyond the
+    /// end of the file.
     /// </summary>
     /// <returns>Whether the file ends there now.</returns>
     internal bool TryTruncate(ulong pageCount)
@@ -239,7 +239,7 @@ internal sealed class StoreFile : IDisposable
                 long lengthBytes = (long)pageCount * PageSizeBytes;
                 bool isLonger = _file.LengthBytes > lengthBytes;
 
-                // A writer may have begun to use what was to be cut off.
+                // A writer may have begun to use the range to be truncated.
                 if (_retired.Count > 0 || (isLonger && _mapping.PageCount > pageCount))
                 {
                     return false;
@@ -287,7 +287,7 @@ internal sealed class StoreFile : IDisposable
     internal void Pause(TimeSpan duration) => _file.Pause(duration);
 
     /// <summary>
-    /// Memory for a page that the writer makes, in a place that no reader and no durable state needs.
+    /// Memory for a new page of the writer, at a page number that no reader and no durable state needs.
     /// </summary>
     internal unsafe byte* MakePage(ulong pageId)
     {
@@ -312,7 +312,7 @@ internal sealed class StoreFile : IDisposable
         }
     }
 
-    /// <summary>Notes that nobody needs a page any more; it may be one that was never made here.</summary>
+    /// <summary>Notes that a page is no longer needed. This process may never have written it.</summary>
     internal unsafe void Forget(ulong pageId)
     {
         byte* page;
@@ -334,7 +334,7 @@ internal sealed class StoreFile : IDisposable
         Memory.Return(page);
     }
 
-    /// <summary>Releases outgrown mappings that nobody reads through.</summary>
+    /// <summary>Releases outgrown mappings that no reader uses.</summary>
     internal void ReleaseRetired(Func<Mapping, bool> isInUse)
     {
         lock (_mappings)
@@ -388,8 +388,8 @@ internal sealed class StoreFile : IDisposable
         _lastingFrom = _lastingTo;
     }
 
-    // A failure that passes was no damage. But a device may have lost much: after some pages that stay away, others are
-    // believed at once.
+    // A transient failure is not corruption. But a device may have lost many pages, so after a few permanent failures
+    // the rest are accepted without retries.
     private bool TryFetchPatiently(Mapping mapping, ulong pageId)
     {
         if (Volatile.Read(ref _unreadablePages) < UnreadablePagesAwaited)
@@ -415,8 +415,8 @@ internal sealed class StoreFile : IDisposable
     }
 
     /// <summary>
-    /// Maps the file. Where a mapping may be longer than the file it has room to grow: to replace it means to copy all
-    /// pages that are nowhere else, while commits wait.
+    /// Maps the file. Where the OS allows it, the mapping is longer than the file, since replacing it means copying all
+    /// unwritten pages while commits wait.
     /// </summary>
     private IDiskMapping Map(ulong pageCount)
     {
@@ -450,7 +450,7 @@ internal sealed class StoreFile : IDisposable
     }
 
     /// <summary>
-    /// Extends the file by a step, or by no more than what is needed where there is no room for a step.
+    /// Extends the file by a step, or by no more than what is needed where there is no space for a step.
     /// </summary>
     private void Grow(long neededBytes)
     {

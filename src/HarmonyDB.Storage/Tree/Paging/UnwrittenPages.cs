@@ -13,15 +13,15 @@ internal sealed class UnwrittenPages
     private const int TidyFrom = 1024;
 
     /// <summary>
-    /// How much of the set is looked through for each page in it, rather than to sort what is listed.
+    /// The most words of the set to scan for each of its pages; beyond that, sorting the list is cheaper.
     /// </summary>
     private const int WordsPerPageMaximum = 8;
 
     private readonly PageBitmap _set = new();
 
     /// <summary>
-    /// All pages of the set, so that looking for them does not take passing over the whole bitmap; and some that are
-    /// not in it any more.
+    /// All pages of the set, so that listing them need not scan the whole bitmap. It may also hold pages that were
+    /// removed.
     /// </summary>
     private readonly List<ulong> _listed = [];
 
@@ -42,7 +42,7 @@ internal sealed class UnwrittenPages
         }
     }
 
-    /// <returns>Whether it was there.</returns>
+    /// <returns>Whether it was in the set.</returns>
     internal bool Remove(ulong page) => _set.Remove(page);
 
     /// <summary>The pages in ascending order.</summary>

@@ -9,7 +9,7 @@ namespace HarmonyDB.Storage.Tree;
 /// <remarks>Used by one writer at a time, which leaves it empty.</remarks>
 internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
 {
-    // A large transaction does not leave its lists behind.
+    // The lists of a large transaction are not kept.
     private const int CapacityKept = 1 << 14;
 
     private const int TreesKept = 16;
@@ -26,16 +26,16 @@ internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
     /// <summary>The same for its neighbour.</summary>
     internal byte* RightScratch => _rightScratch == null ? _rightScratch = AllocatePage() : _rightScratch;
 
-    /// <summary>For whoever changes nodes.</summary>
+    /// <summary>The same for its neighbour.</summary>
     internal NodeEntries Entries { get; } = new(pageSizeBytes);
 
     /// <summary>Pages that the transaction has in memory, each once.</summary>
     internal List<ulong> Nodes { get; } = [];
 
-    /// <summary>Places for nodes.</summary>
+    /// <summary>Reserved pages for nodes.</summary>
     internal Stack<ulong> SetAside { get; } = new();
 
-    /// <summary>Places for roots.</summary>
+    /// <summary>Reserved pages for roots.</summary>
     internal Stack<ulong> SetAsideForRoots { get; } = new();
 
     /// <summary>Committed pages that the transaction unlinked.</summary>
@@ -45,7 +45,7 @@ internal sealed unsafe class WriterMemory(int pageSizeBytes) : IDisposable
     internal TreeWriterMemory Rent() =>
         _free.TryPop(out TreeWriterMemory? memory) ? memory : new TreeWriterMemory(pageSizeBytes);
 
-    /// <summary>Takes it back.</summary>
+    /// <summary>Returns a tree's working memory.</summary>
     internal void Return(TreeWriterMemory memory)
     {
         if (_free.Count < TreesKept)
