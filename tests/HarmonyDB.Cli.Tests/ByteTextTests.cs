@@ -16,7 +16,8 @@ public sealed class ByteTextTests
     [InlineData("\u001b[31m", "\"\\x1b[31m\"")]
     [InlineData("\u009b31m", "\"\\xc2\\x9b31m\"")]
     [InlineData("a\u202eb", "\"a\\xe2\\x80\\xaeb\"")]
-    public void ForLine_Text_IsRawUnlessItCouldMislead(string text, string shown) => Assert.Equal(shown, ByteText.ForLine(Encoding.UTF8.GetBytes(text)));
+    public void ForLine_Text_IsRawUnlessItCouldMislead(string text, string shown) =>
+        Assert.Equal(shown, ByteText.ForLine(Encoding.UTF8.GetBytes(text)));
 
     [Fact]
     public void ForLine_InvalidUtf8_IsQuoted() => Assert.Equal("\"a\\xc3\"", ByteText.ForLine([(byte)'a', 0xc3]));

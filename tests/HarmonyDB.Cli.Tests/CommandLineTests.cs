@@ -194,7 +194,11 @@ public sealed class CommandLineTests
     public async Task Endpoints_OptionBeforeOrAfterTheCommand_WinsOverTheEnvironment()
     {
         foreach (var arguments in (string[][])
-            [["--endpoints", "h:1,http://i:2", "get", "a"], ["get", "a", "--endpoints", "h:1,http://i:2"], ["get", "a", "--endpoints", "h:1", "--endpoints", "http://i:2"]])
+        [
+            ["--endpoints", "h:1,http://i:2", "get", "a"],
+            ["get", "a", "--endpoints", "h:1,http://i:2"],
+            ["get", "a", "--endpoints", "h:1", "--endpoints", "http://i:2"],
+        ])
         {
             var run = new CommandRun { ClientFor = _ => new FakeCluster().With("a", "1") };
             run.Environment[GlobalOptions.EndpointsVariable] = "http://e:3";
@@ -222,14 +226,19 @@ public sealed class CommandLineTests
         run.Environment["HARMONY_CACERT"] = "e.pem";
         run.Environment["HARMONY_CERT"] = "c.pem";
         run.Environment["HARMONY_KEY"] = "";
-        await run.RunAsync("get", "a", "--endpoints", "h:1,http://i:2,https://j:3", "--cacert", "ca.pem", "--key", "c.key");
+        await run.RunAsync(
+            "get", "a", "--endpoints", "h:1,http://i:2,https://j:3", "--cacert", "ca.pem", "--key", "c.key");
 
         Assert.Equal([new Uri("https://h:1"), new Uri("http://i:2"), new Uri("https://j:3")], run.LastEndpoints);
-        Assert.Equal(new TlsClientOptions { TrustedCaFile = "ca.pem", CertificateFile = "c.pem", KeyFile = "c.key" }, run.LastTls);
+        Assert.Equal(
+            new TlsClientOptions { TrustedCaFile = "ca.pem", CertificateFile = "c.pem", KeyFile = "c.key" },
+            run.LastTls);
 
         await run.RunAsync("get", "a", "--insecure-skip-tls-verify");
         Assert.Equal([new Uri("https://127.0.0.1:2379")], run.LastEndpoints);
-        Assert.Equal(new TlsClientOptions { TrustedCaFile = "e.pem", CertificateFile = "c.pem", InsecureSkipVerify = true }, run.LastTls);
+        Assert.Equal(
+            new TlsClientOptions { TrustedCaFile = "e.pem", CertificateFile = "c.pem", InsecureSkipVerify = true },
+            run.LastTls);
     }
 
     [Fact]
@@ -273,5 +282,6 @@ public sealed class CommandLineTests
     [InlineData("1.2.3s")]
     [InlineData("61m")]
     [InlineData("5 s")]
-    public void Duration_WithoutUnitOrOutOfRange_IsRefused(string text) => Assert.False(Durations.TryParse(text, out _));
+    public void Duration_WithoutUnitOrOutOfRange_IsRefused(string text) =>
+        Assert.False(Durations.TryParse(text, out _));
 }

@@ -206,7 +206,8 @@ public sealed class CommandTests
 
     [Theory]
     [InlineData(
-        GrpcStatusCode.Unavailable, "etcdserver: request timed out, leader transfer took too long", 4, "harmony status")]
+        GrpcStatusCode.Unavailable, "etcdserver: request timed out, leader transfer took too long", 4,
+        "harmony status")]
     [InlineData(GrpcStatusCode.Unavailable, "etcdserver: server stopped", 5, "read the key")]
     [InlineData(GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests", 1, "again in a moment")]
     [InlineData(GrpcStatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded", 1, "free space")]
@@ -296,7 +297,8 @@ public sealed class CommandTests
         Assert.Matches(@"64\.0 KiB\s+1\s+1\s+memberID:161 alarm:NOSPACE", table.Output);
 
         var json = await CommandRun.OfAsync(new FakeCluster { Status = full }, "status", "-w", "json");
-        var errors = JsonDocument.Parse(json.Output).RootElement.GetProperty("endpoints")[0].GetProperty("status").GetProperty("errors");
+        var errors = JsonDocument.Parse(json.Output).RootElement.GetProperty("endpoints")[0].GetProperty("status")
+            .GetProperty("errors");
         Assert.Equal("memberID:161 alarm:NOSPACE", errors[0].GetString());
     }
 

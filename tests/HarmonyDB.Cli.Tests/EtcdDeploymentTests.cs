@@ -201,7 +201,8 @@ public sealed class EtcdDeploymentTests : IDisposable
         while (!await condition())
         {
             await timer.WaitForNextTickAsync();
-            Assert.False(_deadline.IsCancellationRequested || _nodes.Exists(n => !n.IsRunning), string.Join('\n', _log));
+            Assert.False(
+                _deadline.IsCancellationRequested || _nodes.Exists(n => !n.IsRunning), string.Join('\n', _log));
         }
     }
 

@@ -38,7 +38,8 @@ public sealed class EtcdFlagsTests : IDisposable
     [InlineData("--as-etcd --name n1", "harmony.data-dir = \"n1.etcd\"")]
     [InlineData("--data-dir a\"b\\c${x}", "harmony.data-dir = \"a\\\"b\\\\c${x}\"")]
     [InlineData(
-        "--name n3 --initial-cluster-state existing --initial-cluster =http://localhost:1,=http://localhost:2,n3=http://localhost:3",
+        "--name n3 --initial-cluster-state existing --initial-cluster "
+        + "=http://localhost:1,=http://localhost:2,n3=http://localhost:3",
         "  { name = unstarted-1, raft-address = \"localhost:2\" }")]
     [InlineData("--pre-vote=F", "harmony.raft.pre-vote = false")]
     [InlineData("--debug --name n1", "akka.loglevel = DEBUG")]

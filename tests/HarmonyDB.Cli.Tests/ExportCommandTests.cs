@@ -75,8 +75,8 @@ public sealed class ExportCommandTests : IDisposable
 
         byte[] dump = (await CommandRun.OfAsync(new FakeCluster(), "store", "dump", original)).Bytes.ToArray();
         var encoding = Encoding.GetEncoding(encodingName);
-        byte[] saved = [.. encoding.Preamble, .. encoding.GetBytes(
-            Encoding.ASCII.GetString(dump).Replace("\n", lineBreak))];
+        byte[] saved =
+            [.. encoding.Preamble, .. encoding.GetBytes(Encoding.ASCII.GetString(dump).Replace("\n", lineBreak))];
         var load = new CommandRun { ByteInput = new MemoryStream(isGzip ? ImportFormatTests.Gzip(saved) : saved) };
         await load.RunAsync("store", "load", original + "2", "-");
 

@@ -22,7 +22,8 @@ public sealed class ImportDelimiterTests
         for (int table = 0; table < Tables; table++)
         {
             // A column has one shape, so that another delimiter often splits all rows alike, or a shape for each cell.
-            string?[] shapes = [.. Enumerable.Range(0, random.Next(2, 5)).Select(_ => random.Next(3) > 0 ? Shape(random) : null)];
+            string?[] shapes =
+                [.. Enumerable.Range(0, random.Next(2, 5)).Select(_ => random.Next(3) > 0 ? Shape(random) : null)];
             string[][] rows = [.. Enumerable.Range(0, random.Next(1, 7))
                 .Select(_ => shapes.Select(shape => Cell(random, shape ?? Shape(random))).ToArray())];
             int value = random.Next(1, shapes.Length);

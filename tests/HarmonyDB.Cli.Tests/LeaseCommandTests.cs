@@ -13,12 +13,18 @@ public sealed class LeaseCommandTests
     public async Task Lease_FromGrantToRevoke_IsToldAsEtcdctlTellsIt()
     {
         var client = new FakeCluster();
-        Assert.Equal("lease 0000000000000077 granted with TTL(60s)\n", await OutputAsync(client, "lease", "grant", "60"));
-        Assert.Equal("found 1 leases\n0000000000000077\n", await OutputAsync(client, "lease", "list"));
-        Assert.Equal("lease 0000000000000077 keepalived with TTL(60)\n", await OutputAsync(client, "lease", "keep-alive", "--once", "77"));
-        Assert.Equal("lease 0000000000000077 granted with TTL(60s), remaining(59s)\n", await OutputAsync(client, "lease", "timetolive", "77"));
         Assert.Equal(
-            "lease 0000000000000077 granted with TTL(60s), remaining(59s), attached keys([a b])\n", await OutputAsync(client, "lease", "timetolive", "77", "--keys"));
+            "lease 0000000000000077 granted with TTL(60s)\n", await OutputAsync(client, "lease", "grant", "60"));
+        Assert.Equal("found 1 leases\n0000000000000077\n", await OutputAsync(client, "lease", "list"));
+        Assert.Equal(
+            "lease 0000000000000077 keepalived with TTL(60)\n",
+            await OutputAsync(client, "lease", "keep-alive", "--once", "77"));
+        Assert.Equal(
+            "lease 0000000000000077 granted with TTL(60s), remaining(59s)\n",
+            await OutputAsync(client, "lease", "timetolive", "77"));
+        Assert.Equal(
+            "lease 0000000000000077 granted with TTL(60s), remaining(59s), attached keys([a b])\n",
+            await OutputAsync(client, "lease", "timetolive", "77", "--keys"));
         Assert.Equal("lease 0000000000000077 revoked\n", await OutputAsync(client, "lease", "revoke", "77"));
         Assert.Equal("found 0 leases\n", await OutputAsync(client, "lease", "list"));
     }
@@ -80,12 +86,17 @@ public sealed class LeaseCommandTests
     {
         var client = new FakeCluster();
         const string Header = """{"cluster_id":"1","member_id":"161","revision":"1","raft_term":"3"}""";
-        Assert.Equal($$"""{"header":{{Header}},"ID":"119","TTL":"60"}""" + "\n", await OutputAsync(client, "lease", "grant", "60", "-w", "json"));
-        Assert.Equal($$"""{"header":{{Header}},"leases":[{"ID":"119"}]}""" + "\n", await OutputAsync(client, "lease", "list", "-w", "json"));
+        Assert.Equal(
+            $$"""{"header":{{Header}},"ID":"119","TTL":"60"}""" + "\n",
+            await OutputAsync(client, "lease", "grant", "60", "-w", "json"));
+        Assert.Equal(
+            $$"""{"header":{{Header}},"leases":[{"ID":"119"}]}""" + "\n",
+            await OutputAsync(client, "lease", "list", "-w", "json"));
         Assert.Equal(
             $$"""{"header":{{Header}},"ID":"119","TTL":"59","grantedTTL":"60","keys":["YQ==","Yg=="]}""" + "\n",
             await OutputAsync(client, "lease", "timetolive", "77", "--keys", "-w", "json"));
-        Assert.Equal($$"""{"header":{{Header}}}""" + "\n", await OutputAsync(client, "lease", "revoke", "77", "-w", "json"));
+        Assert.Equal(
+            $$"""{"header":{{Header}}}""" + "\n", await OutputAsync(client, "lease", "revoke", "77", "-w", "json"));
     }
 
     [Fact]

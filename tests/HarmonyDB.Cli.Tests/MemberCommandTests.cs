@@ -15,7 +15,10 @@ public sealed class MemberCommandTests
         var run = await CommandRun.OfAsync(client, "member", "add", "10.0.0.4:4053", "--learner");
 
         Assert.Equal(ExitCode.Success, run.ExitCode);
-        Assert.StartsWith("member a2 added; now start its node with harmony.cluster.join = on and raft-address 10.0.0.4:4053\n", run.Output, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "member a2 added; now start its node with harmony.cluster.join = on and raft-address 10.0.0.4:4053\n",
+            run.Output,
+            StringComparison.Ordinal);
         Assert.Contains("no, learner", run.Output, StringComparison.Ordinal);
         Assert.True(client.Members[1].IsLearner);
     }
@@ -128,7 +131,8 @@ public sealed class MemberCommandTests
     public async Task Replace_MemberThatIsNotThere_ExitsWith3AndAddsNothing()
     {
         var client = new FakeCluster();
-        Assert.Equal(ExitCode.NotFound, (await CommandRun.OfAsync(client, "member", "replace", "9", "10.0.0.4:4053")).ExitCode);
+        Assert.Equal(
+            ExitCode.NotFound, (await CommandRun.OfAsync(client, "member", "replace", "9", "10.0.0.4:4053")).ExitCode);
         Assert.Single(client.Members);
     }
 
@@ -173,7 +177,8 @@ public sealed class MemberCommandTests
     [Fact]
     public async Task MoveLeader_EndpointHasTls_IsNotAskedInClearText()
     {
-        var run = await CommandRun.OfAsync(FollowerOf(0xa2, "http://n2:2379"), "move-leader", "--endpoints", "https://127.0.0.1:2379");
+        var run = await CommandRun.OfAsync(
+            FollowerOf(0xa2, "http://n2:2379"), "move-leader", "--endpoints", "https://127.0.0.1:2379");
 
         Assert.Equal(ExitCode.Unavailable, run.ExitCode);
         Assert.Equal("127.0.0.1", run.LastEndpoints[0].Host);

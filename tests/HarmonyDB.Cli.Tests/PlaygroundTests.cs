@@ -44,8 +44,14 @@ public sealed class PlaygroundTests : IDisposable
 
         Assert.Contains("  name = n2\n", config, StringComparison.Ordinal);
         Assert.Contains($"  data-dir = \"{_folder}/with \\\"quotes\\\"/n2/data\"\n", config, StringComparison.Ordinal);
-        Assert.Contains("{ name = n1, raft-address = \"127.0.0.1:4053\", client-urls = [\"http://127.0.0.1:2379\"] }", config, StringComparison.Ordinal);
-        Assert.Contains("{ name = n2, raft-address = \"127.0.0.1:4063\", client-urls = [\"http://127.0.0.1:2389\"] }", config, StringComparison.Ordinal);
+        Assert.Contains(
+            "{ name = n1, raft-address = \"127.0.0.1:4053\", client-urls = [\"http://127.0.0.1:2379\"] }",
+            config,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "{ name = n2, raft-address = \"127.0.0.1:4063\", client-urls = [\"http://127.0.0.1:2389\"] }",
+            config,
+            StringComparison.Ordinal);
         Assert.Contains("segment-bytes", config, StringComparison.Ordinal);
     }
 
@@ -56,7 +62,8 @@ public sealed class PlaygroundTests : IDisposable
         new PlaygroundLayout(3, _folder, 2379, 4053).Write();
         Assert.True(File.Exists(Path.Combine(_folder, "n3", "node.conf")));
 
-        foreach (var other in (PlaygroundLayout[])[new(2, _folder, 2379, 4053), new(3, _folder, 2380, 4053), new(5, _folder, 2379, 4053)])
+        foreach (var other in
+            (PlaygroundLayout[])[new(2, _folder, 2379, 4053), new(3, _folder, 2380, 4053), new(5, _folder, 2379, 4053)])
         {
             var problem = Assert.Throws<CommandException>(other.Write);
             Assert.Equal(ExitCode.Usage, problem.ExitCode);
@@ -71,7 +78,8 @@ public sealed class PlaygroundTests : IDisposable
         busy.Start();
         var port = ((IPEndPoint)busy.LocalEndpoint).Port;
 
-        var problem = Assert.Throws<CommandException>(new PlaygroundLayout(1, _folder, port, port == 4053 ? 4054 : 4053).CheckPortsAreFree);
+        var problem = Assert.Throws<CommandException>(
+            new PlaygroundLayout(1, _folder, port, port == 4053 ? 4054 : 4053).CheckPortsAreFree);
         Assert.Equal(ExitCode.Failed, problem.ExitCode);
         Assert.Contains($"port {port}, the client port of n1", problem.Message, StringComparison.Ordinal);
         Assert.Contains("--client-port", problem.Remedy, StringComparison.Ordinal);

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
-/// <summary>A standard input on which nothing comes: somebody who thinks, or a pipe whose writer does nothing.</summary>
+/// <summary>
+/// A standard input on which nothing comes: somebody who thinks, or a pipe whose writer does nothing.
+/// </summary>
 public sealed class SilentInputTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -35,7 +37,8 @@ public sealed class SilentInputTests : IDisposable
         try
         {
             var run = new CommandRun { ByteInput = _input, Stopping = _input.Waiting.Token };
-            await Task.Run(() => run.RunAsync(["store", tool, Path.Combine(folder.FullName, "new.hdb"), "-", .. options])).WaitAsync(Patience);
+            await Task.Run(() => run.RunAsync(
+                ["store", tool, Path.Combine(folder.FullName, "new.hdb"), "-", .. options])).WaitAsync(Patience);
 
             Assert.Equal((ExitCode.Interrupted, "error: interrupted\n"), (run.ExitCode, run.Error));
             Assert.DoesNotContain(folder.GetFiles(), file => file.Extension != ".lock");
@@ -59,7 +62,8 @@ public sealed class SilentInputTests : IDisposable
             _input.Before = new MemoryStream(backup.Bytes.ToArray());
 
             var run = new CommandRun { ByteInput = _input, Stopping = _input.Waiting.Token };
-            await Task.Run(() => run.RunAsync("store", "restore", Path.Combine(folder.FullName, "new.hdb"), "-")).WaitAsync(Patience);
+            await Task.Run(() => run.RunAsync("store", "restore", Path.Combine(folder.FullName, "new.hdb"), "-"))
+                .WaitAsync(Patience);
 
             Assert.Equal((ExitCode.Interrupted, "error: interrupted\n"), (run.ExitCode, run.Error));
             Assert.Contains("restored to", run.Output, StringComparison.Ordinal);
@@ -92,7 +96,11 @@ public sealed class SilentInputTests : IDisposable
 
         public override long Length => throw new NotSupportedException(OnlyRead);
 
-        public override long Position { get => throw new NotSupportedException(OnlyRead); set => throw new NotSupportedException(OnlyRead); }
+        public override long Position
+        {
+            get =>
+            throw new NotSupportedException(OnlyRead); set => throw new NotSupportedException(OnlyRead);
+        }
 
         public override int Read(byte[] buffer, int offset, int count)
         {

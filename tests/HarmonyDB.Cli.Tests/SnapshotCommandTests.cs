@@ -3,7 +3,10 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
-/// <summary>Snapshots that are none are refused, and leave nothing behind. What is done with good ones is tested with real nodes.</summary>
+/// <summary>
+/// Snapshots that are none are refused, and leave nothing behind. What is done with good ones is tested with real
+/// nodes.
+/// </summary>
 public sealed class SnapshotCommandTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("harmony-test-").FullName;
@@ -45,7 +48,8 @@ public sealed class SnapshotCommandTests : IDisposable
             (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path, .. restore])).ExitCode);
         Assert.Equal(
             ExitCode.Failed,
-            (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path + ".none", .. restore])).ExitCode);
+            (await CommandRun.OfAsync(new FakeCluster(), ["snapshot", "restore", path + ".none", .. restore]))
+                .ExitCode);
         Assert.False(Directory.Exists(data));
     }
 

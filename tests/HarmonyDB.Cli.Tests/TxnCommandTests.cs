@@ -41,7 +41,11 @@ public sealed class TxnCommandTests
         Assert.Equal(ExitCode.Usage, run.ExitCode);
         Assert.Contains("key is expected", run.Error, StringComparison.Ordinal);
 
-        run = new CommandRun { ClientFor = _ => client, Input = run.Input.Replace("get \"\"", "get n", StringComparison.Ordinal) + "get a\n\n" };
+        run = new CommandRun
+        {
+            ClientFor = _ => client,
+            Input = run.Input.Replace("get \"\"", "get n", StringComparison.Ordinal) + "get a\n\n",
+        };
         await run.RunAsync("txn");
         Assert.Equal((0, "SUCCESS\n\nOK\n\n2\n\nk\nv\n\n7\n", ""), (run.ExitCode, run.Output, run.Error));
 
@@ -54,7 +58,8 @@ public sealed class TxnCommandTests
         var delete = Assert.IsType<DeleteRangeRequest>(sent.Success[1]);
         Assert.Equal(("x", "y"), (Text(delete.Key), Text(delete.RangeEnd)));
         var get = Assert.IsType<RangeRequest>(sent.Success[2]);
-        Assert.Equal(("k", "z", 3L, 2L, true), (Text(get.Key), Text(get.RangeEnd), get.Limit, get.Revision, get.KeysOnly));
+        Assert.Equal(
+            ("k", "z", 3L, 2L, true), (Text(get.Key), Text(get.RangeEnd), get.Limit, get.Revision, get.KeysOnly));
         Assert.Equal("a", Text(Assert.IsType<RangeRequest>(Assert.Single(sent.Failure)).Key));
     }
 
@@ -69,9 +74,7 @@ public sealed class TxnCommandTests
         await run.RunAsync("txn", "-w", "json");
         const string Header = """{"cluster_id":"1","member_id":"161","revision":"1","raft_term":"3"}""";
         const string Nested = """{"cluster_id":"0","member_id":"0","revision":"1","raft_term":"0"}""";
-        Assert.Equal(
-            $$$"""{"header":{{{Header}}},"succeeded":false,"responses":[{"response_delete_range":{"header":{{{Nested}}},"deleted":"2"}}]}"""
-                + "\n", run.Output);
+        Assert.Equal($$$"""{"header":{{{Header}}},"succeeded":false,"responses":[{"response_delete_range":{"header":{{{Nested}}},"deleted":"2"}}]}""" + "\n", run.Output);
     }
 
     [Fact]
@@ -135,7 +138,11 @@ public sealed class TxnCommandTests
     public async Task Txn_BytesThatAreNotUtf8_AreRefused()
     {
         var client = new FakeCluster();
-        var run = new CommandRun { ClientFor = _ => client, ByteInput = new MemoryStream([.. "\nput k caf"u8, 0xe9, .. "\n\n\n"u8]) };
+        var run = new CommandRun
+        {
+            ClientFor = _ => client,
+            ByteInput = new MemoryStream([.. "\nput k caf"u8, 0xe9, .. "\n\n\n"u8]),
+        };
         await run.RunAsync("txn");
         Assert.Equal(ExitCode.Usage, run.ExitCode);
         Assert.Contains("not UTF-8", run.Error, StringComparison.Ordinal);
@@ -151,7 +158,8 @@ public sealed class TxnCommandTests
         Assert.True(run.ExitCode == 0, run.Error);
         var sent = Assert.Single(client.TxnRequests).Success;
         Assert.Equal(("\0", "\0"), sent[0] is RangeRequest get ? (Text(get.Key), Text(get.RangeEnd)) : default);
-        Assert.Equal(("\0", "\0"), sent[1] is DeleteRangeRequest delete ? (Text(delete.Key), Text(delete.RangeEnd)) : default);
+        Assert.Equal(
+            ("\0", "\0"), sent[1] is DeleteRangeRequest delete ? (Text(delete.Key), Text(delete.RangeEnd)) : default);
     }
 
     [Theory]

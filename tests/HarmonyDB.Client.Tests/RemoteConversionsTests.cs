@@ -8,7 +8,8 @@ namespace HarmonyDB.Server.Client.Tests;
 public sealed class RemoteConversionsTests
 {
     [Fact]
-    public void HeaderThatEtcdLeavesOut_IsOneOfZeros() => Assert.Equal(default, new Wire.DefragmentResponse().Header.ToHeader());
+    public void HeaderThatEtcdLeavesOut_IsOneOfZeros() =>
+        Assert.Equal(default, new Wire.DefragmentResponse().Header.ToHeader());
 
     [Fact]
     public void AlarmsOfEtcd_HaveTheirKind()

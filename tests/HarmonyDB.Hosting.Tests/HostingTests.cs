@@ -159,9 +159,11 @@ public sealed class HostingTests : IDisposable
         }
     }
 
-    private static async Task<HealthStatus> HealthAsync(IHost host) => (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status;
+    private static async Task<HealthStatus> HealthAsync(IHost host) =>
+        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status;
 
-    private static IHost Build(Config? configuration, ILoggerProvider? log = null, Action<IServiceCollection>? services = null)
+    private static IHost Build(
+        Config? configuration, ILoggerProvider? log = null, Action<IServiceCollection>? services = null)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.SetMinimumLevel(log is null ? LogLevel.Critical : LogLevel.Information);
@@ -178,7 +180,8 @@ public sealed class HostingTests : IDisposable
 
     private Config Configuration(int others = 0)
     {
-        var members = FreePorts.Take(1 + others).Select((port, i) => $"{{ name = n{i + 1}, raft-address = \"127.0.0.1:{port}\" }}");
+        var members = FreePorts.Take(1 + others)
+            .Select((port, i) => $"{{ name = n{i + 1}, raft-address = \"127.0.0.1:{port}\" }}");
         return ConfigurationFactory.ParseString($$"""
             harmony {
               name = n1

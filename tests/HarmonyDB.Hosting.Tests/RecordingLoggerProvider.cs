@@ -24,12 +24,20 @@ internal sealed class RecordingLoggerProvider : ILoggerProvider
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter) =>
             owner._events.Enqueue(new LoggedEvent(
                 category, logLevel, eventId, formatter(state, exception),
-                state is IEnumerable<KeyValuePair<string, object?>> fields ? new Dictionary<string, object?>(fields) : []));
+                state is IEnumerable<KeyValuePair<string, object?>> fields
+                    ? new Dictionary<string, object?>(fields)
+                    : []));
     }
 }
 
 /// <summary>An event that was logged.</summary>
-internal sealed record LoggedEvent(string Category, LogLevel Level, EventId Id, string Text, IReadOnlyDictionary<string, object?> Fields);
+internal sealed record LoggedEvent(
+    string Category, LogLevel Level, EventId Id, string Text, IReadOnlyDictionary<string, object?> Fields);

@@ -22,12 +22,13 @@ internal sealed class TestHosts : IAsyncDisposable
     public RecordingLoggerProvider Log { get; } = new();
 
     /// <summary>Remoting at a port, in a cluster that forms quickly.</summary>
-    public static AkkaConfigurationBuilder InCluster(AkkaConfigurationBuilder akka, int port, int seed, string role) => akka
-        .WithRemoting("127.0.0.1", port)
-        .WithClustering(new() { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{seed}"], Roles = [role] })
-        .AddHocon(
-            "akka.cluster { gossip-interval = 50ms, leader-actions-interval = 50ms, seed-node-timeout = 200ms }",
-            HoconAddMode.Append);
+    public static AkkaConfigurationBuilder InCluster(AkkaConfigurationBuilder akka, int port, int seed, string role) =>
+        akka
+            .WithRemoting("127.0.0.1", port)
+            .WithClustering(new() { SeedNodes = [$"akka.tcp://shop@127.0.0.1:{seed}"], Roles = [role] })
+            .AddHocon(
+                "akka.cluster { gossip-interval = 50ms, leader-actions-interval = 50ms, seed-node-timeout = 200ms }",
+                HoconAddMode.Append);
 
     /// <summary>Options for a database in a directory of this test.</summary>
     public Action<HarmonyDbOptions> In(string directory, Action<HarmonyDbOptions>? more = null) => db =>

@@ -165,7 +165,8 @@ public abstract class JournalTests(ActorSystem system)
     public async Task UnreadableEvent_IsNamedByARecoveryAndAQuery()
     {
         await _plugins.WriteAsync("other", 1, "1");
-        await _plugins.Streams.AppendAsync(new("a", [new StreamEvent(7, new StoredPayload(404, "", default).Encode())]));
+        await _plugins.Streams.AppendAsync(
+            new("a", [new StreamEvent(7, new StoredPayload(404, "", default).Encode())]));
 
         UnreadableEventException[] failures =
         [
@@ -174,7 +175,8 @@ public abstract class JournalTests(ActorSystem system)
                 () => _plugins.AllAsync(_plugins.Queries.CurrentAllEvents())),
         ];
 
-        Assert.All(failures, e => Assert.StartsWith("Event 7 of \"a\" at offset 2", e.Message, StringComparison.Ordinal));
+        Assert.All(
+            failures, e => Assert.StartsWith("Event 7 of \"a\" at offset 2", e.Message, StringComparison.Ordinal));
     }
 
     [Fact]

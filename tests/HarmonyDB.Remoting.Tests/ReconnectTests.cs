@@ -43,7 +43,8 @@ public sealed class ReconnectTests : Akka.TestKit.Xunit2.TestKit
             });
     }
 
-    // Strangers that say something and go; a peer that is started again and again at one address; questions to it while it is down.
+    // Strangers that say something and go; a peer that is started again and again at one address; questions to it while
+    // it is down.
     private async Task ComeAndGoAsync(int port, int strangers, int restarts, int questions)
     {
         for (var i = 0; i < strangers; i++)
@@ -69,14 +70,15 @@ public sealed class ReconnectTests : Akka.TestKit.Xunit2.TestKit
             {
                 // One may be lost with the connection to the peer before. The answer to any counts, however late.
                 selection.Tell(new Identify("probe"), TestActor);
-                await FishForMessageAsync<ActorIdentity>(identity => identity.Subject?.Path.Uid == probe.Path.Uid, TimeSpan.FromMilliseconds(200));
+                await FishForMessageAsync<ActorIdentity>(
+                    identity => identity.Subject?.Path.Uid == probe.Path.Uid, TimeSpan.FromMilliseconds(200));
             });
             Shutdown(peer, RemoteSystem.Patience, verifySystemShutdown: true);
         }
 
         var nobody = Sys.ActorSelection($"akka.tcp://peer@127.0.0.1:{peerPort}/user/nobody");
-        await Task.WhenAll(Enumerable.Range(0, questions).Select(
-            _ => Assert.ThrowsAsync<AskTimeoutException>(() => nobody.Ask<string>("there?", TimeSpan.FromMilliseconds(100)))));
+        await Task.WhenAll(Enumerable.Range(0, questions).Select(_ => Assert.ThrowsAsync<AskTimeoutException>(
+            () => nobody.Ask<string>("there?", TimeSpan.FromMilliseconds(100)))));
     }
 
     private static int Descriptors() => OperatingSystem.IsLinux() ? Directory.GetFiles("/proc/self/fd").Length : 0;

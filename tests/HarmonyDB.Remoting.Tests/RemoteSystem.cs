@@ -3,7 +3,10 @@ using Akka.Configuration;
 
 namespace HarmonyDB.Remoting.Tests;
 
-/// <summary>Actor systems that talk over loopback, with remoting set up as a node's own system has it, and know <see cref="Note"/>.</summary>
+/// <summary>
+/// Actor systems that talk over loopback, with remoting set up as a node's own system has it, and know
+/// <see cref="Note"/>.
+/// </summary>
 internal static class RemoteSystem
 {
     /// <summary>For what takes its time on a busy machine, wherever that time is not what is tested.</summary>
@@ -31,8 +34,10 @@ internal static class RemoteSystem
         }
         """).WithFallback(ConfigurationFactory.ParseString(more));
 
-    public static ActorSystem Create(string name, int port = 0, string more = "") => ActorSystem.Create(
-        name, ConfigurationFactory.ParseString(more).WithFallback(Config(port)).WithFallback(Akka.TestKit.Configs.TestConfigs.DefaultConfig));
+    public static ActorSystem Create(string name, int port = 0, string more = "") =>
+        ActorSystem.Create(name, ConfigurationFactory.ParseString(more)
+            .WithFallback(Config(port))
+            .WithFallback(Akka.TestKit.Configs.TestConfigs.DefaultConfig));
 
     public static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
 

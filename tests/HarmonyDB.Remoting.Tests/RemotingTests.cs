@@ -32,7 +32,8 @@ public sealed class RemotingTests : Akka.TestKit.Xunit2.TestKit
     {
         var remote = Resolve();
 
-        EventFilter.Error(contains: "oversized payload").ExpectOne(() => remote.Tell(new string('x', 128_000), TestActor));
+        EventFilter.Error(contains: "oversized payload")
+            .ExpectOne(() => remote.Tell(new string('x', 128_000), TestActor));
         remote.Tell(new string('y', 120_000), TestActor);
 
         Assert.Equal(120_000, _remote.ExpectMsg<string>().Length);
@@ -58,7 +59,9 @@ public sealed class RemotingTests : Akka.TestKit.Xunit2.TestKit
     {
         var remote = Resolve();
 
-        CreateEventFilter(_peer).Warning(contains: "Deserialization failed for message").ExpectOne(() => remote.Tell(new Note(NoteSerializer.Unreadable), TestActor));
+        CreateEventFilter(_peer)
+            .Warning(contains: "Deserialization failed for message")
+            .ExpectOne(() => remote.Tell(new Note(NoteSerializer.Unreadable), TestActor));
         remote.Tell("next", TestActor);
 
         _remote.ExpectMsg("next");
@@ -71,5 +74,6 @@ public sealed class RemotingTests : Akka.TestKit.Xunit2.TestKit
     }
 
     private IActorRef Resolve() =>
-        Sys.ActorSelection(RemoteSystem.PathOf(_peer, "/system/probe")).ResolveOne(RemoteSystem.Patience).GetAwaiter().GetResult();
+        Sys.ActorSelection(RemoteSystem.PathOf(_peer, "/system/probe")).ResolveOne(RemoteSystem.Patience).GetAwaiter()
+            .GetResult();
 }

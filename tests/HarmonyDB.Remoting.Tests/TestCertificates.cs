@@ -8,8 +8,8 @@ using Xunit;
 namespace HarmonyDB.Remoting.Tests;
 
 /// <summary>
-/// Certificates of two authorities, one of which is trusted by this process alone: through the variables by which .NET on Linux finds those of the system.
-/// Nothing else on the machine changes.
+/// Certificates of two authorities, one of which is trusted by this process alone: through the variables by which .NET
+/// on Linux finds those of the system. Nothing else on the machine changes.
 /// </summary>
 internal static class TestCertificates
 {
@@ -27,9 +27,11 @@ internal static class TestCertificates
         var roots = Path.Combine(Folder, "roots.pem");
         File.WriteAllText(roots, Trusted.ExportCertificatePem());
 
-        // Environment.SetEnvironmentVariable would not reach the native code that asks for them, once, when the first certificate is looked at.
+        // Environment.SetEnvironmentVariable would not reach the native code that asks for them, once, when the first
+        // certificate is looked at.
         Assert.Equal(0, SetNativeVariable("SSL_CERT_FILE", roots, overwrite: 1));
-        Assert.Equal(0, SetNativeVariable("SSL_CERT_DIR", Directory.CreateDirectory(Path.Combine(Folder, "none")).FullName, overwrite: 1));
+        Assert.Equal(0, SetNativeVariable(
+            "SSL_CERT_DIR", Directory.CreateDirectory(Path.Combine(Folder, "none")).FullName, overwrite: 1));
     }
 
     /// <summary>The settings of a system whose certificate is in order and for the given host.</summary>
@@ -39,7 +41,8 @@ internal static class TestCertificates
     /// <param name="fault">What is wrong with its certificate.</param>
     public static string Bad(string fault) => fault switch
     {
-        "none" => Settings(Issue(Trusted, "127.0.0.1"), "suppress-validation = on, require-mutual-authentication = off"),
+        "none" =>
+            Settings(Issue(Trusted, "127.0.0.1"), "suppress-validation = on, require-mutual-authentication = off"),
         "wrong authority" => Settings(Issue(Unknown, "127.0.0.1"), "suppress-validation = on"),
         "expired" => Settings(Issue(Trusted, "127.0.0.1", daysLeft: -1), "suppress-validation = on"),
         "wrong name" => Settings(Issue(Trusted, "other.example"), "suppress-validation = on"),
@@ -88,7 +91,8 @@ internal static class TestCertificates
 
     private static X509Certificate2 Authority(string name)
     {
-        var request = new CertificateRequest($"CN={name}", ECDsa.Create(ECCurve.NamedCurves.nistP256), HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(
+            $"CN={name}", ECDsa.Create(ECCurve.NamedCurves.nistP256), HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, critical: true));
         return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-9), DateTimeOffset.UtcNow.AddDays(9));
     }

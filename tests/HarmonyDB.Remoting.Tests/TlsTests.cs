@@ -7,7 +7,9 @@ using Xunit;
 
 namespace HarmonyDB.Remoting.Tests;
 
-/// <summary>Systems that talk over TLS, each with a certificate of its own, and those that they must not talk to.</summary>
+/// <summary>
+/// Systems that talk over TLS, each with a certificate of its own, and those that they must not talk to.
+/// </summary>
 public sealed class TlsTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly List<ActorSystem> _peers = [];
@@ -52,7 +54,8 @@ public sealed class TlsTests : Akka.TestKit.Xunit2.TestKit
         var letters = CreateTestProbe(peer);
         peer.EventStream.Subscribe(letters.Ref, typeof(DeadLetter));
 
-        peer.ActorSelection(RemoteSystem.PathOf(Sys, TestActor.Path.ToStringWithoutAddress())).Tell("let me in", ActorRefs.NoSender);
+        peer.ActorSelection(RemoteSystem.PathOf(Sys, TestActor.Path.ToStringWithoutAddress()))
+            .Tell("let me in", ActorRefs.NoSender);
 
         letters.FishForMessage<DeadLetter>(l => l.Message is "let me in");
         ExpectNoMsg(TimeSpan.Zero);
@@ -145,7 +148,10 @@ public sealed class TlsTests : Akka.TestKit.Xunit2.TestKit
 
     private static Socket Connect(ActorSystem system)
     {
-        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = (int)RemoteSystem.Patience.TotalMilliseconds };
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        {
+            ReceiveTimeout = (int)RemoteSystem.Patience.TotalMilliseconds,
+        };
         socket.Connect(IPAddress.Loopback, RemoteSystem.AddressOf(system).Port!.Value);
         return socket;
     }
@@ -153,7 +159,9 @@ public sealed class TlsTests : Akka.TestKit.Xunit2.TestKit
     private void AssertServed(ActorSystem system)
     {
         var probe = CreateTestProbe(system, "served");
-        Peer(TestCertificates.For("127.0.0.1")).ActorSelection(RemoteSystem.PathOf(system, "/system/served")).Tell("served", ActorRefs.NoSender);
+        Peer(TestCertificates.For("127.0.0.1"))
+            .ActorSelection(RemoteSystem.PathOf(system, "/system/served"))
+            .Tell("served", ActorRefs.NoSender);
         probe.ExpectMsg("served");
     }
 

@@ -91,7 +91,13 @@ public sealed class AuthNode : IAsyncLifetime
     public Task<HarmonyServer> ServeAsync(ServerAuthSettings? auth = null, ServerTlsSettings? tls = null) =>
         HarmonyServer.StartAsync(
             Database,
-            new HarmonyServerOptions { Port = 0, Auth = (auth ?? new()) with { BcryptCost = 4 }, Tls = tls, LoggerFactory = Log });
+            new HarmonyServerOptions
+            {
+                Port = 0,
+                Auth = (auth ?? new()) with { BcryptCost = 4 },
+                Tls = tls,
+                LoggerFactory = Log,
+            });
 
     /// <summary>A client that lives as long as the node.</summary>
     public EtcdClient Connect(string? user, Uri? url = null, TlsClientOptions? tls = null, string? password = null)

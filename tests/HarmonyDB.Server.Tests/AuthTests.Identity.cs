@@ -26,8 +26,10 @@ public sealed partial class AuthTests
         await File.WriteAllTextAsync(files.PathOf("pub"), key.ExportSubjectPublicKeyInfoPem());
         var jwt = new JwtSettings { SignMethod = method, PrivateKeyFile = files.PathOf("key") };
         await using HarmonyServer issuer = await node.ServeAsync(new() { Jwt = jwt });
-        await using HarmonyServer verifier = await node.ServeAsync(
-            new() { Jwt = method[0] == 'H' ? jwt : jwt with { PrivateKeyFile = null, PublicKeyFile = files.PathOf("pub") } });
+        await using HarmonyServer verifier = await node.ServeAsync(new()
+        {
+            Jwt = method[0] == 'H' ? jwt : jwt with { PrivateKeyFile = null, PublicKeyFile = files.PathOf("pub") },
+        });
         string user = await node.AddUserAsync(Allow(Kind.Write, "jwt"));
         string token = await node.LogInAsync(user, issuer.Url);
         EtcdClient client = node.Connect(user, issuer.Url);
@@ -110,8 +112,11 @@ public sealed partial class AuthTests
             node.Connect(null, withoutNames.Url, authority.Client("root")).UserListAsync(new()), NoIdentity);
         await AssertFailsAsync(Showing("root", login: user).UserListAsync(new()));
 
-        using var http = new HttpClient(
-            new SocketsHttpHandler { UseProxy = false, ConnectCallback = new TlsConnector(authority.Client("root")).ConnectAsync });
+        using var http = new HttpClient(new SocketsHttpHandler
+        {
+            UseProxy = false,
+            ConnectCallback = new TlsConnector(authority.Client("root")).ConnectAsync,
+        });
         Assert.Equal(BadToken, (await GrpcAsync(EtcdMethods.UserList, "bad", url: server.Url, http: http)).Message);
         Assert.Contains(NoIdentity, (await JsonAsync("/v3/auth/user/list", "{}", url: server.Url, http: http)).Body,
             StringComparison.Ordinal);

@@ -15,13 +15,16 @@ public sealed class ClearTextRefusalTests
     {
         var input = new Pipe();
         var output = new Pipe();
-        var connection = new DefaultConnectionContext("1", new Ends(input.Reader, output.Writer), new Ends(output.Reader, input.Writer));
+        var connection = new DefaultConnectionContext(
+            "1", new Ends(input.Reader, output.Writer), new Ends(output.Reader, input.Writer));
         await input.Writer.WriteAsync((byte[])[.. "PRI"u8, .. new byte[8192]]);
 
         // All of it is there already, so whatever does not wait is done when this returns.
-        var refusal = new ClearTextRefusal(_ => Task.CompletedTask, Timeout.InfiniteTimeSpan).OnConnectionAsync(connection);
+        var refusal = new ClearTextRefusal(_ => Task.CompletedTask, Timeout.InfiniteTimeSpan)
+            .OnConnectionAsync(connection);
         Assert.True(output.Reader.TryRead(out var answer));
-        Assert.Contains("this port speaks TLS", Encoding.ASCII.GetString(answer.Buffer.ToArray()), StringComparison.Ordinal);
+        Assert.Contains(
+            "this port speaks TLS", Encoding.ASCII.GetString(answer.Buffer.ToArray()), StringComparison.Ordinal);
 
         await input.Writer.CompleteAsync();
         await refusal;

@@ -12,12 +12,18 @@ public abstract partial class ClientContractTests
     {
         await Task.WhenAll(Enumerable.Range(0, 40).Select(i => Database.PutAsync(Bytes($"k{i:d2}"), Bytes($"{i}"))));
         var last = await Database.PutAsync(Bytes("l"), default);
-        Assert.Equal(Enumerable.Range(0, 40).Select(i => $"k{i:d2}={i} 1"), await ReadRangeAsync("k", RangeEnd.OfPrefix(Bytes("k"))));
-        Assert.Equal(["k38=38 1", "k39=39 1", "l= 1"], await ReadRangeAsync("k38", RangeEnd.ToLastKey, consistency: ReadConsistency.Lease));
-        Assert.Equal(["k00=0 1", "k01=1 1"], await ReadRangeAsync("a", RangeEnd.ToLastKey, 2, ReadConsistency.Serializable));
+        Assert.Equal(
+            Enumerable.Range(0, 40).Select(i => $"k{i:d2}={i} 1"),
+            await ReadRangeAsync("k", RangeEnd.OfPrefix(Bytes("k"))));
+        Assert.Equal(
+            ["k38=38 1", "k39=39 1", "l= 1"],
+            await ReadRangeAsync("k38", RangeEnd.ToLastKey, consistency: ReadConsistency.Lease));
+        Assert.Equal(
+            ["k00=0 1", "k01=1 1"], await ReadRangeAsync("a", RangeEnd.ToLastKey, 2, ReadConsistency.Serializable));
         Assert.Equal(["k07=7 1"], await ReadRangeAsync("k07", default));
         Assert.Empty(await ReadRangeAsync("k1", Bytes("k0")));
-        Assert.Equal(last.Header.Revision, await Database.ReadRangeAsync(Bytes("x"), Bytes("y"), 0, static (_, _) => true));
+        Assert.Equal(
+            last.Header.Revision, await Database.ReadRangeAsync(Bytes("x"), Bytes("y"), 0, static (_, _) => true));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -26,7 +32,8 @@ public abstract partial class ClientContractTests
         await Task.WhenAll(Database.PutAsync(Bytes("a"), default), Database.PutAsync(Bytes("b"), default));
         await Assert.ThrowsAsync<InvalidRequestException>(() => ReadRangeAsync("", RangeEnd.ToLastKey));
         await Assert.ThrowsAsync<InvalidTimeZoneException>(
-            async () => await Database.ReadRangeAsync(Bytes("a"), RangeEnd.ToLastKey, 0, static (_, _) => throw new InvalidTimeZoneException("the reader's own")));
+            async () => await Database.ReadRangeAsync(Bytes("a"), RangeEnd.ToLastKey, 0, static (_, _) =>
+                throw new InvalidTimeZoneException("the reader's own")));
         using var cancellation = new CancellationTokenSource();
         var seen = 0;
         KeyReader<CancellationTokenSource, bool> cancel = (_, source) =>
@@ -35,13 +42,16 @@ public abstract partial class ClientContractTests
             source.Cancel();
             return true;
         };
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            async () => await Database.ReadRangeAsync(Bytes("a"), RangeEnd.ToLastKey, cancellation, cancel, cancellationToken: cancellation.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await Database.ReadRangeAsync(
+            Bytes("a"), RangeEnd.ToLastKey, cancellation, cancel, cancellationToken: cancellation.Token));
         Assert.Equal(1, seen);
     }
 
     private async Task<List<string>> ReadRangeAsync(
-        string key, ReadOnlyMemory<byte> end, int keysMaximum = int.MaxValue, ReadConsistency consistency = ReadConsistency.Linearizable)
+        string key,
+        ReadOnlyMemory<byte> end,
+        int keysMaximum = int.MaxValue,
+        ReadConsistency consistency = ReadConsistency.Linearizable)
     {
         var seen = new List<string>();
         await Database.ReadRangeAsync(Bytes(key), end, seen, (entry, seen) =>

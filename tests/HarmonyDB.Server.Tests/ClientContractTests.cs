@@ -64,12 +64,14 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     {
         var put = await Database.PutAsync(Bytes("fruit"), Bytes("apple"));
         await Database.PutAsync(Bytes("other"), Bytes("x"));
-        var seen = await Database.ReadAsync(
-            Bytes("fruit"), 7, static (entry, state) => $"{Encoding.UTF8.GetString(entry.Key)} {entry.Exists} {Encoding.UTF8.GetString(entry.Value)} {entry.Version} {entry.ModRevision - entry.CreateRevision} {entry.Revision - entry.ModRevision} {state}");
+        var seen = await Database.ReadAsync(Bytes("fruit"), 7, static (entry, state) =>
+            $"{Encoding.UTF8.GetString(entry.Key)} {entry.Exists} {Encoding.UTF8.GetString(entry.Value)} {entry.Version} {entry.ModRevision - entry.CreateRevision} {entry.Revision - entry.ModRevision} {state}");
         Assert.Equal("fruit True apple 1 0 1 7", seen);
-        Assert.Equal((false, put.Header.Revision + 1), await Database.ReadAsync(Bytes("nothing"), 0, static (entry, _) => (entry.Exists, entry.Revision)));
-        await Assert.ThrowsAsync<InvalidTimeZoneException>(
-            async () => await Database.ReadAsync<int, int>(Bytes("fruit"), 0, static (_, _) => throw new InvalidTimeZoneException("the reader's own")));
+        Assert.Equal(
+            (false, put.Header.Revision + 1),
+            await Database.ReadAsync(Bytes("nothing"), 0, static (entry, _) => (entry.Exists, entry.Revision)));
+        await Assert.ThrowsAsync<InvalidTimeZoneException>(async () => await Database.ReadAsync<int, int>(
+            Bytes("fruit"), 0, static (_, _) => throw new InvalidTimeZoneException("the reader's own")));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -94,7 +96,9 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         // At once, and below not after each page: one after the other they would each wait for a flush.
         await Task.WhenAll(Enumerable.Range(0, 100).Select(i => Database.PutAsync(Bytes($"k{i:d3}"), new byte[20])));
         await Database.PutAsync(Bytes("l"), Bytes("not in the range"));
-        var request = new ScanRequest(Bytes("k"), RangeEnd.OfPrefix(Bytes("k"))) { PageKeysMaximum = keys, PageBytesMaximum = bytes };
+        var request = new ScanRequest(
+            Bytes("k"), RangeEnd.OfPrefix(Bytes("k")))
+        { PageKeysMaximum = keys, PageBytesMaximum = bytes };
         var pages = new List<ScanPage>();
         await foreach (var page in Database.ScanPagesAsync(request))
         {
@@ -114,7 +118,10 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         Assert.All(found, kv => Assert.Equal(20, kv.Value.Length));
         Assert.Single(pages.Select(p => p.Header.Revision).Distinct());
         Assert.Equal(pages.Count - 1, pages.Count(p => p.More));
-        Assert.All(pages, p => Assert.True(p.KeyValues.Count == 1 || (p.KeyValues.Count <= keys && p.KeyValues.Sum(kv => kv.Key.Length + kv.Value.Length) <= Math.Max(bytes, 16 * 24))));
+        Assert.All(pages, p =>
+            Assert.True(p.KeyValues.Count == 1
+                || (p.KeyValues.Count <= keys
+                    && p.KeyValues.Sum(kv => kv.Key.Length + kv.Value.Length) <= Math.Max(bytes, 16 * 24))));
         Assert.Equal(bytes == 1 ? 1 : 0, pages.Count(p => p.KeyValues.Count == 1 && bytes == 1) > 50 ? 1 : 0);
     }
 
@@ -123,7 +130,12 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     {
         var first = await Database.PutAsync(Bytes("a"), Bytes("1"));
         await Database.PutAsync(Bytes("b"), Bytes("2"));
-        var past = new ScanRequest(RangeEnd.FirstKey, RangeEnd.ToLastKey) { Revision = first.Header.Revision, KeysOnly = true, Consistency = ReadConsistency.Serializable };
+        var past = new ScanRequest(RangeEnd.FirstKey, RangeEnd.ToLastKey)
+        {
+            Revision = first.Header.Revision,
+            KeysOnly = true,
+            Consistency = ReadConsistency.Serializable,
+        };
         var only = Assert.Single(await KeysAsync(past));
         Assert.Equal(("a", 0), (Text(only.Key), only.Value.Length));
         Assert.Empty(await KeysAsync(new ScanRequest(Bytes("x"), Bytes("y"))));
@@ -140,17 +152,24 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         var request = new TxnRequest
         {
             Compares = [TxnCompare.Version(Bytes("lock"), TxnCompareResult.Equal, 0)],
-            Success = [new PutRequest(Bytes("lock"), Bytes("mine")), new RangeRequest(Bytes("lock")), new TxnRequest { Success = [new DeleteRangeRequest(Bytes("none"))] }],
+            Success =
+            [
+                new PutRequest(Bytes("lock"), Bytes("mine")),
+                new RangeRequest(Bytes("lock")),
+                new TxnRequest { Success = [new DeleteRangeRequest(Bytes("none"))] },
+            ],
             Failure = [new RangeRequest(Bytes("lock"))],
         };
         var taken = await Database.TxnAsync(request);
         Assert.True(taken.Succeeded);
         Assert.IsType<PutResult>(taken.Results[0]);
         Assert.Equal("mine", Text(Assert.IsType<RangeResult>(taken.Results[1]).KeyValues[0].Value));
-        Assert.Equal(0, Assert.IsType<DeleteRangeResult>(Assert.IsType<TxnResult>(taken.Results[2]).Results[0]).Deleted);
+        Assert.Equal(
+            0, Assert.IsType<DeleteRangeResult>(Assert.IsType<TxnResult>(taken.Results[2]).Results[0]).Deleted);
         var refused = await Database.TxnAsync(request);
         Assert.False(refused.Succeeded);
-        Assert.Equal(taken.Header.Revision, Assert.IsType<RangeResult>(Assert.Single(refused.Results)).KeyValues[0].ModRevision);
+        Assert.Equal(
+            taken.Header.Revision, Assert.IsType<RangeResult>(Assert.Single(refused.Results)).KeyValues[0].ModRevision);
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -161,13 +180,19 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         var before = (await Database.PutAsync(Bytes("k"), Bytes("1"))).Header.Revision;
         var written = await Database.TxnAsync(new TxnRequest
         {
-            Success = [read, nothing, new TxnRequest { Success = [read, new PutRequest(Bytes("k"), Bytes("2")), read] }, read, nothing],
+            Success =
+            [
+                read, nothing, new TxnRequest { Success = [read, new PutRequest(Bytes("k"), Bytes("2")), read] }, read,
+                nothing,
+            ],
         });
         var inner = Assert.IsType<TxnResult>(written.Results[2]);
         Assert.Equal(before + 1, written.Header.Revision);
         Assert.Equal([0, 0, 1, 1, 1], written.Results.Select(result => result.Header.Revision - before));
         Assert.Equal([0, 1, 1], inner.Results.Select(result => result.Header.Revision - before));
-        Assert.All(written.Results.Concat(inner.Results), result => Assert.Equal(written.Header, result.Header with { Revision = written.Header.Revision }));
+        Assert.All(
+            written.Results.Concat(inner.Results),
+            result => Assert.Equal(written.Header, result.Header with { Revision = written.Header.Revision }));
 
         var unwritten = await Database.TxnAsync(new TxnRequest { Success = [read, nothing] });
         Assert.All(unwritten.Results, result => Assert.Equal(unwritten.Header, result.Header));
@@ -186,9 +211,16 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         Assert.Equal([lease.Id], (await Database.LeasesAsync()).Ids);
         await Database.RevokeLeaseAsync(lease.Id);
         Assert.Null(await Database.GetAsync(Bytes("member")));
-        Assert.Equal(LeaseRefusal.NotFound, (await Assert.ThrowsAsync<LeaseException>(() => Database.KeepAliveAsync(lease.Id))).Reason);
-        Assert.Equal(LeaseRefusal.NotFound, (await Assert.ThrowsAsync<LeaseException>(() => Database.TimeToLiveAsync(new TimeToLiveRequest(lease.Id)))).Reason);
-        Assert.Equal(LeaseRefusal.NotFound, (await Assert.ThrowsAsync<LeaseException>(() => Database.RevokeLeaseAsync(lease.Id))).Reason);
+        Assert.Equal(
+            LeaseRefusal.NotFound,
+            (await Assert.ThrowsAsync<LeaseException>(() => Database.KeepAliveAsync(lease.Id))).Reason);
+        Assert.Equal(
+            LeaseRefusal.NotFound,
+            (await Assert.ThrowsAsync<LeaseException>(() => Database.TimeToLiveAsync(new TimeToLiveRequest(lease.Id))))
+                .Reason);
+        Assert.Equal(
+            LeaseRefusal.NotFound,
+            (await Assert.ThrowsAsync<LeaseException>(() => Database.RevokeLeaseAsync(lease.Id))).Reason);
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -196,7 +228,12 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     {
         var first = await Database.PutAsync(Bytes("w1"), Bytes("a"));
         var progress = new WatchProgress();
-        var request = new WatchRequest(Bytes("w"), RangeEnd.OfPrefix(Bytes("w"))) { StartRevision = first.Header.Revision, PreviousKeyValues = true, Progress = progress };
+        var request = new WatchRequest(Bytes("w"), RangeEnd.OfPrefix(Bytes("w")))
+        {
+            StartRevision = first.Header.Revision,
+            PreviousKeyValues = true,
+            Progress = progress,
+        };
         await using var watch = Database.WatchAsync(request).GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync());
         Assert.True(watch.Current.IsCreated);
@@ -251,16 +288,24 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         var refusals = new List<HarmonyException>
         {
             await Assert.ThrowsAsync<InvalidRequestException>(() => Database.PutAsync(default, Bytes("no key"))),
-            await Assert.ThrowsAsync<InvalidRequestException>(() => Database.PutAsync(Bytes("large"), new byte[1700 << 10])),
-            await Assert.ThrowsAsync<InvalidRequestException>(() => Database.PutAsync(new PutRequest(Bytes("none"), default) { IgnoreValue = true })),
-            await Assert.ThrowsAsync<LeaseException>(() => Database.PutAsync(new PutRequest(Bytes("a"), Bytes("b")) { Lease = 4711 })),
-            await Assert.ThrowsAsync<FutureRevisionException>(() => Database.RangeAsync(new RangeRequest(Bytes("a")) { Revision = 1000 })),
+            await Assert.ThrowsAsync<InvalidRequestException>(
+                () => Database.PutAsync(Bytes("large"), new byte[1700 << 10])),
+            await Assert.ThrowsAsync<InvalidRequestException>(
+                () => Database.PutAsync(new PutRequest(Bytes("none"), default) { IgnoreValue = true })),
+            await Assert.ThrowsAsync<LeaseException>(
+                () => Database.PutAsync(new PutRequest(Bytes("a"), Bytes("b")) { Lease = 4711 })),
+            await Assert.ThrowsAsync<FutureRevisionException>(
+                () => Database.RangeAsync(new RangeRequest(Bytes("a")) { Revision = 1000 })),
             await Assert.ThrowsAsync<FutureRevisionException>(() => Database.CompactAsync(new CompactRequest(1000))),
             await Assert.ThrowsAsync<MembershipException>(() => Database.RemoveMemberAsync(4711)),
-            await Assert.ThrowsAsync<MembershipException>(() => Database.AddMemberAsync(new AddMemberRequest("no address"))),
+            await Assert.ThrowsAsync<MembershipException>(
+                () => Database.AddMemberAsync(new AddMemberRequest("no address"))),
             await Assert.ThrowsAsync<InvalidRequestException>(
-                async () => await Database.WatchAsync(new WatchRequest(Bytes("a")) { StartRevision = -1 }).GetAsyncEnumerator().MoveNextAsync()),
-            await Assert.ThrowsAsync<InvalidRequestException>(async () => await Database.WatchAsync(new WatchRequest(default)).GetAsyncEnumerator().MoveNextAsync()),
+                async () => await Database.WatchAsync(new WatchRequest(Bytes("a")) { StartRevision = -1 })
+                    .GetAsyncEnumerator()
+                    .MoveNextAsync()),
+            await Assert.ThrowsAsync<InvalidRequestException>(
+                async () => await Database.WatchAsync(new WatchRequest(default)).GetAsyncEnumerator().MoveNextAsync()),
         };
         Assert.All(refusals, refusal => Assert.False(refusal.MayHaveHappened, refusal.ToString()));
         Assert.Equal(InvalidRequestReason.EmptyKey, ((InvalidRequestException)refusals[0]).Reason);
@@ -286,7 +331,8 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         var patient = Database.WithTimeout(TimeSpan.FromSeconds(30));
         await patient.PutAsync(Bytes("a"), Bytes("1"));
         Assert.Equal("1", Text((await patient.GetAsync(Bytes("a")))!.Value));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => patient.GetAsync(Bytes("a"), cancellationToken: new CancellationToken(canceled: true)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => patient.GetAsync(Bytes("a"), cancellationToken: new CancellationToken(canceled: true)));
         Assert.Throws<ArgumentOutOfRangeException>(() => Database.WithTimeout(TimeSpan.Zero));
     }
 
@@ -306,7 +352,9 @@ public abstract partial class ClientContractTests : IAsyncLifetime
     }
 }
 
-/// <summary>The contract, of the node in this process. Not beside the tests that listen for spans: reads make some then.</summary>
+/// <summary>
+/// The contract, of the node in this process. Not beside the tests that listen for spans: reads make some then.
+/// </summary>
 [Collection(nameof(TraceTests))]
 public sealed class EmbeddedClientTests : ClientContractTests
 {
@@ -329,7 +377,8 @@ public sealed class EmbeddedClientTests : ClientContractTests
         {
             sum[0] = 0;
             var read = Database.ReadRangeAsync(
-                RangeEnd.FirstKey, RangeEnd.ToLastKey, sum, static (entry, sum) => (sum[0] += entry.Value.Length) >= 0, ReadConsistency.Serializable);
+                RangeEnd.FirstKey, RangeEnd.ToLastKey, sum, static (entry, sum) => (sum[0] += entry.Value.Length) >= 0,
+                ReadConsistency.Serializable);
             Assert.True(read.IsCompletedSuccessfully);
             return sum[0];
         });
@@ -356,7 +405,8 @@ public sealed class EmbeddedClientTests : ClientContractTests
         long sum = 0;
         for (var i = 0; i < count; i++)
         {
-            var read = Database.ReadAsync(key, 0, static (entry, _) => entry.Value.Length, ReadConsistency.Serializable);
+            var read = Database.ReadAsync(
+                key, 0, static (entry, _) => entry.Value.Length, ReadConsistency.Serializable);
             Assert.True(read.IsCompletedSuccessfully);
             sum += read.Result;
         }
@@ -368,17 +418,26 @@ public sealed class EmbeddedClientTests : ClientContractTests
 /// <summary>The contract, over the network.</summary>
 public sealed class RemoteClientTests : ClientContractTests
 {
-    private protected override IHarmonyDb Connect(HarmonyNode node) => new HarmonyDbClient(
-        new EtcdClientOptions { Endpoints = [node.ClientEndpoint.Authority], RequestTimeout = TimeSpan.FromSeconds(30), ConnectTimeout = TimeSpan.FromSeconds(30) });
+    private protected override IHarmonyDb Connect(HarmonyNode node) =>
+        new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [node.ClientEndpoint.Authority],
+            RequestTimeout = TimeSpan.FromSeconds(30),
+            ConnectTimeout = TimeSpan.FromSeconds(30),
+        });
 
     [Fact]
     public async Task Requests_WhenNobodyListens_FailWithNothingDone()
     {
-        using var nobody = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [$"127.0.0.1:{FreePorts.Take(1)[0]}"] });
-        Assert.False((await Assert.ThrowsAsync<RequestTimeoutException>(() => nobody.PutAsync(Bytes("a"), Bytes("1")))).MayHaveHappened);
+        using var nobody = new HarmonyDbClient(
+            new EtcdClientOptions { Endpoints = [$"127.0.0.1:{FreePorts.Take(1)[0]}"] });
+        Assert.False((await Assert.ThrowsAsync<RequestTimeoutException>(() => nobody.PutAsync(Bytes("a"), Bytes("1"))))
+            .MayHaveHappened);
         await Assert.ThrowsAsync<RequestTimeoutException>(() => nobody.GetAsync(Bytes("a")));
         await Assert.ThrowsAsync<RequestTimeoutException>(() => nobody.KeepAliveAsync(1));
-        Assert.Equal(MembershipRefusal.NotLeader, (await Assert.ThrowsAsync<MembershipException>(() => nobody.MoveLeaderAsync(0))).Reason);
+        Assert.Equal(
+            MembershipRefusal.NotLeader,
+            (await Assert.ThrowsAsync<MembershipException>(() => nobody.MoveLeaderAsync(0))).Reason);
     }
 
     [Fact]
@@ -386,8 +445,12 @@ public sealed class RemoteClientTests : ClientContractTests
     {
         var fake = new FakeDatabase { Wait = token => Task.Delay(Timeout.Infinite, token) };
         await using var server = await HarmonyServer.StartAsync(fake, new HarmonyServerOptions { Port = 0 });
-        using var client = new HarmonyDbClient(
-            new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], RequestTimeout = TimeSpan.FromSeconds(30), ConnectTimeout = TimeSpan.FromSeconds(30) });
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [server.Endpoint.ToString()],
+            RequestTimeout = TimeSpan.FromSeconds(30),
+            ConnectTimeout = TimeSpan.FromSeconds(30),
+        });
 
         // Without a connection nothing would be sent, and that would be certain.
         await client.StatusAsync();
@@ -401,20 +464,32 @@ public sealed class RemoteClientTests : ClientContractTests
         while (failed is RequestTimeoutException && fake.Requests == 0);
 
         Assert.True(Assert.IsType<OutcomeUnknownException>(failed).MayHaveHappened);
-        Assert.False((await Assert.ThrowsAsync<RequestTimeoutException>(() => hurried.GetAsync(Bytes("a")))).MayHaveHappened);
+        Assert.False(
+            (await Assert.ThrowsAsync<RequestTimeoutException>(() => hurried.GetAsync(Bytes("a")))).MayHaveHappened);
     }
 
     [Fact]
     public async Task WatchAndSnapshot_ThatTheNodeRefuses_HaveWrittenNothing()
     {
-        var fake = new FakeDatabase { Watch = (_, _) => throw new TooManyRequestsException("too many"), Wait = _ => throw new TooManyRequestsException("too many") };
+        var fake = new FakeDatabase
+        {
+            Watch = (_, _) => throw new TooManyRequestsException("too many"),
+            Wait = _ => throw new TooManyRequestsException("too many"),
+        };
         fake.Snapshot.Add(new SnapshotPart(default, new byte[1], 1));
         await using var server = await HarmonyServer.StartAsync(fake, new HarmonyServerOptions { Port = 0 });
-        using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], ConnectTimeout = TimeSpan.FromSeconds(30) });
-        await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.WatchAsync(new WatchRequest(Bytes("a"))).GetAsyncEnumerator().MoveNextAsync());
-        await Assert.ThrowsAsync<TooManyRequestsException>(async () => await client.SnapshotAsync().GetAsyncEnumerator().MoveNextAsync());
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [server.Endpoint.ToString()],
+            ConnectTimeout = TimeSpan.FromSeconds(30),
+        });
+        await Assert.ThrowsAsync<TooManyRequestsException>(
+            async () => await client.WatchAsync(new WatchRequest(Bytes("a"))).GetAsyncEnumerator().MoveNextAsync());
+        await Assert.ThrowsAsync<TooManyRequestsException>(
+            async () => await client.SnapshotAsync().GetAsyncEnumerator().MoveNextAsync());
         fake.Wait = _ => throw new NodeTimeoutException("too slow");
-        await Assert.ThrowsAsync<NodeTimeoutException>(async () => await client.SnapshotAsync().GetAsyncEnumerator().MoveNextAsync());
+        await Assert.ThrowsAsync<NodeTimeoutException>(
+            async () => await client.SnapshotAsync().GetAsyncEnumerator().MoveNextAsync());
         fake.Failure = new NodeTimeoutException("too slow");
         await Assert.ThrowsAsync<NodeTimeoutException>(() => client.DefragmentAsync());
 
@@ -425,8 +500,13 @@ public sealed class RemoteClientTests : ClientContractTests
     [Fact]
     public async Task Watch_ThatIsRefusedBeforeItIsAskedFor_SaysWhy()
     {
-        await using var server = await HarmonyServer.StartAsync(new FakeDatabase { Leader = 0 }, new HarmonyServerOptions { Port = 0 });
-        using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], RequestTimeout = TimeSpan.FromSeconds(1) });
+        await using var server = await HarmonyServer.StartAsync(
+            new FakeDatabase { Leader = 0 }, new HarmonyServerOptions { Port = 0 });
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [server.Endpoint.ToString()],
+            RequestTimeout = TimeSpan.FromSeconds(1),
+        });
         for (var i = 0; i < 5; i++)
         {
             RequestTimeoutException refused;
@@ -434,9 +514,11 @@ public sealed class RemoteClientTests : ClientContractTests
             do
             {
                 // On a machine that stands still for a moment the time may be over before the node has answered.
-                refused = await Assert.ThrowsAsync<RequestTimeoutException>(async () => await client.WatchAsync(new WatchRequest(Bytes("a"))).GetAsyncEnumerator().MoveNextAsync());
+                refused = await Assert.ThrowsAsync<RequestTimeoutException>(async () =>
+                    await client.WatchAsync(new WatchRequest(Bytes("a"))).GetAsyncEnumerator().MoveNextAsync());
             }
-            while (refused.Message.Contains("did not accept the call in time", StringComparison.Ordinal) && ++attempts < 5);
+            while (refused.Message.Contains("did not accept the call in time", StringComparison.Ordinal)
+                && ++attempts < 5);
 
             Assert.Contains("no leader", refused.Message, StringComparison.Ordinal);
         }
@@ -448,7 +530,11 @@ public sealed class RemoteClientTests : ClientContractTests
     {
         var fake = new FakeDatabase { Failure = failure };
         await using var server = await HarmonyServer.StartAsync(fake, new HarmonyServerOptions { Port = 0 });
-        using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], ConnectTimeout = TimeSpan.FromSeconds(30) });
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [server.Endpoint.ToString()],
+            ConnectTimeout = TimeSpan.FromSeconds(30),
+        });
         var came = await Assert.ThrowsAnyAsync<HarmonyException>(() => client.PutAsync(Bytes("a"), Bytes("1")));
         Assert.Equal(failure.MayHaveHappened, came.MayHaveHappened);
         Assert.Equal(failure.IsTransient, came.IsTransient);

@@ -38,7 +38,8 @@ public sealed class EtcdClientTests : ServerFixture
     public async Task Put_WithTlsToANodeWithout_SaysWhatToUse()
     {
         using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [$"https://{Server.Endpoint}"] });
-        var refused = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new Wire.PutRequest { Key = Text("fruit") }));
+        var refused = await Assert.ThrowsAsync<EtcdException>(
+            () => client.PutAsync(new Wire.PutRequest { Key = Text("fruit") }));
         Assert.Contains("speaks clear text there: use http://", refused.Message, StringComparison.Ordinal);
         Assert.False(refused.MayHaveHappened);
         Assert.Equal(0, Database.Requests);
@@ -48,7 +49,8 @@ public sealed class EtcdClientTests : ServerFixture
     public async Task Put_PrevKv_ReturnsWhatWasThere()
     {
         await PutAsync("fruit", "apple");
-        var second = await Client.PutAsync(new Wire.PutRequest { Key = Text("fruit"), Value = Text("pear"), PrevKv = true });
+        var second = await Client.PutAsync(
+            new Wire.PutRequest { Key = Text("fruit"), Value = Text("pear"), PrevKv = true });
         Assert.Equal("apple", second.PrevKv.Value.ToStringUtf8());
         Assert.Equal(1, second.PrevKv.Version);
     }
@@ -72,11 +74,13 @@ public sealed class EtcdClientTests : ServerFixture
         Assert.All(keys.Kvs, keyValue => Assert.True(keyValue.Value.IsEmpty));
         Assert.Equal(3, keys.Kvs.Count);
 
-        var count = await Client.RangeAsync(new Wire.RangeRequest { Key = Text("\0"), RangeEnd = Text("\0"), CountOnly = true });
+        var count = await Client.RangeAsync(
+            new Wire.RangeRequest { Key = Text("\0"), RangeEnd = Text("\0"), CountOnly = true });
         Assert.Equal(4, count.Count);
         Assert.Empty(count.Kvs);
 
-        var ascending = await Client.RangeAsync(new Wire.RangeRequest(prefix) { SortOrder = Wire.RangeRequest.Types.SortOrder.Ascend });
+        var ascending = await Client.RangeAsync(
+            new Wire.RangeRequest(prefix) { SortOrder = Wire.RangeRequest.Types.SortOrder.Ascend });
         Assert.Equal(["a1", "a2", "a3"], ascending.Kvs.Select(keyValue => keyValue.Key.ToStringUtf8()));
     }
 
@@ -86,10 +90,12 @@ public sealed class EtcdClientTests : ServerFixture
         await PutAsync("a1", "x");
         await PutAsync("a2", "y");
         await PutAsync("b1", "z");
-        var deleted = await Client.DeleteRangeAsync(new Wire.DeleteRangeRequest { Key = Text("a"), RangeEnd = Text("b"), PrevKv = true });
+        var deleted = await Client.DeleteRangeAsync(
+            new Wire.DeleteRangeRequest { Key = Text("a"), RangeEnd = Text("b"), PrevKv = true });
         Assert.Equal(2, deleted.Deleted);
         Assert.Equal(["x", "y"], deleted.PrevKvs.Select(keyValue => keyValue.Value.ToStringUtf8()));
-        var rest = await Client.RangeAsync(new Wire.RangeRequest { Key = Text("\0"), RangeEnd = Text("\0"), CountOnly = true });
+        var rest = await Client.RangeAsync(
+            new Wire.RangeRequest { Key = Text("\0"), RangeEnd = Text("\0"), CountOnly = true });
         Assert.Equal(1, rest.Count);
     }
 
@@ -100,7 +106,9 @@ public sealed class EtcdClientTests : ServerFixture
         var local = await Client.MemberListAsync(new MemberListRequest());
         Assert.Equal(1, Database.Requests);
         Assert.Equal(0, local.Header.Revision);
-        Assert.Equal([(7UL, "n1", false), (8UL, "n2", true)], local.Members.Select(member => (member.ID, member.Name, member.IsLearner)));
+        Assert.Equal(
+            [(7UL, "n1", false), (8UL, "n2", true)],
+            local.Members.Select(member => (member.ID, member.Name, member.IsLearner)));
         Assert.Equal("http://127.0.0.1:2379", Assert.Single(local.Members[0].ClientURLs));
         Assert.Equal("tcp://127.0.0.1:4053", Assert.Single(local.Members[0].PeerURLs));
 
@@ -114,7 +122,8 @@ public sealed class EtcdClientTests : ServerFixture
         var status = await Client.StatusAsync(Server.Url);
         Assert.Equal("3.5.30", status.Version);
         Assert.Equal((8192, 4096), (status.DbSize, status.DbSizeInUse));
-        Assert.Equal((7UL, 12UL, 3UL, 10UL), (status.Leader, status.RaftIndex, status.RaftTerm, status.RaftAppliedIndex));
+        Assert.Equal(
+            (7UL, 12UL, 3UL, 10UL), (status.Leader, status.RaftIndex, status.RaftTerm, status.RaftAppliedIndex));
         Assert.Empty(status.Errors);
         Assert.False(status.IsLearner);
 
@@ -140,7 +149,10 @@ public sealed class EtcdClientTests : ServerFixture
         {
             var failed = await Assert.ThrowsAsync<EtcdException>(() => Client.PutAsync(huge));
             Assert.Equal(
-                (GrpcStatusCode.ResourceExhausted, $"grpc: received message larger than max ({huge.CalculateSize()} vs. 2097152)", false),
+                (
+                    GrpcStatusCode.ResourceExhausted,
+                    $"grpc: received message larger than max ({huge.CalculateSize()} vs. 2097152)",
+                    false),
                 (failed.StatusCode, failed.Detail, failed.MayHaveHappened));
         }
 
@@ -159,7 +171,12 @@ public sealed class EtcdClientTests : ServerFixture
     [Fact]
     public async Task Calls_FirstEndpointIsDown_GoToTheNext()
     {
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [ClosedEndpoint(), Server.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
+        using var client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [ClosedEndpoint(), Server.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
         await client.PutAsync(new Wire.PutRequest { Key = Text("a"), Value = Text("x") });
         Assert.Single((await client.RangeAsync(new Wire.RangeRequest { Key = Text("a") })).Kvs);
         Assert.Equal(2, Database.Requests);
@@ -168,8 +185,14 @@ public sealed class EtcdClientTests : ServerFixture
     [Fact]
     public async Task Calls_NoEndpointIsUp_NothingHappened()
     {
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [ClosedEndpoint(), ClosedEndpoint()], RequestTimeout = Patience, ConnectTimeout = Patience });
-        var failed = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new Wire.PutRequest { Key = Text("a") }));
+        using var client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [ClosedEndpoint(), ClosedEndpoint()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
+        var failed = await Assert.ThrowsAsync<EtcdException>(
+            () => client.PutAsync(new Wire.PutRequest { Key = Text("a") }));
         Assert.Equal(GrpcStatusCode.Unavailable, failed.StatusCode);
         Assert.False(failed.MayHaveHappened);
         Assert.False((await client.HealthAsync(client.Endpoints[0])).Healthy);
@@ -180,7 +203,8 @@ public sealed class EtcdClientTests : ServerFixture
     {
         Database.Failure = new OutcomeUnknownException("the leader fell");
         using var client = TwiceTheSameServer();
-        var failed = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new Wire.PutRequest { Key = Text("a") }));
+        var failed = await Assert.ThrowsAsync<EtcdException>(
+            () => client.PutAsync(new Wire.PutRequest { Key = Text("a") }));
         Assert.True(failed.MayHaveHappened);
         Assert.Equal(1, Database.Requests);
     }
@@ -190,7 +214,8 @@ public sealed class EtcdClientTests : ServerFixture
     {
         Database.Failure = new OutcomeUnknownException("the leader fell");
         using var client = TwiceTheSameServer();
-        var failed = await Assert.ThrowsAsync<EtcdException>(() => client.RangeAsync(new Wire.RangeRequest { Key = Text("a") }));
+        var failed = await Assert.ThrowsAsync<EtcdException>(
+            () => client.RangeAsync(new Wire.RangeRequest { Key = Text("a") }));
         Assert.False(failed.MayHaveHappened);
         Assert.Equal(2, Database.Requests);
     }
@@ -202,13 +227,17 @@ public sealed class EtcdClientTests : ServerFixture
     {
         Database.Failure = new OutcomeUnknownException("the leader fell");
         using var client = TwiceTheSameServer();
-        var inner = new Wire.TxnRequest { Success = { new RequestOp { RequestRange = new Wire.RangeRequest { Key = Text("a") } } } };
+        var inner = new Wire.TxnRequest
+        {
+            Success = { new RequestOp { RequestRange = new Wire.RangeRequest { Key = Text("a") } } },
+        };
         if (writes)
         {
             inner.Failure.Add(new RequestOp { RequestPut = new Wire.PutRequest { Key = Text("a") } });
         }
 
-        var failed = await Assert.ThrowsAsync<EtcdException>(() => client.TxnAsync(new Wire.TxnRequest { Success = { new RequestOp { RequestTxn = inner } } }));
+        var failed = await Assert.ThrowsAsync<EtcdException>(
+            () => client.TxnAsync(new Wire.TxnRequest { Success = { new RequestOp { RequestTxn = inner } } }));
         Assert.Equal((writes, writes ? 1 : 2), (failed.MayHaveHappened, Database.Requests));
     }
 
@@ -229,7 +258,8 @@ public sealed class EtcdClientTests : ServerFixture
         do
         {
             // On a slow machine the first may spend all its time on the connection.
-            var failed = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new Wire.PutRequest { Key = Text("a") }));
+            var failed = await Assert.ThrowsAsync<EtcdException>(
+                () => client.PutAsync(new Wire.PutRequest { Key = Text("a") }));
             Assert.Equal(GrpcStatusCode.DeadlineExceeded, failed.StatusCode);
             Assert.True(failed.MayHaveHappened || Database.Requests == 0);
         }
@@ -267,7 +297,8 @@ public sealed class EtcdClientTests : ServerFixture
             ConnectTimeout = TimeSpan.FromMilliseconds(500),
         });
 
-        // Connected before: on a machine that stands still for a moment that is too little for a node that is there, too.
+        // Connected before: on a machine that stands still for a moment that is too little for a node that is there,
+        // too.
         var attempts = 0;
         while (await Record.ExceptionAsync(() => client.StatusAsync(Server.Url)) is not null)
         {
@@ -277,8 +308,15 @@ public sealed class EtcdClientTests : ServerFixture
         await client.PutAsync(new Wire.PutRequest { Key = Text("a") });
         Assert.Equal(1, Database.Requests);
 
-        var alone = new EtcdClient(new EtcdClientOptions { Endpoints = [busy.LocalEndPoint.ToString()!], RequestTimeout = TimeSpan.FromMilliseconds(200), ConnectTimeout = Patience });
-        Assert.False((await Assert.ThrowsAsync<EtcdException>(() => alone.PutAsync(new Wire.PutRequest { Key = Text("a") }))).MayHaveHappened);
+        var alone = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [busy.LocalEndPoint.ToString()!],
+            RequestTimeout = TimeSpan.FromMilliseconds(200),
+            ConnectTimeout = Patience,
+        });
+        Assert.False(
+            (await Assert.ThrowsAsync<EtcdException>(() => alone.PutAsync(new Wire.PutRequest { Key = Text("a") })))
+                .MayHaveHappened);
         alone.Dispose();
     }
 
@@ -296,7 +334,8 @@ public sealed class EtcdClientTests : ServerFixture
             RequestTimeout = Patience,
             ConnectTimeout = Patience,
         });
-        await Assert.ThrowsAsync<EtcdException>(() => client.WithTimeout(TimeSpan.FromMilliseconds(100)).PutAsync(new Wire.PutRequest { Key = Text("a") }));
+        await Assert.ThrowsAsync<EtcdException>(
+            () => client.WithTimeout(TimeSpan.FromMilliseconds(100)).PutAsync(new Wire.PutRequest { Key = Text("a") }));
         Assert.Equal(Server.Url, client.Current);
         await client.WithTimeout(Patience).PutAsync(new Wire.PutRequest { Key = Text("a") });
         Assert.Equal(1, Database.Requests);
@@ -306,8 +345,14 @@ public sealed class EtcdClientTests : ServerFixture
     public async Task Put_WatchesTakeAllStreamsOfTheConnection_GoesOverAnother()
     {
         Database.Watch = (_, cancellation) => ForeverAsync(cancellation);
-        await using var narrow = await HarmonyServer.StartAsync(Database, new HarmonyServerOptions { Port = 0, MaxStreamsPerConnection = 2 });
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [narrow.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
+        await using var narrow = await HarmonyServer.StartAsync(
+            Database, new HarmonyServerOptions { Port = 0, MaxStreamsPerConnection = 2 });
+        using var client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [narrow.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
         await using var first = client.WatchAsync(new WatchCreateRequest { Key = Text("a") }).GetAsyncEnumerator();
         await using var second = client.WatchAsync(new WatchCreateRequest { Key = Text("b") }).GetAsyncEnumerator();
         Assert.True(await first.MoveNextAsync() && await second.MoveNextAsync());
@@ -320,7 +365,8 @@ public sealed class EtcdClientTests : ServerFixture
         Database.Watch = (_, cancellation) => ForeverAsync(cancellation);
         var client = TwiceTheSameServer();
         await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Text("a") }).GetAsyncEnumerator();
-        await using var derived = client.WithTimeout(Patience).WatchAsync(new WatchCreateRequest { Key = Text("a") }).GetAsyncEnumerator();
+        await using var derived =
+            client.WithTimeout(Patience).WatchAsync(new WatchCreateRequest { Key = Text("a") }).GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync() && await derived.MoveNextAsync());
         var waiting = new[] { watch.MoveNextAsync().AsTask(), derived.MoveNextAsync().AsTask() };
         client.Dispose();
@@ -364,7 +410,8 @@ public sealed class EtcdClientTests : ServerFixture
             KeepAliveTimeout = TimeSpan.FromSeconds(1),
         });
         using var end = new CancellationTokenSource();
-        await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Text("a") }, end.Token).GetAsyncEnumerator(end.Token);
+        await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Text("a") }, end.Token)
+            .GetAsyncEnumerator(end.Token);
         Assert.True(await watch.MoveNextAsync());
         relay.FallSilent();
         var next = watch.MoveNextAsync().AsTask();
@@ -381,7 +428,8 @@ public sealed class EtcdClientTests : ServerFixture
     public void Constructor_NoSuchEndpoint_IsRefused(string endpoint)
         => Assert.Throws<ArgumentException>(() => new EtcdClient(new EtcdClientOptions { Endpoints = [endpoint] }));
 
-    private static async IAsyncEnumerable<HarmonyDB.Client.WatchResponse> ForeverAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<HarmonyDB.Client.WatchResponse> ForeverAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         yield return new HarmonyDB.Client.WatchResponse(default, []) { IsCreated = true };
         await Task.Delay(Timeout.Infinite, cancellationToken);
@@ -397,8 +445,14 @@ public sealed class EtcdClientTests : ServerFixture
         return socket.LocalEndPoint!.ToString()!.Replace("[::ffff:127.0.0.1]", "127.0.0.1", StringComparison.Ordinal);
     }
 
-    private EtcdClient TwiceTheSameServer()
-        => new(new EtcdClientOptions { Endpoints = [$"127.0.0.1:{Server.Endpoint.Port}", $"http://127.0.0.1:{Server.Endpoint.Port}"], RequestTimeout = Patience, ConnectTimeout = Patience });
+    private EtcdClient TwiceTheSameServer() =>
+        new(new EtcdClientOptions
+        {
+            Endpoints = [$"127.0.0.1:{Server.Endpoint.Port}", $"http://127.0.0.1:{Server.Endpoint.Port}"],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
 
-    private Task<PutResponse> PutAsync(string key, string value) => Client.PutAsync(new Wire.PutRequest { Key = Text(key), Value = Text(value) });
+    private Task<PutResponse> PutAsync(string key, string value) =>
+        Client.PutAsync(new Wire.PutRequest { Key = Text(key), Value = Text(value) });
 }

@@ -7,7 +7,8 @@ namespace HarmonyDB.Server.Tests;
 internal sealed class FakeDatabase : IHarmonyDb
 {
     private readonly object _gate = new();
-    private readonly SortedDictionary<byte[], KeyValue> _keys = new(Comparer<byte[]>.Create((x, y) => x.AsSpan().SequenceCompareTo(y)));
+    private readonly SortedDictionary<byte[], KeyValue> _keys = new(
+        Comparer<byte[]>.Create((x, y) => x.AsSpan().SequenceCompareTo(y)));
     private long _revision = 1;
     private int _requests;
     private int _looks;
@@ -57,12 +58,15 @@ internal sealed class FakeDatabase : IHarmonyDb
             var key = request.Key.ToArray();
             _keys.TryGetValue(key, out var previous);
             _revision++;
-            _keys[key] = new KeyValue(key, request.Value.ToArray(), previous?.CreateRevision ?? _revision, _revision, (previous?.Version ?? 0) + 1, request.Lease);
+            _keys[key] = new KeyValue(
+                key, request.Value.ToArray(), previous?.CreateRevision ?? _revision, _revision,
+                (previous?.Version ?? 0) + 1, request.Lease);
             return new PutResult(Header, request.PreviousKeyValue ? previous : null);
         }
     }
 
-    public async Task<DeleteRangeResult> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken = default)
+    public async Task<DeleteRangeResult> DeleteRangeAsync(
+        DeleteRangeRequest request, CancellationToken cancellationToken = default)
     {
         await EnterAsync(request.Key, cancellationToken);
         lock (_gate)
@@ -95,9 +99,14 @@ internal sealed class FakeDatabase : IHarmonyDb
     }
 
     public async ValueTask<TResult> ReadAsync<TState, TResult>(
-        ReadOnlyMemory<byte> key, TState state, KeyReader<TState, TResult> read, ReadConsistency consistency = default, CancellationToken cancellationToken = default)
+        ReadOnlyMemory<byte> key,
+        TState state,
+        KeyReader<TState, TResult> read,
+        ReadConsistency consistency = default,
+        CancellationToken cancellationToken = default)
     {
-        var found = await RangeAsync(new RangeRequest(key) { Serializable = consistency == ReadConsistency.Serializable }, cancellationToken);
+        var found = await RangeAsync(
+            new RangeRequest(key) { Serializable = consistency == ReadConsistency.Serializable }, cancellationToken);
         return read(new KeyEntry(found.KeyValues.FirstOrDefault(), found.Header.Revision), state);
     }
 
@@ -109,7 +118,8 @@ internal sealed class FakeDatabase : IHarmonyDb
         ReadConsistency consistency = default,
         CancellationToken cancellationToken = default) => throw new NodeStoppedException("no scans here");
 
-    public IAsyncEnumerable<ScanPage> ScanPagesAsync(ScanRequest request, CancellationToken cancellationToken = default) =>
+    public IAsyncEnumerable<ScanPage> ScanPagesAsync(
+        ScanRequest request, CancellationToken cancellationToken = default) =>
         throw new NodeStoppedException("no scans here");
 
     public IHarmonyDb WithTimeout(TimeSpan timeout) => this;
@@ -142,16 +152,20 @@ internal sealed class FakeDatabase : IHarmonyDb
         Granted.Remove(id) ? Task.FromResult(new RevokeLeaseResult(Header, 0)) : throw NoLease();
 
     public Task<LeaseResult> KeepAliveAsync(long id, CancellationToken cancellationToken = default) =>
-        Failure is not null ? throw Failure : Granted.TryGetValue(id, out var granted) ? Task.FromResult(new LeaseResult(Header, id, granted)) : throw NoLease();
+        Failure is not null ? throw Failure
+        : Granted.TryGetValue(id, out var granted) ? Task.FromResult(new LeaseResult(Header, id, granted))
+        : throw NoLease();
 
-    public Task<TimeToLiveResult> TimeToLiveAsync(TimeToLiveRequest request, CancellationToken cancellationToken = default) =>
+    public Task<TimeToLiveResult> TimeToLiveAsync(
+        TimeToLiveRequest request, CancellationToken cancellationToken = default) =>
         Granted.TryGetValue(request.Id, out var granted)
             ? Task.FromResult(new TimeToLiveResult(
                 Header, request.Id, granted - TimeSpan.FromSeconds(1.5), granted,
                 request.Keys ? [.. _keys.Values.Where(k => k.Lease == request.Id).Select(k => k.Key)] : []))
             : throw NoLease();
 
-    public Task<LeasesResult> LeasesAsync(CancellationToken cancellationToken = default) => Task.FromResult(new LeasesResult(Header, [.. Granted.Keys]));
+    public Task<LeasesResult> LeasesAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(new LeasesResult(Header, [.. Granted.Keys]));
 
     private static LeaseException NoLease() => new(LeaseRefusal.NotFound, "It is not there.");
 
@@ -179,7 +193,8 @@ internal sealed class FakeDatabase : IHarmonyDb
         });
     }
 
-    public Task<AlarmsResult> AlarmsAsync(CancellationToken cancellationToken = default) => Task.FromResult(new AlarmsResult(Header, [.. Alarms]));
+    public Task<AlarmsResult> AlarmsAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(new AlarmsResult(Header, [.. Alarms]));
 
     public Task<AlarmsResult> RaiseAlarmAsync(Alarm alarm, CancellationToken cancellationToken = default)
     {
@@ -191,14 +206,17 @@ internal sealed class FakeDatabase : IHarmonyDb
         Task.FromResult(new AlarmsResult(Header, Alarms.Remove(alarm) ? [alarm] : []));
 
     /// <summary>What a watch gives.</summary>
-    public Func<WatchRequest, CancellationToken, IAsyncEnumerable<WatchResponse>> Watch { get; set; } = (_, _) => throw new NodeStoppedException("no watches here");
+    public Func<WatchRequest, CancellationToken, IAsyncEnumerable<WatchResponse>> Watch { get; set; } = (_, _) =>
+        throw new NodeStoppedException("no watches here");
 
-    public IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, CancellationToken cancellationToken = default) => Watch(request, cancellationToken);
+    public IAsyncEnumerable<WatchResponse> WatchAsync(
+        WatchRequest request, CancellationToken cancellationToken = default) => Watch(request, cancellationToken);
 
     /// <summary>What a snapshot gives.</summary>
     public List<SnapshotPart> Snapshot { get; } = [];
 
-    public async IAsyncEnumerable<SnapshotPart> SnapshotAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<SnapshotPart> SnapshotAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         foreach (var part in Snapshot)
         {
@@ -213,10 +231,13 @@ internal sealed class FakeDatabase : IHarmonyDb
     /// <summary>What hashing the keyspace and making the file shorter wait for.</summary>
     public Task Maintenance { get; set; } = Task.CompletedTask;
 
-    public async Task<KeyspaceHashResult> HashKeyspaceAsync(long revision, CancellationToken cancellationToken = default)
+    public async Task<KeyspaceHashResult> HashKeyspaceAsync(
+        long revision, CancellationToken cancellationToken = default)
     {
         await Maintenance.WaitAsync(cancellationToken);
-        return Failure is null ? new KeyspaceHashResult(Header, 0x1_0000_0005, revision == 0 ? _revision : revision, 1) : throw Failure;
+        return Failure is null
+            ? new KeyspaceHashResult(Header, 0x1_0000_0005, revision == 0 ? _revision : revision, 1)
+            : throw Failure;
     }
 
     public async Task<DefragmentResult> DefragmentAsync(CancellationToken cancellationToken = default)
@@ -228,24 +249,32 @@ internal sealed class FakeDatabase : IHarmonyDb
     /// <summary>Changes of members that arrived, as text.</summary>
     public List<string> Changes { get; } = [];
 
-    public Task<MemberChangeResult> AddMemberAsync(AddMemberRequest request, CancellationToken cancellationToken = default) => ChangeAsync($"{request}", 8);
+    public Task<MemberChangeResult> AddMemberAsync(
+        AddMemberRequest request, CancellationToken cancellationToken = default) => ChangeAsync($"{request}", 8);
 
-    public Task<MemberChangeResult> PromoteMemberAsync(ulong memberId, CancellationToken cancellationToken = default) => ChangeAsync($"promote {memberId}", memberId);
+    public Task<MemberChangeResult> PromoteMemberAsync(ulong memberId, CancellationToken cancellationToken = default) =>
+        ChangeAsync($"promote {memberId}", memberId);
 
-    public Task<MemberChangeResult> ReplaceMemberAsync(ulong memberId, ulong successorId, CancellationToken cancellationToken = default) =>
+    public Task<MemberChangeResult> ReplaceMemberAsync(
+        ulong memberId, ulong successorId, CancellationToken cancellationToken = default) =>
         ChangeAsync($"replace {memberId} by {successorId}", successorId);
 
-    public Task<MemberChangeResult> RemoveMemberAsync(ulong memberId, CancellationToken cancellationToken = default) => ChangeAsync($"remove {memberId}", memberId);
+    public Task<MemberChangeResult> RemoveMemberAsync(ulong memberId, CancellationToken cancellationToken = default) =>
+        ChangeAsync($"remove {memberId}", memberId);
 
-    public Task<MemberChangeResult> UpdateMemberAsync(ulong memberId, string raftAddress, CancellationToken cancellationToken = default) =>
+    public Task<MemberChangeResult> UpdateMemberAsync(
+        ulong memberId, string raftAddress, CancellationToken cancellationToken = default) =>
         ChangeAsync($"update {memberId} {raftAddress}", memberId);
 
-    public Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken = default) => ChangeAsync($"move {memberId}", memberId);
+    public Task MoveLeaderAsync(ulong memberId, CancellationToken cancellationToken = default) =>
+        ChangeAsync($"move {memberId}", memberId);
 
     private async Task<MemberChangeResult> ChangeAsync(string change, ulong memberId)
     {
         Changes.Add(change);
-        return Failure is null ? new MemberChangeResult(Header, memberId, (await StatusAsync()).Members) : throw Failure;
+        return Failure is null
+            ? new MemberChangeResult(Header, memberId, (await StatusAsync()).Members)
+            : throw Failure;
     }
 
     private async Task EnterAsync(ReadOnlyMemory<byte> key, CancellationToken cancellationToken)
@@ -268,6 +297,7 @@ internal sealed class FakeDatabase : IHarmonyDb
         var toTheLast = rangeEnd.Length == 1 && rangeEnd.Span[0] == 0;
         return [.. _keys.Values.Where(keyValue => rangeEnd.IsEmpty
             ? keyValue.Key.Span.SequenceEqual(key.Span)
-            : keyValue.Key.Span.SequenceCompareTo(key.Span) >= 0 && (toTheLast || keyValue.Key.Span.SequenceCompareTo(rangeEnd.Span) < 0))];
+            : keyValue.Key.Span.SequenceCompareTo(key.Span) >= 0
+                && (toTheLast || keyValue.Key.Span.SequenceCompareTo(rangeEnd.Span) < 0))];
     }
 }

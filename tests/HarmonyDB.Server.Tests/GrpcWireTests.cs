@@ -12,7 +12,8 @@ namespace HarmonyDB.Server.Tests;
 /// <summary>What no proper client sends, byte by byte: each gets its status, and the server serves on.</summary>
 public sealed class GrpcWireTests : ServerFixture
 {
-    private static readonly byte[] GoodRange = Frame(new Wire.RangeRequest { Key = ByteString.CopyFromUtf8("a") }.ToByteArray());
+    private static readonly byte[] GoodRange = Frame(
+        new Wire.RangeRequest { Key = ByteString.CopyFromUtf8("a") }.ToByteArray());
 
     private protected override HarmonyServerOptions Options { get; } = new() { Port = 0, MaxRequestBytes = 1024 };
 
@@ -83,12 +84,20 @@ public sealed class GrpcWireTests : ServerFixture
     {
         const int LimitBytes = 1024 + (512 * 1024);
         var status = await PostAsync(EtcdMethods.Put, Frame([], announcedLength: LimitBytes + 1));
-        Assert.Equal(new GrpcStatus(GrpcStatusCode.ResourceExhausted, $"grpc: received message larger than max ({LimitBytes + 1} vs. {LimitBytes})"), status);
+        Assert.Equal(
+            new GrpcStatus(
+                GrpcStatusCode.ResourceExhausted,
+                $"grpc: received message larger than max ({LimitBytes + 1} vs. {LimitBytes})"),
+            status);
         Assert.Equal(
             GrpcStatusCode.ResourceExhausted,
             (await PostAsync(EtcdMethods.Put, Frame([], announcedLength: uint.MaxValue))).Code);
 
-        var largest = new Wire.PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[LimitBytes - 7]) };
+        var largest = new Wire.PutRequest
+        {
+            Key = ByteString.CopyFromUtf8("k"),
+            Value = ByteString.CopyFrom(new byte[LimitBytes - 7]),
+        };
         Assert.Equal(LimitBytes, largest.CalculateSize());
         Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdMethods.Put, Frame(largest.ToByteArray())));
     }
@@ -114,7 +123,9 @@ public sealed class GrpcWireTests : ServerFixture
     public async Task MethodNotServed_IsUnimplementedByName(string path)
     {
         var status = await PostAsync(path, Frame([]));
-        Assert.Equal(new GrpcStatus(GrpcStatusCode.Unimplemented, $"{path[1..]} is not supported by this version of HarmonyDB"), status);
+        Assert.Equal(
+            new GrpcStatus(GrpcStatusCode.Unimplemented, $"{path[1..]} is not supported by this version of HarmonyDB"),
+            status);
     }
 
     [Theory]
@@ -146,14 +157,19 @@ public sealed class GrpcWireTests : ServerFixture
     [InlineData("#initially=[http://127.0.0.1:2379]")]
     public async Task AuthorityThatIsNoHost_AsOfOlderClients_IsServed(string authority)
     {
-        // Header fields of HPACK's static table, the first two with their values: :method POST, :scheme http; :path, :authority, content-type.
-        byte[] headers = [0x83, 0x86, 0x04, .. Text(EtcdMethods.Range), 0x01, .. Text(authority), 0x0F, 0x10, .. Text(
-            "application/grpc")];
+        // Header fields of HPACK's static table, the first two with their values: :method POST, :scheme http; :path,
+        // :authority, content-type.
+        byte[] headers =
+        [
+            0x83, 0x86, 0x04, .. Text(EtcdMethods.Range), 0x01, .. Text(authority), 0x0F, 0x10,
+            .. Text("application/grpc"),
+        ];
         using var socket = await ConnectAsync();
         await socket.SendAsync((byte[])
         [
             .. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, .. Http2Frame(type: 4, flags: 0, stream: 0, []),
-            .. Http2Frame(type: 1, flags: 4, stream: 1, headers), .. Http2Frame(type: 0, flags: 1, stream: 1, GoodRange),
+            .. Http2Frame(type: 1, flags: 4, stream: 1, headers),
+            .. Http2Frame(type: 0, flags: 1, stream: 1, GoodRange),
         ]);
         await UntilAsync(() => Database.Requests == 1);
 
@@ -197,7 +213,8 @@ public sealed class GrpcWireTests : ServerFixture
 
             var status = await PostAsync(EtcdMethods.DeleteRange, body);
             Assert.True(
-                status.Code is GrpcStatusCode.Ok or GrpcStatusCode.Internal or GrpcStatusCode.InvalidArgument or GrpcStatusCode.ResourceExhausted
+                status.Code is GrpcStatusCode.Ok or GrpcStatusCode.Internal or GrpcStatusCode.InvalidArgument
+                    or GrpcStatusCode.ResourceExhausted
                     or GrpcStatusCode.Unimplemented,
                 $"seed {Seed}, round {i}, {Convert.ToHexString(body)}: {status}");
         }
@@ -210,7 +227,8 @@ public sealed class GrpcWireTests : ServerFixture
     {
         string[] garbage =
         [
-            "\0\0\0\0\0\0\0\0\r\n\r\n", "PRI", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\nnot a frame at all", "P\r\n\r\n", "PUT", "\x16\x03\x01\x02\0\x01",
+            "\0\0\0\0\0\0\0\0\r\n\r\n", "PRI", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\nnot a frame at all", "P\r\n\r\n", "PUT",
+            "\x16\x03\x01\x02\0\x01",
         ];
         foreach (var bytes in garbage)
         {
@@ -223,7 +241,8 @@ public sealed class GrpcWireTests : ServerFixture
         await AssertServesAsync();
     }
 
-    private static byte[] Http2Frame(byte type, byte flags, byte stream, byte[] payload) => [0, 0, (byte)payload.Length, type, flags, 0, 0, 0, stream, .. payload];
+    private static byte[] Http2Frame(byte type, byte flags, byte stream, byte[] payload) =>
+        [0, 0, (byte)payload.Length, type, flags, 0, 0, 0, stream, .. payload];
 
     private async Task AssertServesAsync() =>
         Assert.Equal(GrpcStatus.Ok, await PostAsync(EtcdMethods.Range, GoodRange));

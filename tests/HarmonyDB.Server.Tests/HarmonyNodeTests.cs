@@ -77,7 +77,8 @@ public sealed class HarmonyNodeTests
     [Fact]
     public async Task Start_WrongAkkaSetting_IsNotToldAsAProblemOfAPort()
     {
-        var config = ConfigurationFactory.ParseString("akka.loglevel = LOUD").WithFallback(Settings($"127.0.0.1:{FreePorts.Take(1)[0]}"));
+        var config = ConfigurationFactory.ParseString("akka.loglevel = LOUD")
+            .WithFallback(Settings($"127.0.0.1:{FreePorts.Take(1)[0]}"));
         var refused = await Assert.ThrowsAsync<ConfigurationProblemException>(() => HarmonyNode.StartAsync(config));
         Assert.Contains("LOUD", refused.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("port", refused.Message, StringComparison.Ordinal);
@@ -93,7 +94,8 @@ public sealed class HarmonyNodeTests
             }
             """).WithFallback(Settings("127.0.0.1:1"));
         var refused = await Assert.ThrowsAsync<ConfigurationProblemException>(() => HarmonyNode.StartAsync(config));
-        Assert.StartsWith("harmony.server.tls.cert-file 'missing.pem' cannot be read", refused.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "harmony.server.tls.cert-file 'missing.pem' cannot be read", refused.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists("never-made"));
     }
 
@@ -101,12 +103,14 @@ public sealed class HarmonyNodeTests
     public async Task Stop_DatabaseDoesNotStopInTime_SystemEndsOnceItCan()
     {
         var folder = Directory.CreateTempSubdirectory("harmony-node-");
-        var config = ConfigurationFactory.ParseString($"harmony {{ data-dir = \"{Path.Combine(folder.FullName, "data")}\", log.segment-bytes = 4MiB }}")
+        var config = ConfigurationFactory.ParseString(
+            $"harmony {{ data-dir = \"{Path.Combine(folder.FullName, "data")}\", log.segment-bytes = 4MiB }}")
             .WithFallback(Settings($"127.0.0.1:{FreePorts.Take(1)[0]}"));
         using var stall = new StallingLoggerProvider("LeaderKnown");
         var system = ActorSystem.Create("harmony", HarmonyConfig.ForActorSystem(config));
         var database = HarmonyDb.Get(system, stall);
-        var node = new HarmonyNode(system, database, await HarmonyServer.StartAsync(database, new HarmonyServerOptions { Port = 0 }));
+        var node = new HarmonyNode(
+            system, database, await HarmonyServer.StartAsync(database, new HarmonyServerOptions { Port = 0 }));
         await stall.HasBegun;
         await Assert.ThrowsAsync<TimeoutException>(node.StopAsync);
 

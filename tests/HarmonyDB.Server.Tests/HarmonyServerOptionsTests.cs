@@ -22,9 +22,12 @@ public sealed class HarmonyServerOptionsTests : IDisposable
             limits { max-request-bytes = 1MiB, max-pending-requests = 15 }
             """);
         Assert.Equal(("127.0.0.1", 4711, true), (options.Host, options.Port, options.Insecure));
-        Assert.Equal((11, 12, 13, 14), (options.MaxConnections, options.MaxStreamsPerConnection, options.MaxStreams, options.MaxUnpacedCalls));
+        Assert.Equal(
+            (11, 12, 13, 14),
+            (options.MaxConnections, options.MaxStreamsPerConnection, options.MaxStreams, options.MaxUnpacedCalls));
         Assert.Equal(16, options.MaxWatches);
-        Assert.Equal((3 << 20, 1 << 20, 15), (options.MaxAnswerBytes, options.MaxRequestBytes, options.MaxPendingRequests));
+        Assert.Equal(
+            (3 << 20, 1 << 20, 15), (options.MaxAnswerBytes, options.MaxRequestBytes, options.MaxPendingRequests));
     }
 
     [Fact(Timeout = 60_000)]

@@ -9,7 +9,9 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>Etcd's API as JSON over plain HTTP: what is said is etcd's to the letter, since scripts search in it.</summary>
+/// <summary>
+/// Etcd's API as JSON over plain HTTP: what is said is etcd's to the letter, since scripts search in it.
+/// </summary>
 public sealed class JsonGatewayTests : ServerFixture
 {
     private const string Header = """{"cluster_id":"193","member_id":"7","revision":"2","raft_term":"3"}""";
@@ -23,7 +25,12 @@ public sealed class JsonGatewayTests : ServerFixture
         { new CompactedRevisionException(1, 2), 400, 11, "etcdserver: mvcc: required revision has been compacted" },
         { new TooManyRequestsException(""), 429, 8, "etcdserver: too many requests" },
         { new RequestTimeoutException(""), 503, 14, "etcdserver: no leader" },
-        { new OutcomeUnknownException(""), 503, 14, "etcdserver: request timed out, possibly due to previous leader failure" },
+        {
+            new OutcomeUnknownException(""),
+            503,
+            14,
+            "etcdserver: request timed out, possibly due to previous leader failure"
+        },
         { new LeaseException(LeaseRefusal.NotFound, ""), 404, 5, "etcdserver: requested lease not found" },
     };
 
@@ -33,7 +40,9 @@ public sealed class JsonGatewayTests : ServerFixture
     [InlineData("/v3alpha")]
     public async Task PutAndRange_AreWrittenAsEtcdWritesThem(string prefix)
     {
-        Assert.Equal($$"""{"header":{{Header}}}""", await OkAsync(prefix + "/kv/put", """{"key":"Zm9v","value":"YmFy","lease":"5"}"""));
+        Assert.Equal(
+            $$"""{"header":{{Header}}}""",
+            await OkAsync(prefix + "/kv/put", """{"key":"Zm9v","value":"YmFy","lease":"5"}"""));
         Assert.Equal(
             $$"""{"header":{{Header}},"kvs":[{"key":"Zm9v","create_revision":"2","mod_revision":"2","version":"1","value":"YmFy","lease":"5"}],"count":"1"}""",
             await OkAsync(prefix + "/kv/range", """{"key":"Zm9v"}"""));
@@ -43,10 +52,15 @@ public sealed class JsonGatewayTests : ServerFixture
     [Fact]
     public async Task Request_NumbersNamesAndWhatIsUnknown_AreReadAsEtcdReadsThem()
     {
-        await OkAsync("/v3/kv/range", """ {"key":"YQ==","rangeEnd":"Yg==","limit":3,"revision":"2","sort_order":"DESCEND","sort_target":3,"keys_only":true,"nonsense":{"a":[1]}} """);
+        await OkAsync(
+            "/v3/kv/range",
+            """ {"key":"YQ==","rangeEnd":"Yg==","limit":3,"revision":"2","sort_order":"DESCEND","sort_target":3,"keys_only":true,"nonsense":{"a":[1]}} """);
         var asked = Database.LastRange!;
-        Assert.Equal(("a", "b", 3L, 2L), (Encoding.UTF8.GetString(asked.Key.Span), Encoding.UTF8.GetString(asked.RangeEnd.Span), asked.Limit, asked.Revision));
-        Assert.Equal((RangeSortOrder.Descend, RangeSortTarget.Mod, true), (asked.SortOrder, asked.SortTarget, asked.KeysOnly));
+        Assert.Equal(("a", "b", 3L, 2L), (
+            Encoding.UTF8.GetString(asked.Key.Span), Encoding.UTF8.GetString(asked.RangeEnd.Span), asked.Limit,
+            asked.Revision));
+        Assert.Equal(
+            (RangeSortOrder.Descend, RangeSortTarget.Mod, true), (asked.SortOrder, asked.SortTarget, asked.KeysOnly));
     }
 
     [Theory]
@@ -56,15 +70,21 @@ public sealed class JsonGatewayTests : ServerFixture
     {
         Database.Granted[7587862094297424906] = TimeSpan.FromMinutes(1);
         var before = new string('a', bytesBefore);
-        Assert.Contains("\"grantedTTL\":\"60\"", await OkAsync("/v3/lease/timetolive", $$"""{"nonsense":"{{before}}","ID":7587862094297424906}"""), StringComparison.Ordinal);
-        await OkAsync("/v3/cluster/member/remove", $$"""{"nonsense":[-1234567890123456,"{{before}}"],"ID":18446744073709551615}""");
+        Assert.Contains(
+            "\"grantedTTL\":\"60\"",
+            await OkAsync("/v3/lease/timetolive", $$"""{"nonsense":"{{before}}","ID":7587862094297424906}"""),
+            StringComparison.Ordinal);
+        await OkAsync(
+            "/v3/cluster/member/remove",
+            $$"""{"nonsense":[-1234567890123456,"{{before}}"],"ID":18446744073709551615}""");
         Assert.Equal("remove 18446744073709551615", Assert.Single(Database.Changes));
     }
 
     [Fact]
     public async Task Txn_BranchesAndAnswers_HaveEtcdsNames()
     {
-        Database.TxnAnswer = header => new TxnResult(header, true, [new PutResult(header, null), new DeleteRangeResult(header, 2, [])]);
+        Database.TxnAnswer = header =>
+            new TxnResult(header, true, [new PutResult(header, null), new DeleteRangeResult(header, 2, [])]);
         var answer = await OkAsync("/v3/kv/txn", """
             {"compare":[{"target":"VALUE","result":"NOT_EQUAL","key":"YQ==","value":"MQ=="}],
              "success":[{"requestPut":{"key":"YQ==","value":"Mg=="}}],"failure":[{"request_range":{"key":"YQ=="}}]}
@@ -106,7 +126,9 @@ public sealed class JsonGatewayTests : ServerFixture
         using var response = await SendAsync("/v3/kv/range", """{"key":"YQ=="}""");
         Assert.Equal(httpStatus, (int)response.StatusCode);
         Assert.Equal("application/json", response.Content.Headers.ContentType!.MediaType);
-        Assert.Equal($$"""{"error":"{{message}}","code":{{code}},"message":"{{message}}"}""", await response.Content.ReadAsStringAsync());
+        Assert.Equal(
+            $$"""{"error":"{{message}}","code":{{code}},"message":"{{message}}"}""",
+            await response.Content.ReadAsStringAsync());
     }
 
     [Theory]
@@ -182,7 +204,9 @@ public sealed class JsonGatewayTests : ServerFixture
     [Fact]
     public async Task S14_RequestOfAWebPage_IsRefused()
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, "/v3/kv/put") { Content = new StringContent("""{"key":"YQ==","value":"MQ=="}""") };
+        using var request = new HttpRequestMessage(
+            HttpMethod.Post, "/v3/kv/put")
+        { Content = new StringContent("""{"key":"YQ==","value":"MQ=="}""") };
         request.Headers.Add("Origin", "http://example.com");
         using var response = await Http.SendAsync(request);
         Assert.Equal(HttpStatusCode.Forbidden, response.StatusCode);
@@ -226,12 +250,18 @@ public sealed class JsonGatewayTests : ServerFixture
     [Fact]
     public async Task Lease_GrantedRenewedAndRevoked_AsInEtcd()
     {
-        Assert.Equal("""{"header":{"cluster_id":"193","member_id":"7","revision":"1","raft_term":"3"},"ID":"9","TTL":"60"}""", await OkAsync("/v3/lease/grant", """{"TTL":"60","ID":"9"}"""));
+        Assert.Equal(
+            """{"header":{"cluster_id":"193","member_id":"7","revision":"1","raft_term":"3"},"ID":"9","TTL":"60"}""",
+            await OkAsync("/v3/lease/grant", """{"TTL":"60","ID":"9"}"""));
         Assert.Equal(
             """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"1","raft_term":"3"},"ID":"9","TTL":"60"}}""" + "\n",
             await OkAsync("/v3/lease/keepalive", """{"ID":"9"}"""));
-        Assert.Contains("\"leases\":[{\"ID\":\"9\"}]", await OkAsync("/v3/lease/leases", "{}"), StringComparison.Ordinal);
-        Assert.Contains("\"grantedTTL\":\"60\"", await OkAsync("/v3/kv/lease/timetolive", """{"ID":9}"""), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"leases\":[{\"ID\":\"9\"}]", await OkAsync("/v3/lease/leases", "{}"), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"grantedTTL\":\"60\"",
+            await OkAsync("/v3/kv/lease/timetolive", """{"ID":9}"""),
+            StringComparison.Ordinal);
         await OkAsync("/v3/kv/lease/revoke", """{"ID":"9"}""");
         using var again = await SendAsync("/v3/lease/revoke", """{"ID":"9"}""");
         Assert.Equal(HttpStatusCode.NotFound, again.StatusCode);
@@ -247,7 +277,8 @@ public sealed class JsonGatewayTests : ServerFixture
         {
             using var response = await SendAsync(path, "{}");
             Assert.Equal(httpStatus, (int)response.StatusCode);
-            Assert.StartsWith("{\"error\":\"etcdserver: ", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "{\"error\":\"etcdserver: ", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         }
     }
 
@@ -257,24 +288,31 @@ public sealed class JsonGatewayTests : ServerFixture
         var header = new ResponseHeader(0xC1, 7, 5, 3);
         var gate = new TaskCompletionSource();
         Database.Watch = WatchAsync;
-        using var request = new HttpRequestMessage(HttpMethod.Post, "/v3/watch") { Content = new StringContent("""{"create_request":{"key":"YQ=="}}""") };
+        using var request = new HttpRequestMessage(
+            HttpMethod.Post, "/v3/watch")
+        { Content = new StringContent("""{"create_request":{"key":"YQ=="}}""") };
         using var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         using var lines = new StreamReader(await response.Content.ReadAsStreamAsync());
         Assert.Equal(
-            """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"5","raft_term":"3"},"created":true}}""", await lines.ReadLineAsync());
+            """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"5","raft_term":"3"},"created":true}}""",
+            await lines.ReadLineAsync());
         gate.SetResult();
         Assert.Equal(
             """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"5","raft_term":"3"},"events":[{"type":"DELETE","kv":{"key":"YQ==","mod_revision":"5"}}]}}""",
             await lines.ReadLineAsync());
         Assert.Equal(
-            """{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: server stopped","http_status":"Service Unavailable"}}""", await lines.ReadLineAsync());
+            """{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: server stopped","http_status":"Service Unavailable"}}""",
+            await lines.ReadLineAsync());
         Assert.Null(await lines.ReadLineAsync());
 
-        async IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest asked, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
+        async IAsyncEnumerable<WatchResponse> WatchAsync(
+            WatchRequest asked,
+            [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
         {
             yield return new WatchResponse(header, []) { IsCreated = true };
             await gate.Task.WaitAsync(cancellationToken);
-            yield return new WatchResponse(header, [new WatchEvent(WatchEventType.Delete, new KeyValue(asked.Key, default, 0, 5, 0, 0), null)]);
+            yield return new WatchResponse(
+                header, [new WatchEvent(WatchEventType.Delete, new KeyValue(asked.Key, default, 0, 5, 0, 0), null)]);
             throw new NodeStoppedException("gone");
         }
     }
@@ -289,7 +327,8 @@ public sealed class JsonGatewayTests : ServerFixture
     [InlineData(GrpcStatusCode.Unimplemented, 501)]
     [InlineData(GrpcStatusCode.Unauthenticated, 401)]
     [InlineData(GrpcStatusCode.DataLoss, 500)]
-    public void HttpStatus_IsThatOfEtcdsGateway(GrpcStatusCode code, int httpStatus) => Assert.Equal(httpStatus, JsonGateway.HttpStatusOf(code));
+    public void HttpStatus_IsThatOfEtcdsGateway(GrpcStatusCode code, int httpStatus) =>
+        Assert.Equal(httpStatus, JsonGateway.HttpStatusOf(code));
 
     private async Task<string> OkAsync(string path, string body)
     {

@@ -30,5 +30,6 @@ public sealed class JsonObjectEndTests
     [InlineData("nonsense")]
     [InlineData(" [")]
     [InlineData("}")]
-    public void WhatIsNoObject_EndsAtOnce(string text) => Assert.True(default(JsonObjectEnd).TryFind(new ReadOnlySequence<byte>(Encoding.UTF8.GetBytes(text)), out _));
+    public void WhatIsNoObject_EndsAtOnce(string text) =>
+        Assert.True(default(JsonObjectEnd).TryFind(new ReadOnlySequence<byte>(Encoding.UTF8.GetBytes(text)), out _));
 }

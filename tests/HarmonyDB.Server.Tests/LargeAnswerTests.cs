@@ -183,7 +183,9 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         }
 
         await client.PutAsync(new Etcd.PutRequest { Key = ByteString.CopyFromUtf8("4"), Lease = lease });
-        Assert.Equal(GrpcStatusCode.ResourceExhausted, (await Assert.ThrowsAsync<EtcdException>(() => client.LeaseTimeToLiveAsync(request))).StatusCode);
+        Assert.Equal(
+            GrpcStatusCode.ResourceExhausted,
+            (await Assert.ThrowsAsync<EtcdException>(() => client.LeaseTimeToLiveAsync(request))).StatusCode);
         Assert.Empty((await client.LeaseTimeToLiveAsync(new LeaseTimeToLiveRequest { ID = lease })).Keys);
     }
 
@@ -196,8 +198,12 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         var lease = (await client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 })).ID;
         Assert.Contains(lease, (await client.LeaseLeasesAsync(new LeaseLeasesRequest())).Leases.Select(l => l.ID));
 
-        await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 })));
-        Assert.Equal(GrpcStatusCode.ResourceExhausted, (await Assert.ThrowsAsync<EtcdException>(() => client.LeaseLeasesAsync(new LeaseLeasesRequest()))).StatusCode);
+        await Task.WhenAll(
+            Enumerable.Range(0, 12).Select(_ => client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600 })));
+        Assert.Equal(
+            GrpcStatusCode.ResourceExhausted,
+            (await Assert.ThrowsAsync<EtcdException>(() => client.LeaseLeasesAsync(new LeaseLeasesRequest())))
+                .StatusCode);
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -221,7 +227,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     {
         var answers = new AnswerBudget(3 << 20);
         await using var server = await ServeAsync(answers, TimeSpan.FromMilliseconds(200));
-        using var response = await AskAsync(server, path, isLarge ? new Etcd.RangeRequest { Key = First, RangeEnd = End } : await PutUnreadAsync());
+        using var response = await AskAsync(
+            server, path, isLarge ? new Etcd.RangeRequest { Key = First, RangeEnd = End } : await PutUnreadAsync());
         var body = await response.Content.ReadAsStreamAsync();
         await body.ReadExactlyAsync(new byte[1]);
         await UntilFreeAsync(answers);
@@ -235,14 +242,18 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     [InlineData("/v3/kv/txn")]
     public async Task S1_AWriterThatStopsReading_CountsAsACallUntilItIsCutOff(string path)
     {
-        await using var server = await ServeAsync(new AnswerBudget(3 << 20), TimeSpan.FromMilliseconds(200), callsMax: 1);
+        await using var server = await ServeAsync(
+            new AnswerBudget(3 << 20), TimeSpan.FromMilliseconds(200), callsMax: 1);
         var read = await PutUnreadAsync();
         var put = new Etcd.PutRequest { Key = read.Key, IgnoreValue = true, PrevKv = true };
         using var response = await AskAsync(server, path, path switch
         {
             EtcdMethods.Put => put,
             EtcdMethods.DeleteRange => new Etcd.DeleteRangeRequest { Key = read.Key, PrevKv = true },
-            _ => new Etcd.TxnRequest { Success = { new RequestOp { RequestPut = put }, new RequestOp { RequestRange = read } } },
+            _ => new Etcd.TxnRequest
+            {
+                Success = { new RequestOp { RequestPut = put }, new RequestOp { RequestRange = read } },
+            },
         });
 
         // Refused, as too many requests, until then.
@@ -250,7 +261,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         {
         }
 
-        await Assert.ThrowsAnyAsync<IOException>(async () => await (await response.Content.ReadAsStreamAsync()).CopyToAsync(Stream.Null));
+        await Assert.ThrowsAnyAsync<IOException>(
+            async () => await (await response.Content.ReadAsStreamAsync()).CopyToAsync(Stream.Null));
 
         async Task<bool> IsFreeAsync()
         {
@@ -317,7 +329,15 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     [InlineData(0, 0, false, true)]
     public async Task RangeStream_Merged_IsTheAnswerOfRange(long limit, long revision, bool keysOnly, bool countOnly)
     {
-        var request = new Etcd.RangeRequest { Key = First, RangeEnd = End, Limit = limit, Revision = revision, KeysOnly = keysOnly, CountOnly = countOnly };
+        var request = new Etcd.RangeRequest
+        {
+            Key = First,
+            RangeEnd = End,
+            Limit = limit,
+            Revision = revision,
+            KeysOnly = keysOnly,
+            CountOnly = countOnly,
+        };
         var pieces = await StreamAsync(request);
         Assert.All(pieces.SkipLast(1), p => Assert.Equal((null, false, 0L), (p.Header, p.More, p.Count)));
         var merged = new RangeResponse();
@@ -344,7 +364,9 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
             new Etcd.RangeRequest { Key = First, MaxCreateRevision = 2 },
         })
         {
-            Assert.Equal(GrpcStatusCode.Unimplemented, (await Assert.ThrowsAsync<EtcdException>(() => StreamAsync(request))).StatusCode);
+            Assert.Equal(
+                GrpcStatusCode.Unimplemented,
+                (await Assert.ThrowsAsync<EtcdException>(() => StreamAsync(request))).StatusCode);
         }
     }
 
@@ -406,7 +428,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     {
         var database = _full.Node!.Database;
         var options = new HarmonyServerOptions { Port = 0, MaxPendingRequests = callsMax, SendTimeout = sendTimeout };
-        return HarmonyServer.StartAsync(database, EtcdApi.CreateMethods(database, answers, sendTimeout), options, default);
+        return HarmonyServer.StartAsync(
+            database, EtcdApi.CreateMethods(database, answers, sendTimeout), options, default);
     }
 
     /// <summary>Asks over HTTP/2, and reads no further than the headers.</summary>
@@ -429,7 +452,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Content = new ByteArrayContent(body.WrittenSpan.ToArray()),
         };
-        request.Content.Headers.ContentType = new MediaTypeHeaderValue(isGrpc ? "application/grpc" : "application/json");
+        request.Content.Headers.ContentType = new MediaTypeHeaderValue(
+            isGrpc ? "application/grpc" : "application/json");
         return _full.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
     }
 
@@ -450,7 +474,8 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
 
     private async Task<EtcdStream<Etcd.WatchRequest, Etcd.WatchResponse>> WatchAsync(string key)
     {
-        var request = new Etcd.WatchRequest { CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFromUtf8(key) } };
+        var request =
+            new Etcd.WatchRequest { CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFromUtf8(key) } };
         var stream = await new GrpcTransport(_full.Http, int.MaxValue).OpenAsync<Etcd.WatchRequest, Etcd.WatchResponse>(
             _full.Node!.ClientEndpoint, EtcdMethods.Watch, Etcd.WatchResponse.Parser, TimeSpan.FromSeconds(30),
             CancellationToken.None, request, goesOn: true);
@@ -482,8 +507,14 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
                 }
                 akka { loglevel = WARNING, stdout-loglevel = OFF }
                 """));
-            Client = new EtcdClient(new EtcdClientOptions { Endpoints = [Node.ClientEndpoint.ToString()], RequestTimeout = TimeSpan.FromSeconds(30), ConnectTimeout = TimeSpan.FromSeconds(30) });
-            await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => Node.Database.PutAsync(Encoding.UTF8.GetBytes($"k{i:d5}"), new byte[ValueBytes])));
+            Client = new EtcdClient(new EtcdClientOptions
+            {
+                Endpoints = [Node.ClientEndpoint.ToString()],
+                RequestTimeout = TimeSpan.FromSeconds(30),
+                ConnectTimeout = TimeSpan.FromSeconds(30),
+            });
+            await Task.WhenAll(Enumerable.Range(0, Keys)
+                .Select(i => Node.Database.PutAsync(Encoding.UTF8.GetBytes($"k{i:d5}"), new byte[ValueBytes])));
         }
 
         public async Task DisposeAsync()

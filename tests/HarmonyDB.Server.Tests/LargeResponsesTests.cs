@@ -22,14 +22,33 @@ public sealed class LargeResponsesTests
     [Fact]
     public void Pieces_InARow_AreTheResponse()
     {
-        var small = new KeyValue { Key = ByteString.CopyFromUtf8("small"), Value = ByteString.CopyFromUtf8("value"), Version = 1 };
-        var large = new KeyValue { Key = ByteString.CopyFromUtf8("large"), Value = Value(1), CreateRevision = 2, ModRevision = 300, Version = 4, Lease = 5 };
-        var response = new WatchResponse { Header = new ResponseHeader { Revision = 300 }, WatchId = 6, Fragment = true };
+        var small = new KeyValue
+        {
+            Key = ByteString.CopyFromUtf8("small"),
+            Value = ByteString.CopyFromUtf8("value"),
+            Version = 1,
+        };
+        var large = new KeyValue
+        {
+            Key = ByteString.CopyFromUtf8("large"),
+            Value = Value(1),
+            CreateRevision = 2,
+            ModRevision = 300,
+            Version = 4,
+            Lease = 5,
+        };
+        var response =
+            new WatchResponse { Header = new ResponseHeader { Revision = 300 }, WatchId = 6, Fragment = true };
         response.Events.Add(new Event { Kv = small });
         response.Events.Add(new Event { Kv = large, PrevKv = new KeyValue(large) { Value = Value(2) } });
         response.Events.Add(new Event { Kv = large, PrevKv = small });
         response.Events.Add(Enumerable.Repeat(new Event { Kv = small }, 5_000));
-        response.Events.Add(new Event { Type = Event.Types.EventType.Delete, Kv = new KeyValue { Key = large.Key, ModRevision = 301 }, PrevKv = large });
+        response.Events.Add(new Event
+        {
+            Type = Event.Types.EventType.Delete,
+            Kv = new KeyValue { Key = large.Key, ModRevision = 301 },
+            PrevKv = large,
+        });
 
         var body = new ArrayBufferWriter<byte>();
         foreach (var piece in WatchPieces.Of(response, _ => { }))
@@ -51,7 +70,12 @@ public sealed class LargeResponsesTests
         await using var reads = new StreamCaller(() => { });
         await using var doesNot = new StreamCaller(isOver.SetResult);
         var value = Value(1);
-        List<Task> sent = [SendAsync(responses, reads, Put(value)), SendAsync(responses, doesNot, Put(value)), SendAsync(responses, doesNot, Put(Value(2)))];
+        List<Task> sent =
+        [
+            SendAsync(responses, reads, Put(value)),
+            SendAsync(responses, doesNot, Put(value)),
+            SendAsync(responses, doesNot, Put(Value(2))),
+        ];
         reads.Take();
         Assert.False(doesNot.IsCutOff);
 
@@ -93,7 +117,8 @@ public sealed class LargeResponsesTests
         await using var first = new StreamCaller(() => { });
         await using var second = new StreamCaller(() => { });
         await using var last = new StreamCaller(() => { });
-        List<Task> sent = [.. new[] { first, second, last }.Select((caller, i) => SendAsync(responses, caller, Put(Value((byte)i))))];
+        List<Task> sent =
+            [.. new[] { first, second, last }.Select((caller, i) => SendAsync(responses, caller, Put(Value((byte)i))))];
         Assert.Equal((false, false, true), (first.IsCutOff, second.IsCutOff, last.IsCutOff));
         _isTaken.SetResult();
         await Task.WhenAll(sent);
@@ -109,7 +134,8 @@ public sealed class LargeResponsesTests
         await using var second = new StreamCaller(() => { });
         await using var last = new StreamCaller(() => { });
         var value = Value(1);
-        List<Task> sent = [.. new[] { first, second, last }.Select(caller => SendAsync(responses, caller, Put(value), isCopied))];
+        List<Task> sent =
+            [.. new[] { first, second, last }.Select(caller => SendAsync(responses, caller, Put(value), isCopied))];
         Assert.Equal((isTooMuch, false, false), (first.IsCutOff, second.IsCutOff, last.IsCutOff));
         _isTaken.SetResult();
         await Task.WhenAll(sent);
@@ -120,14 +146,20 @@ public sealed class LargeResponsesTests
     {
         var responses = new LargeResponses(ValueBytes, TimeSpan.Zero);
         await using var caller = new StreamCaller(() => { });
-        var deleted = new Event { Type = Event.Types.EventType.Delete, Kv = new KeyValue { Key = ByteString.CopyFromUtf8("key"), ModRevision = 2 } };
-        var sent = SendAsync(responses, caller, new WatchResponse { Events = { Enumerable.Repeat(deleted, ValueBytes / 100) } });
+        var deleted = new Event
+        {
+            Type = Event.Types.EventType.Delete,
+            Kv = new KeyValue { Key = ByteString.CopyFromUtf8("key"), ModRevision = 2 },
+        };
+        var sent = SendAsync(
+            responses, caller, new WatchResponse { Events = { Enumerable.Repeat(deleted, ValueBytes / 100) } });
         Assert.True(caller.IsCutOff);
         _isTaken.SetResult();
         await sent;
     }
 
-    private static WatchResponse Put(ByteString value) => new() { Events = { new Event { Kv = new KeyValue { Value = value } } } };
+    private static WatchResponse Put(ByteString value) =>
+        new() { Events = { new Event { Kv = new KeyValue { Value = value } } } };
 
     private Task SendAsync(LargeResponses responses, StreamCaller caller, WatchResponse response, bool isCopied = false)
     {

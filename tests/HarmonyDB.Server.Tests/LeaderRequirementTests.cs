@@ -16,7 +16,8 @@ public sealed class LeaderRequirementTests : ServerFixture
 
     private static readonly GrpcStatus NoLeader = new(GrpcStatusCode.Unavailable, "etcdserver: no leader");
 
-    private protected override HarmonyServerOptions Options { get; } = new() { Port = 0, NoLeaderTimeout = TimeSpan.FromMilliseconds(300) };
+    private protected override HarmonyServerOptions Options { get; } =
+        new() { Port = 0, NoLeaderTimeout = TimeSpan.FromMilliseconds(300) };
 
     [Fact]
     public async Task Call_WithoutALeader_IsRefusedOnlyIfTheCallerAsksForOne()
@@ -26,7 +27,9 @@ public sealed class LeaderRequirementTests : ServerFixture
         Assert.Equal(GrpcStatus.Ok, await CallAsync("false"));
         Assert.Equal(GrpcStatus.Ok, await CallAsync(null));
 
-        using var json = new HttpRequestMessage(HttpMethod.Post, "/v3/kv/range") { Content = new StringContent("""{"key":"YQ=="}""") };
+        using var json = new HttpRequestMessage(
+            HttpMethod.Post, "/v3/kv/range")
+        { Content = new StringContent("""{"key":"YQ=="}""") };
         json.Headers.Add("Grpc-Metadata-" + HeaderName, "true");
         using var refused = await Http.SendAsync(json);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, refused.StatusCode);
@@ -65,7 +68,8 @@ public sealed class LeaderRequirementTests : ServerFixture
         Database.Leader = 0;
         Assert.Equal(NoLeader, await EndAsync(again));
         using var deadline = new CancellationTokenSource(TimeSpan.FromMilliseconds(300));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => patient.Content.CopyToAsync(Stream.Null, deadline.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => patient.Content.CopyToAsync(Stream.Null, deadline.Token));
     }
 
     [Fact]

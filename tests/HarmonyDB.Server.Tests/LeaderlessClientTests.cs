@@ -25,7 +25,10 @@ public sealed class LeaderlessClientTests : ServerFixture
         [
             client => client.PutAsync(new Wire.PutRequest { Key = Key }),
             client => client.RangeAsync(new Wire.RangeRequest { Key = Key }),
-            client => client.TxnAsync(new Wire.TxnRequest { Success = { new RequestOp { RequestRange = new Wire.RangeRequest { Key = Key } } } }),
+            client => client.TxnAsync(new Wire.TxnRequest
+            {
+                Success = { new RequestOp { RequestRange = new Wire.RangeRequest { Key = Key } } },
+            }),
             client => client.LeaseLeasesAsync(new LeaseLeasesRequest()),
             client => client.LeaseKeepAliveAsync(new LeaseKeepAliveRequest { ID = 5 }),
         ])
@@ -67,7 +70,9 @@ public sealed class LeaderlessClientTests : ServerFixture
         }
         while (failed.StatusCode == GrpcStatusCode.DeadlineExceeded);
 
-        Assert.Equal((GrpcStatusCode.Unavailable, "etcdserver: no leader", false), (failed.StatusCode, failed.Detail, failed.MayHaveHappened));
+        Assert.Equal(
+            (GrpcStatusCode.Unavailable, "etcdserver: no leader", false),
+            (failed.StatusCode, failed.Detail, failed.MayHaveHappened));
         Assert.Equal(0, _isolated.Requests);
     }
 
@@ -79,7 +84,8 @@ public sealed class LeaderlessClientTests : ServerFixture
         using var client = ClientOf(Patience, Server, Server);
         var put = client.PutAsync(new Wire.PutRequest { Key = Key });
         using var end = new CancellationTokenSource();
-        await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Key }, end.Token).GetAsyncEnumerator(end.Token);
+        await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Key }, end.Token)
+            .GetAsyncEnumerator(end.Token);
         var created = watch.MoveNextAsync().AsTask();
         await UntilAsync(() => Database.Looks >= 10);
         Assert.False(put.IsCompleted || created.IsCompleted);
@@ -93,7 +99,12 @@ public sealed class LeaderlessClientTests : ServerFixture
     public async Task Put_CallersMemoryIsUsedAgainDuringAnElection_WritesWhatItWasGiven()
     {
         Database.Leader = 0;
-        using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [Server.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [Server.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
         var key = "key"u8.ToArray();
         var value = "value"u8.ToArray();
         var put = client.PutAsync(new HarmonyDB.Client.PutRequest(key, value));
@@ -136,7 +147,8 @@ public sealed class LeaderlessClientTests : ServerFixture
         await using var isolated = await ServeIsolatedAsync();
         using var client = ClientOf(Patience, isolated, Server);
         using var end = new CancellationTokenSource();
-        await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Key }, end.Token).GetAsyncEnumerator(end.Token);
+        await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Key }, end.Token)
+            .GetAsyncEnumerator(end.Token);
         Assert.True(await watch.MoveNextAsync());
         _isolated.Leader = 0;
         var next = watch.MoveNextAsync().AsTask();
@@ -146,13 +158,21 @@ public sealed class LeaderlessClientTests : ServerFixture
     }
 
     private static EtcdClient ClientOf(TimeSpan timeout, params HarmonyServer[] servers) =>
-        new(new EtcdClientOptions { Endpoints = [.. servers.Select(server => server.Endpoint.ToString())], RequestTimeout = timeout, ConnectTimeout = Patience });
+        new(new EtcdClientOptions
+        {
+            Endpoints = [.. servers.Select(server => server.Endpoint.ToString())],
+            RequestTimeout = timeout,
+            ConnectTimeout = Patience,
+        });
 
-    private static async IAsyncEnumerable<HarmonyDB.Client.WatchResponse> ForeverAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<HarmonyDB.Client.WatchResponse> ForeverAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         yield return new HarmonyDB.Client.WatchResponse(default, []) { IsCreated = true };
         await Task.Delay(Timeout.Infinite, cancellationToken);
     }
 
-    private Task<HarmonyServer> ServeIsolatedAsync() => HarmonyServer.StartAsync(_isolated, new HarmonyServerOptions { Port = 0, NoLeaderTimeout = TimeSpan.FromMilliseconds(100) });
+    private Task<HarmonyServer> ServeIsolatedAsync() =>
+        HarmonyServer.StartAsync(
+            _isolated, new HarmonyServerOptions { Port = 0, NoLeaderTimeout = TimeSpan.FromMilliseconds(100) });
 }

@@ -60,7 +60,8 @@ public sealed class LeaseServiceTests : ServerFixture
         for (var i = 0; i < 500; i++)
         {
             var renewed = (await stream.ReadAsync())!;
-            Assert.Equal(i % 2 == 0 ? (5, 60, 0xC1UL) : (6, 0, 0xC1UL), (renewed.ID, renewed.TTL, renewed.Header.ClusterId));
+            Assert.Equal(
+                i % 2 == 0 ? (5, 60, 0xC1UL) : (6, 0, 0xC1UL), (renewed.ID, renewed.TTL, renewed.Header.ClusterId));
         }
 
         Assert.Null(await stream.ReadAsync());
@@ -79,15 +80,18 @@ public sealed class LeaseServiceTests : ServerFixture
         Assert.Equal((GrpcStatusCode.Unavailable, "etcdserver: no leader"), (failed.StatusCode, failed.Detail));
     }
 
-    private Task<EtcdStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>> OpenAsync() => new GrpcTransport(Http, int.MaxValue).OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
-        Server.Url, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, Patience, CancellationToken.None);
+    private Task<EtcdStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>> OpenAsync() =>
+        new GrpcTransport(Http, int.MaxValue).OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
+            Server.Url, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, Patience, CancellationToken.None);
 
     [Fact]
     public async Task Revoke_OfNoLease_IsNotFound()
     {
         await Client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 60, ID = 5 });
         await Client.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 5 });
-        var failed = await Assert.ThrowsAsync<EtcdException>(() => Client.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 5 }));
-        Assert.Equal((GrpcStatusCode.NotFound, "etcdserver: requested lease not found"), (failed.StatusCode, failed.Detail));
+        var failed = await Assert.ThrowsAsync<EtcdException>(
+            () => Client.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 5 }));
+        Assert.Equal(
+            (GrpcStatusCode.NotFound, "etcdserver: requested lease not found"), (failed.StatusCode, failed.Detail));
     }
 }

@@ -59,7 +59,8 @@ public sealed class LockAndElectionTests : IAsyncLifetime
         Assert.True(later.IsFirst);
         Assert.Equal(earlier.Own.ModRevision, later.Before);
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => turns.WaitAsync(earlier, new CancellationToken(canceled: true)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => turns.WaitAsync(earlier, new CancellationToken(canceled: true)));
         Assert.NotNull(await Database.GetAsync(later.Own.Key));
     }
 
@@ -81,7 +82,8 @@ public sealed class LockAndElectionTests : IAsyncLifetime
     {
         var key = await LockAsync(0);
         var held = await Database.GetAsync(Encoding.UTF8.GetBytes(key));
-        Assert.Equal(TimeSpan.FromSeconds(60), (await Database.TimeToLiveAsync(new TimeToLiveRequest(held!.Lease))).Granted);
+        Assert.Equal(
+            TimeSpan.FromSeconds(60), (await Database.TimeToLiveAsync(new TimeToLiveRequest(held!.Lease))).Granted);
     }
 
     [Theory(Timeout = TestTimeoutMilliseconds)]
@@ -89,7 +91,8 @@ public sealed class LockAndElectionTests : IAsyncLifetime
     [InlineData("election/campaign", "name", true)]
     [InlineData("lock/unlock", "key", false)]
     [InlineData("kv/put", "key", false)]
-    public async Task Write_OfACaller_IsOfTheNodesSessionWhereTheNodeRepeatsIt(string path, string field, bool isOfTheSession)
+    public async Task Write_OfACaller_IsOfTheNodesSessionWhereTheNodeRepeatsIt(
+        string path, string field, bool isOfTheSession)
     {
         await PostAsync(path, $$"""{"{{field}}":"{{Base64("job")}}","lease":"{{_first}}"}""");
         await _node!.StopAsync();
@@ -118,7 +121,8 @@ public sealed class LockAndElectionTests : IAsyncLifetime
         await UntilAsync($"job/{_second:x}", isThere: true);
         await Database.RevokeLeaseAsync(_second);
         await Database.RevokeLeaseAsync(_first);
-        Assert.Equal("mutex: session is expired", (await Assert.ThrowsAsync<InvalidOperationException>(() => next)).Message);
+        Assert.Equal(
+            "mutex: session is expired", (await Assert.ThrowsAsync<InvalidOperationException>(() => next)).Message);
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -129,7 +133,9 @@ public sealed class LockAndElectionTests : IAsyncLifetime
         await UntilAsync($"job/{_second:x}", isThere: true);
         await Database.RevokeLeaseAsync(_second);
         await Database.RevokeLeaseAsync(_first);
-        Assert.Equal("etcdserver: requested lease not found", (await Assert.ThrowsAsync<InvalidOperationException>(() => next)).Message);
+        Assert.Equal(
+            "etcdserver: requested lease not found",
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => next)).Message);
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -143,15 +149,22 @@ public sealed class LockAndElectionTests : IAsyncLifetime
         var leader = (await next).GetProperty("leader");
         var own = await Database.GetAsync(Encoding.UTF8.GetBytes($"job/{_second:x}"));
         Assert.NotNull(own);
-        Assert.Equal((leader.GetProperty("rev").GetString(), "b"), ($"{own.CreateRevision}", Encoding.UTF8.GetString(own.Value.Span)));
+        Assert.Equal(
+            (leader.GetProperty("rev").GetString(), "b"),
+            ($"{own.CreateRevision}", Encoding.UTF8.GetString(own.Value.Span)));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Election_LeadersInTurn_AreObservedWithWhatTheyProclaim()
     {
         var name = $"\"name\":\"{Base64("job")}\"";
-        Assert.Equal("election: no leader", (await Assert.ThrowsAsync<InvalidOperationException>(() => PostAsync("election/leader", $"{{{name}}}"))).Message);
-        using var request = new HttpRequestMessage(HttpMethod.Post, "/v3/election/observe") { Content = new StringContent($"{{{name}}}") };
+        Assert.Equal(
+            "election: no leader",
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => PostAsync("election/leader", $"{{{name}}}")))
+                .Message);
+        using var request = new HttpRequestMessage(
+            HttpMethod.Post, "/v3/election/observe")
+        { Content = new StringContent($"{{{name}}}") };
         var observing = _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
 
         var leader = (await CampaignAsync(_first, "a")).GetProperty("leader").GetRawText();
@@ -166,14 +179,17 @@ public sealed class LockAndElectionTests : IAsyncLifetime
         await UntilAsync($"job/{_second:x}", isThere: true);
         Assert.False(next.IsCompleted);
         await PostAsync("election/resign", $$"""{"leader":{{leader}}}""");
-        Assert.Equal(_second, long.Parse((await next).GetProperty("leader").GetProperty("lease").GetString()!, System.Globalization.CultureInfo.InvariantCulture));
+        Assert.Equal(_second, long.Parse(
+            (await next).GetProperty("leader").GetProperty("lease").GetString()!,
+            System.Globalization.CultureInfo.InvariantCulture));
         Assert.Equal("c", await NextAsync());
-        Assert.Equal(
-            "election: not leader",
-            (await Assert.ThrowsAsync<InvalidOperationException>(() => PostAsync("election/proclaim", $$"""{"leader":{{leader}},"value":""}"""))).Message);
+        Assert.Equal("election: not leader", (await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            PostAsync("election/proclaim", $$"""{"leader":{{leader}},"value":""}"""))).Message);
 
-        async Task<string> NextAsync() => ValueOf(JsonDocument.Parse((await observed.ReadLineAsync())!).RootElement.GetProperty("result"));
-        static string ValueOf(JsonElement told) => Encoding.UTF8.GetString(told.GetProperty("kv").GetProperty("value").GetBytesFromBase64());
+        async Task<string> NextAsync() =>
+            ValueOf(JsonDocument.Parse((await observed.ReadLineAsync())!).RootElement.GetProperty("result"));
+        static string ValueOf(JsonElement told) =>
+            Encoding.UTF8.GetString(told.GetProperty("kv").GetProperty("value").GetBytesFromBase64());
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -181,7 +197,8 @@ public sealed class LockAndElectionTests : IAsyncLifetime
     {
         var leader = (await CampaignAsync(_first, "a")).GetProperty("leader");
         var (key, revision) = (leader.GetProperty("key").GetString(), leader.GetProperty("rev").GetString());
-        await PostAsync("election/proclaim", $$"""{"leader":{"key":"{{key}}","rev":"{{revision}}"},"value":"{{Base64("b")}}"}""");
+        await PostAsync(
+            "election/proclaim", $$"""{"leader":{"key":"{{key}}","rev":"{{revision}}"},"value":"{{Base64("b")}}"}""");
         var own = await Database.GetAsync(Encoding.UTF8.GetBytes($"job/{_first:x}"));
         Assert.Equal(("b", _first), (Encoding.UTF8.GetString(own!.Value.Span), own.Lease));
     }
@@ -190,19 +207,23 @@ public sealed class LockAndElectionTests : IAsyncLifetime
 
     private async Task<string> LockAsync(long lease, CancellationToken cancellationToken = default)
     {
-        var locked = await PostAsync("lock/lock", $$"""{"name":"{{Base64("job")}}","lease":"{{lease}}"}""", cancellationToken);
+        var locked = await PostAsync(
+            "lock/lock", $$"""{"name":"{{Base64("job")}}","lease":"{{lease}}"}""", cancellationToken);
         return Encoding.UTF8.GetString(locked.GetProperty("key").GetBytesFromBase64());
     }
 
     private Task<JsonElement> CampaignAsync(long lease, string value) =>
-        PostAsync("election/campaign", $$"""{"name":"{{Base64("job")}}","lease":"{{lease}}","value":"{{Base64(value)}}"}""");
+        PostAsync(
+            "election/campaign", $$"""{"name":"{{Base64("job")}}","lease":"{{lease}}","value":"{{Base64(value)}}"}""");
 
     /// <exception cref="InvalidOperationException">The node refused it; the message is the node's.</exception>
     private async Task<JsonElement> PostAsync(string path, string body, CancellationToken cancellationToken = default)
     {
         using var response = await _http.PostAsync($"/v3/{path}", new StringContent(body), cancellationToken);
         var answer = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellationToken)).RootElement;
-        return response.IsSuccessStatusCode ? answer : throw new InvalidOperationException(answer.GetProperty("message").GetString());
+        return response.IsSuccessStatusCode
+            ? answer
+            : throw new InvalidOperationException(answer.GetProperty("message").GetString());
     }
 
     private async Task UntilAsync(string key, bool isThere)

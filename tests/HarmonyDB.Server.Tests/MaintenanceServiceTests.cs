@@ -22,8 +22,11 @@ public sealed class MaintenanceServiceTests : ServerFixture
     public async Task HashKV_CompactedRevision_IsRefusedInEtcdsWords()
     {
         Database.Failure = new CompactedRevisionException(2, 5);
-        var refused = await Assert.ThrowsAsync<EtcdException>(() => Client.HashKVAsync(Server.Url, new HashKVRequest { Revision = 2 }));
-        Assert.Equal((GrpcStatusCode.OutOfRange, "etcdserver: mvcc: required revision has been compacted"), (refused.StatusCode, refused.Detail));
+        var refused = await Assert.ThrowsAsync<EtcdException>(
+            () => Client.HashKVAsync(Server.Url, new HashKVRequest { Revision = 2 }));
+        Assert.Equal(
+            (GrpcStatusCode.OutOfRange, "etcdserver: mvcc: required revision has been compacted"),
+            (refused.StatusCode, refused.Detail));
     }
 
     [Fact]
@@ -31,7 +34,9 @@ public sealed class MaintenanceServiceTests : ServerFixture
     {
         Assert.Equal(7ul, (await Client.DefragmentAsync(Server.Url)).Header.MemberId);
         Database.Failure = new DiskSpaceException("full");
-        Assert.Equal(GrpcStatusCode.ResourceExhausted, (await Assert.ThrowsAsync<EtcdException>(() => Client.DefragmentAsync(Server.Url))).StatusCode);
+        Assert.Equal(
+            GrpcStatusCode.ResourceExhausted,
+            (await Assert.ThrowsAsync<EtcdException>(() => Client.DefragmentAsync(Server.Url))).StatusCode);
     }
 
     [Fact]
@@ -45,7 +50,8 @@ public sealed class MaintenanceServiceTests : ServerFixture
 
         // It begins after the others, so that their time is over when its own is.
         Database.Wait = token => Task.Delay(Timeout.Infinite, token);
-        await Assert.ThrowsAsync<EtcdException>(() => hurried.RangeAsync(new Etcd.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }));
+        await Assert.ThrowsAsync<EtcdException>(
+            () => hurried.RangeAsync(new Etcd.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }));
         done.SetResult();
         Assert.Equal(7ul, (await defragment).Header.MemberId);
         Assert.Equal(9, (await hash).HashRevision);
@@ -72,8 +78,11 @@ public sealed class MaintenanceServiceTests : ServerFixture
     public async Task Status_HasEveryFieldThatThereIsAValueFor()
     {
         var status = await Client.StatusAsync(Server.Url);
-        Assert.Equal(("3.5.30", "3.5.0", 8192L, 4096L), (status.Version, status.StorageVersion, status.DbSize, status.DbSizeInUse));
-        Assert.Equal((7ul, 12ul, 10ul, 3ul), (status.Leader, status.RaftIndex, status.RaftAppliedIndex, status.RaftTerm));
+        Assert.Equal(
+            ("3.5.30", "3.5.0", 8192L, 4096L),
+            (status.Version, status.StorageVersion, status.DbSize, status.DbSizeInUse));
+        Assert.Equal(
+            (7ul, 12ul, 10ul, 3ul), (status.Leader, status.RaftIndex, status.RaftAppliedIndex, status.RaftTerm));
         Assert.False(status.DowngradeInfo.Enabled);
         Assert.Equal(0, status.DbSizeQuota);
     }

@@ -38,9 +38,11 @@ public sealed class MetricsTests : IDisposable
         Assert.DoesNotContain("harmonydb_store_apply_duration_seconds_count 0", lines);
 
         // What was counted at the start counts, too, though nobody asked yet.
-        Assert.Contains(lines, l => l.StartsWith("harmonydb_damage_quarantined_total{part=\"store\"} ", StringComparison.Ordinal));
+        Assert.Contains(
+            lines, l => l.StartsWith("harmonydb_damage_quarantined_total{part=\"store\"} ", StringComparison.Ordinal));
         Assert.Contains(lines, l => l.StartsWith("harmonydb_log_cut_bytes_total ", StringComparison.Ordinal));
-        Assert.Contains(lines, l => l.StartsWith("harmonydb_store_apply_duration_seconds_count ", StringComparison.Ordinal));
+        Assert.Contains(
+            lines, l => l.StartsWith("harmonydb_store_apply_duration_seconds_count ", StringComparison.Ordinal));
 
         var documented = File.ReadAllText(Path.Combine(FindRoot(), "docs", "monitoring.md"));
         var names = new ConcurrentBag<string>(); // Other tests' nodes tell it of theirs, on their own threads.
@@ -64,7 +66,8 @@ public sealed class MetricsTests : IDisposable
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "HarmonyDB.sln")))
         {
-            folder = Path.GetDirectoryName(folder) ?? throw new InvalidOperationException($"{AppContext.BaseDirectory} is not in the repository.");
+            folder = Path.GetDirectoryName(folder)
+                ?? throw new InvalidOperationException($"{AppContext.BaseDirectory} is not in the repository.");
         }
 
         return folder;

@@ -37,8 +37,13 @@ public sealed class NodeLoggingTests : IDisposable
         var database = new FakeDatabase { Failure = new InvalidOperationException("a defect") };
         await using (var server = await HarmonyServer.StartAsync(database, options))
         {
-            using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], ConnectTimeout = TimeSpan.FromSeconds(30) });
-            var failed = await Assert.ThrowsAsync<EtcdException>(() => client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }));
+            using var client = new EtcdClient(new EtcdClientOptions
+            {
+                Endpoints = [server.Endpoint.ToString()],
+                ConnectTimeout = TimeSpan.FromSeconds(30),
+            });
+            var failed = await Assert.ThrowsAsync<EtcdException>(
+                () => client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }));
             Assert.Contains("the node's log has the details", failed.Message, StringComparison.Ordinal);
         }
 

@@ -14,7 +14,8 @@ public sealed class PartialMessageBudgetTests
 {
     private const int TestTimeoutMilliseconds = 60_000;
 
-    private static readonly PipeOptions Inline = new(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false);
+    private static readonly PipeOptions Inline = new(
+        readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false);
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task S22_PartsOfMessages_AreBoundedForAllCallsTogether()
@@ -64,7 +65,8 @@ public sealed class PartialMessageBudgetTests
         var pipe = new Pipe(Inline);
         await pipe.Writer.WriteAsync(Frame(valueBytes: 800).AsMemory(0, 7));
         var call = Call(pipe.Reader, new PartialMessageBudget(1_000, TimeSpan.FromMilliseconds(20)));
-        var late = await Assert.ThrowsAsync<GrpcStatusException>(async () => await call.ReadOnlyMessageAsync(PutRequest.Parser));
+        var late = await Assert.ThrowsAsync<GrpcStatusException>(
+            async () => await call.ReadOnlyMessageAsync(PutRequest.Parser));
         Assert.Equal(GrpcStatusCode.DeadlineExceeded, late.Status.Code);
     }
 
@@ -74,12 +76,14 @@ public sealed class PartialMessageBudgetTests
         var pipe = new Pipe(Inline);
         await pipe.Writer.CompleteAsync(new IOException("The client reset the request stream."));
         var call = Call(pipe.Reader, new PartialMessageBudget(1_000, TimeSpan.FromMinutes(1)));
-        var gone = await Assert.ThrowsAsync<GrpcStatusException>(async () => await call.ReadOnlyMessageAsync(PutRequest.Parser));
+        var gone = await Assert.ThrowsAsync<GrpcStatusException>(
+            async () => await call.ReadOnlyMessageAsync(PutRequest.Parser));
         Assert.Equal(GrpcStatus.CallerGone, gone.Status);
     }
 
     private static ValueTask<PutRequest?> Read(Pipe pipe, PartialMessageBudget arriving) =>
-        new GrpcMessageReader(pipe.Reader, 10_000, arriving: arriving).ReadAsync(PutRequest.Parser, CancellationToken.None);
+        new GrpcMessageReader(pipe.Reader, 10_000, arriving: arriving)
+            .ReadAsync(PutRequest.Parser, CancellationToken.None);
 
     private static GrpcCall Call(PipeReader body, PartialMessageBudget arriving)
     {

@@ -138,7 +138,9 @@ public sealed class RequestPacerTests : ServerFixture
         await UntilAsync(() => Database.Requests == 1);
         Database.Wait = _ => Task.CompletedTask;
         var clock = Stopwatch.StartNew();
-        await Client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[512 * 1024]) }).WaitAsync(Patience);
+        await Client.PutAsync(
+            new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[512 * 1024]) })
+                .WaitAsync(Patience);
 
         // However slow the machine is, no turn came before the pause was over.
         Assert.True(clock.Elapsed > RequestPacer.PauseMax / 2, $"It was read at once: {clock.Elapsed}");

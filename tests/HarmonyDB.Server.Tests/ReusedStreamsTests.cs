@@ -33,7 +33,10 @@ public sealed class ReusedStreamsTests
             ConnectTimeout = patience,
         });
 
-        Assert.True(ReusedStreams.AreKnown, "Kestrel has changed: see whether dotnet/aspnetcore issue 53736 is closed, and ReusedStreams is of use still.");
+        Assert.True(
+            ReusedStreams.AreKnown,
+            "Kestrel has changed: see whether dotnet/aspnetcore issue 53736 is closed, "
+                + "and ReusedStreams is of use still.");
         do
         {
             await client.StatusAsync();
@@ -50,7 +53,8 @@ public sealed class ReusedStreamsTests
         Field(output.GetType(), "_isScheduled").SetValue(output, true);
     }
 
-    private static FieldInfo Field(Type type, string name) => type.GetField(name, Private) ?? Field(type.BaseType!, name);
+    private static FieldInfo Field(Type type, string name) =>
+        type.GetField(name, Private) ?? Field(type.BaseType!, name);
 
     private sealed class NotingMethod(List<IFeatureCollection> streams) : RpcMethod("/etcdserverpb.Maintenance/Status")
     {

@@ -18,8 +18,12 @@ public sealed class RpcInvokerTests
     public async Task Requirement_IsLostWhenTheStreamHasJustEnded_WhoeverTellsItNoticesNothing()
     {
         var requirement = new Requirement();
-        var methods = new RpcMethodTable(RpcReflection.Descriptor.Services, [new StreamingMethod<WatchRequest, WatchResponse>(Path, WatchRequest.Parser, _ => Task.CompletedTask)]);
-        var invoker = new RpcInvoker(methods, _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, requirement, default, NullLogger.Instance);
+        var methods = new RpcMethodTable(
+            RpcReflection.Descriptor.Services,
+            [new StreamingMethod<WatchRequest, WatchResponse>(Path, WatchRequest.Parser, _ => Task.CompletedTask)]);
+        var invoker = new RpcInvoker(
+            methods, _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, requirement, default,
+            NullLogger.Instance);
         var call = new Call();
         await invoker.AnswerAsync(call, Path);
         Assert.Equal(GrpcStatus.Ok, call.End);
@@ -32,9 +36,12 @@ public sealed class RpcInvokerTests
     public async Task Requirement_OfACallThatWaits_IsThatOfOneThatLasts()
     {
         var requirement = new Requirement();
-        var method = new WaitingMethod<PutRequest, PutResponse>("/etcdserverpb.KV/Put", PutRequest.Parser, (_, _) => Task.FromResult(new PutResponse()));
+        var method = new WaitingMethod<PutRequest, PutResponse>(
+            "/etcdserverpb.KV/Put", PutRequest.Parser, (_, _) => Task.FromResult(new PutResponse()));
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, requirement, default, NullLogger.Instance);
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null,
+            new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, requirement, default,
+            NullLogger.Instance);
         var call = new Call { Message = new TaskCompletionSource<IMessage>() };
         call.Message.SetResult(new PutRequest());
         await invoker.AnswerAsync(call, method.Path);
@@ -46,9 +53,12 @@ public sealed class RpcInvokerTests
     {
         using var stopping = new CancellationTokenSource();
         var never = new TaskCompletionSource();
-        var method = new StreamingMethod<WatchRequest, WatchResponse>(Path, WatchRequest.Parser, stream => never.Task.WaitAsync(stream.Cancellation));
+        var method = new StreamingMethod<WatchRequest, WatchResponse>(
+            Path, WatchRequest.Parser, stream => never.Task.WaitAsync(stream.Cancellation));
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), stopping.Token, NullLogger.Instance);
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null,
+            new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), stopping.Token,
+            NullLogger.Instance);
         var call = new Call();
         var answer = invoker.AnswerAsync(call, Path);
         Assert.False(answer.IsCompleted);
@@ -60,13 +70,16 @@ public sealed class RpcInvokerTests
     [Fact]
     public async Task DeadlinePassesWhileTheServerStops_NobodyIsToldThatNothingWasWritten()
     {
-        var method = new UnaryMethod<PutRequest, PutResponse>("/etcdserverpb.KV/Put", PutRequest.Parser, async (_, cancellation) =>
-        {
-            await Task.Delay(Timeout.Infinite, cancellation);
-            return new PutResponse();
-        });
+        var method = new UnaryMethod<PutRequest, PutResponse>(
+            "/etcdserverpb.KV/Put", PutRequest.Parser, async (_, cancellation) =>
+            {
+                await Task.Delay(Timeout.Infinite, cancellation);
+                return new PutResponse();
+            });
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), new CancellationToken(canceled: true), NullLogger.Instance);
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null,
+            new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(),
+            new CancellationToken(canceled: true), NullLogger.Instance);
         var call = new Call { Message = new TaskCompletionSource<IMessage>(), Timeout = "10m" };
         call.Message.SetResult(new PutRequest());
         await invoker.AnswerAsync(call, method.Path).WaitAsync(TimeSpan.FromSeconds(30));
@@ -77,9 +90,12 @@ public sealed class RpcInvokerTests
     public async Task CallerGoes_BodyFailsBeforeTheRequestIsCancelled_IsNoFault()
     {
         using var log = new RecordingLoggerFactory();
-        var method = new StreamingMethod<WatchRequest, WatchResponse>(Path, WatchRequest.Parser, async stream => await stream.ReadAsync());
+        var method = new StreamingMethod<WatchRequest, WatchResponse>(
+            Path, WatchRequest.Parser, async stream => await stream.ReadAsync());
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), default, log.CreateLogger(""));
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null,
+            new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), default,
+            log.CreateLogger(""));
         var call = new Call { Failure = new IOException("The request stream was aborted.") };
         await invoker.AnswerAsync(call, Path);
         Assert.Equal(GrpcStatusCode.Cancelled, call.End!.Value.Code);
@@ -90,9 +106,12 @@ public sealed class RpcInvokerTests
     public async Task UnaryCall_CountsWhileItIsWorkedOnAlone()
     {
         var answer = new TaskCompletionSource<PutResponse>();
-        var method = new UnaryMethod<PutRequest, PutResponse>("/etcdserverpb.KV/Put", PutRequest.Parser, (_, _) => answer.Task);
+        var method = new UnaryMethod<PutRequest, PutResponse>(
+            "/etcdserverpb.KV/Put", PutRequest.Parser, (_, _) => answer.Task);
         var invoker = new RpcInvoker(
-            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null, new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), default, NullLogger.Instance);
+            new RpcMethodTable(RpcReflection.Descriptor.Services, [method]), _ => null,
+            new RpcLimits(1024, 1, 1, TimeSpan.FromMinutes(1), 1024), _pacer, new Requirement(), default,
+            NullLogger.Instance);
         var call = new Call { Message = new TaskCompletionSource<IMessage>() };
         var ended = invoker.AnswerAsync(call, method.Path);
         Assert.False(_pacer.IsToWait(), "Its message is not here yet.");
@@ -141,10 +160,12 @@ public sealed class RpcInvokerTests
 
         public override string? Header(string name) => name == GrpcTimeout.Header ? Timeout : null;
 
-        protected override ValueTask<TMessage?> ReadNextAsync<TMessage>(MessageParser<TMessage> parser, CancellationToken cancellationToken)
+        protected override ValueTask<TMessage?> ReadNextAsync<TMessage>(
+            MessageParser<TMessage> parser, CancellationToken cancellationToken)
             where TMessage : class => Failure is null ? default : ValueTask.FromException<TMessage?>(Failure);
 
-        public override async ValueTask<TMessage> ReadOnlyMessageAsync<TMessage>(MessageParser<TMessage> parser) => (TMessage)await Message!.Task;
+        public override async ValueTask<TMessage> ReadOnlyMessageAsync<TMessage>(MessageParser<TMessage> parser) =>
+            (TMessage)await Message!.Task;
 
         public override ValueTask StartAsync() => default;
 

@@ -7,7 +7,9 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>Calls that last: both directions at their own pace, their ends, and their limits, with the project's own client.</summary>
+/// <summary>
+/// Calls that last: both directions at their own pace, their ends, and their limits, with the project's own client.
+/// </summary>
 public sealed class RpcStreamTests : IAsyncLifetime
 {
     private const string Path = "/etcdserverpb.Watch/Watch";
@@ -15,7 +17,9 @@ public sealed class RpcStreamTests : IAsyncLifetime
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler { UseProxy = false })
+    { Timeout = Timeout.InfiniteTimeSpan };
     private readonly CancellationTokenSource _deadline = new(Patience);
     private HarmonyServer? _server;
 
@@ -28,9 +32,11 @@ public sealed class RpcStreamTests : IAsyncLifetime
             RpcReflection.Descriptor.Services,
             [
                 new StreamingMethod<WatchRequest, WatchResponse>(Path, WatchRequest.Parser, stream => Handler(stream)),
-                new ServerStreamingMethod<SnapshotRequest, SnapshotResponse>(OneWayPath, SnapshotRequest.Parser, CountDownAsync),
+                new ServerStreamingMethod<SnapshotRequest, SnapshotResponse>(
+                    OneWayPath, SnapshotRequest.Parser, CountDownAsync),
             ]);
-        var options = new HarmonyServerOptions { Port = 0, MaxStreams = 2, MaxRequestBytes = 1024, StopTimeout = Patience };
+        var options =
+            new HarmonyServerOptions { Port = 0, MaxStreams = 2, MaxRequestBytes = 1024, StopTimeout = Patience };
         _server = await HarmonyServer.StartAsync(new FakeDatabase(), methods, options, default);
     }
 
@@ -105,7 +111,8 @@ public sealed class RpcStreamTests : IAsyncLifetime
         var stopping = _server!.StopAsync();
         var exception = await Assert.ThrowsAsync<EtcdException>(() => ReadAsync(stream));
 
-        // With which words is a matter of time: the connection may end before its last frames are read. RpcInvokerTests has them.
+        // With which words is a matter of time: the connection may end before its last frames are read. RpcInvokerTests
+        // has them.
         Assert.Equal(GrpcStatusCode.Unavailable, exception.StatusCode);
         await stopping.WaitAsync(Patience / 2);
     }
@@ -183,7 +190,10 @@ public sealed class RpcStreamTests : IAsyncLifetime
     public async Task MessageOverTheLimit_EndsTheStream()
     {
         using var stream = await OpenAsync();
-        var writing = stream.WriteAsync(new WatchRequest { CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFrom(new byte[600 * 1024]) } });
+        var writing = stream.WriteAsync(new WatchRequest
+        {
+            CreateRequest = new WatchCreateRequest { Key = ByteString.CopyFrom(new byte[600 * 1024]) },
+        });
         var exception = await Assert.ThrowsAsync<EtcdException>(() => ReadAsync(stream));
 
         // Whether the rest of the message left before the refusal came is a matter of time.
@@ -201,7 +211,8 @@ public sealed class RpcStreamTests : IAsyncLifetime
         }
     }
 
-    private static async Task CountDownAsync(SnapshotRequest request, RpcStream<SnapshotRequest, SnapshotResponse> stream)
+    private static async Task CountDownAsync(
+        SnapshotRequest request, RpcStream<SnapshotRequest, SnapshotResponse> stream)
     {
         for (var i = 3UL; i > 0; i--)
         {
@@ -212,5 +223,6 @@ public sealed class RpcStreamTests : IAsyncLifetime
     private Task<EtcdStream<WatchRequest, WatchResponse>> OpenAsync() => new GrpcTransport(_http, int.MaxValue)
         .OpenAsync<WatchRequest, WatchResponse>(_server!.Url, Path, WatchResponse.Parser, Patience, _deadline.Token);
 
-    private Task<WatchResponse?> ReadAsync(EtcdStream<WatchRequest, WatchResponse> stream) => stream.ReadAsync(_deadline.Token).AsTask();
+    private Task<WatchResponse?> ReadAsync(EtcdStream<WatchRequest, WatchResponse> stream) =>
+        stream.ReadAsync(_deadline.Token).AsTask();
 }

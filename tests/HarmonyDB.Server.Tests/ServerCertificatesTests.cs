@@ -75,14 +75,25 @@ public sealed class ServerCertificatesTests : IDisposable
         using var certificate = _authority.Issue("server", TestAuthority.ForServers);
         _authority.Issue("other", TestAuthority.ForServers).Dispose();
         await File.WriteAllTextAsync(_authority.PathOf("empty.pem"), "nothing");
-        var locked = certificate.GetECDsaPrivateKey()!.ExportEncryptedPkcs8PrivateKeyPem("secret", new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1));
+        var locked = certificate.GetECDsaPrivateKey()!.ExportEncryptedPkcs8PrivateKeyPem(
+            "secret", new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1));
         await File.WriteAllTextAsync(_authority.KeyFile("locked"), locked);
 
         var right = _authority.Server();
-        await AssertRefusedAsync(right with { CertificateFile = _authority.PathOf("missing.pem") }, "harmony.server.tls.cert-file", "cannot be read");
-        await AssertRefusedAsync(right with { CertificateFile = _authority.PathOf("empty.pem") }, "harmony.server.tls.cert-file", "has no certificate");
-        await AssertRefusedAsync(right with { KeyFile = _authority.KeyFile("other") }, "harmony.server.tls.key-file", "is not the private key");
-        await AssertRefusedAsync(right with { KeyFile = _authority.KeyFile("locked") }, "harmony.server.tls.key-file", "openssl pkey");
+        await AssertRefusedAsync(
+            right with { CertificateFile = _authority.PathOf("missing.pem") },
+            "harmony.server.tls.cert-file",
+            "cannot be read");
+        await AssertRefusedAsync(
+            right with { CertificateFile = _authority.PathOf("empty.pem") },
+            "harmony.server.tls.cert-file",
+            "has no certificate");
+        await AssertRefusedAsync(
+            right with { KeyFile = _authority.KeyFile("other") },
+            "harmony.server.tls.key-file",
+            "is not the private key");
+        await AssertRefusedAsync(
+            right with { KeyFile = _authority.KeyFile("locked") }, "harmony.server.tls.key-file", "openssl pkey");
         await AssertRefusedAsync(
             right with { TrustedCaFile = _authority.PathOf("empty.pem") },
             "harmony.server.tls.trusted-ca-file",
@@ -105,19 +116,27 @@ public sealed class ServerCertificatesTests : IDisposable
 
     private static async Task AssertRefusedAsync(ServerTlsSettings tls, string setting, string reason)
     {
-        var refused = await Assert.ThrowsAsync<ConfigurationProblemException>(() => HarmonyServer.StartAsync(new FakeDatabase(), new HarmonyServerOptions { Port = 0, Tls = tls }));
+        var refused = await Assert.ThrowsAsync<ConfigurationProblemException>(
+            () => HarmonyServer.StartAsync(new FakeDatabase(), new HarmonyServerOptions { Port = 0, Tls = tls }));
         Assert.StartsWith(setting, refused.Message, StringComparison.Ordinal);
         Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
     }
 
-    private Task<HarmonyServer> StartAsync() => HarmonyServer.StartAsync(
-        new FakeDatabase(), new HarmonyServerOptions { Port = 0, Tls = _authority.Server(asksClients: false), Time = _time, LoggerFactory = _log });
+    private Task<HarmonyServer> StartAsync() =>
+        HarmonyServer.StartAsync(new FakeDatabase(), new HarmonyServerOptions
+        {
+            Port = 0,
+            Tls = _authority.Server(asksClients: false),
+            Time = _time,
+            LoggerFactory = _log,
+        });
 
     private static async Task<string> ShownAsync(HarmonyServer server)
     {
         X509Certificate2? shown = null;
         using var handler = new SocketsHttpHandler();
-        handler.SslOptions.RemoteCertificateValidationCallback = (_, certificate, _, _) => (shown = X509CertificateLoader.LoadCertificate(certificate!.GetRawCertData())) is not null;
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+            (shown = X509CertificateLoader.LoadCertificate(certificate!.GetRawCertData())) is not null;
         using var http = new HttpClient(handler);
         await http.GetStringAsync(new Uri(server.Url, "/version"));
         using (shown)

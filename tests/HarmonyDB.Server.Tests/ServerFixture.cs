@@ -9,7 +9,9 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>A server over a <see cref="FakeDatabase"/> on a free loopback port, with the clients to ask it by.</summary>
+/// <summary>
+/// A server over a <see cref="FakeDatabase"/> on a free loopback port, with the clients to ask it by.
+/// </summary>
 public abstract class ServerFixture : IAsyncLifetime
 {
     /// <summary>The end of every wait in these tests; reached only by a defect.</summary>
@@ -32,8 +34,15 @@ public abstract class ServerFixture : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _server = await HarmonyServer.StartAsync(Database, Options);
-        _client = new EtcdClient(new EtcdClientOptions { Endpoints = [_server.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
-        _http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = _server.Url, Timeout = Patience };
+        _client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [_server.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
+        _http = new HttpClient(
+            new SocketsHttpHandler { UseProxy = false })
+        { BaseAddress = _server.Url, Timeout = Patience };
     }
 
     public async Task DisposeAsync()
@@ -79,7 +88,8 @@ public abstract class ServerFixture : IAsyncLifetime
         return new GrpcStatus(code, Uri.UnescapeDataString(text));
     }
 
-    private protected static HttpRequestMessage GrpcRequest(string path, byte[] body, string contentType = "application/grpc")
+    private protected static HttpRequestMessage GrpcRequest(
+        string path, byte[] body, string contentType = "application/grpc")
     {
         var request = new HttpRequestMessage(HttpMethod.Post, path)
         {

@@ -3,7 +3,10 @@ using System.Net.Sockets;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>A way to a server that can go silent, as when the server's machine loses its power: nothing comes any more, and nothing says so.</summary>
+/// <summary>
+/// A way to a server that can go silent, as when the server's machine loses its power: nothing comes any more, and
+/// nothing says so.
+/// </summary>
 internal sealed class SilentRelay : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -68,7 +71,8 @@ internal sealed class SilentRelay : IDisposable
                 }
             }
         }
-        catch (Exception exception) when (exception is IOException or ObjectDisposedException or InvalidOperationException)
+        catch (Exception exception)
+            when (exception is IOException or ObjectDisposedException or InvalidOperationException)
         {
             // The test has ended, or one side has given up.
         }

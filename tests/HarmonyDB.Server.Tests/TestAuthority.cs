@@ -35,8 +35,12 @@ internal sealed class TestAuthority : IDisposable
 
     public string KeyFile(string name) => PathOf($"{name}.key");
 
-    /// <summary>Writes a certificate and its key, valid from and until days from now. Its subject is the name, unless there is another.</summary>
-    public X509Certificate2 Issue(string name, string usage, int fromDays = -1, int untilDays = 1, string? subject = null)
+    /// <summary>
+    /// Writes a certificate and its key, valid from and until days from now. Its subject is the name, unless there is
+    /// another.
+    /// </summary>
+    public X509Certificate2 Issue(
+        string name, string usage, int fromDays = -1, int untilDays = 1, string? subject = null)
     {
         var certificate = Issue(_root, subject ?? name, [usage], isAuthority: false, fromDays, untilDays);
         Write(name, certificate);
@@ -72,7 +76,8 @@ internal sealed class TestAuthority : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    private static X509Certificate2 Issue(X509Certificate2 issuer, string name, string[] usages, bool isAuthority, int fromDays, int untilDays)
+    private static X509Certificate2 Issue(
+        X509Certificate2 issuer, string name, string[] usages, bool isAuthority, int fromDays, int untilDays)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var subject = new X500DistinguishedNameBuilder();
@@ -80,23 +85,27 @@ internal sealed class TestAuthority : IDisposable
         var request = new CertificateRequest(subject.Build(), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(isAuthority, false, 0, true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(issuer, true, false));
+        request.CertificateExtensions.Add(
+            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(issuer, true, false));
         if (usages.Length > 0)
         {
-            request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([.. usages.Select(usage => new Oid(usage))], false));
+            request.CertificateExtensions.Add(
+                new X509EnhancedKeyUsageExtension([.. usages.Select(usage => new Oid(usage))], false));
         }
 
         var names = new SubjectAlternativeNameBuilder();
         names.AddIpAddress(IPAddress.Loopback);
         names.AddDnsName("localhost");
         request.CertificateExtensions.Add(names.Build());
-        using var issued = request.Create(issuer, Now.AddDays(fromDays), Now.AddDays(untilDays), RandomNumberGenerator.GetBytes(8));
+        using var issued = request.Create(
+            issuer, Now.AddDays(fromDays), Now.AddDays(untilDays), RandomNumberGenerator.GetBytes(8));
         return issued.CopyWithPrivateKey(key);
     }
 
     private void Write(string name, params X509Certificate2[] chain)
     {
-        File.WriteAllText(CertificateFile(name), string.Join('\n', chain.Select(certificate => certificate.ExportCertificatePem())));
+        File.WriteAllText(
+            CertificateFile(name), string.Join('\n', chain.Select(certificate => certificate.ExportCertificatePem())));
         File.WriteAllText(KeyFile(name), chain[0].GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
     }
 }

@@ -151,6 +151,7 @@ public sealed class ThirdPartyClientTests : ServerFixture
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    private Task<EtcdStream<Wire.WatchRequest, Wire.WatchResponse>> OpenAsync(GrpcTransport transport) => transport.OpenAsync(
-        Server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, Patience, default, Create, goesOn: true);
+    private Task<EtcdStream<Wire.WatchRequest, Wire.WatchResponse>> OpenAsync(GrpcTransport transport) =>
+        transport.OpenAsync(
+            Server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, Patience, default, Create, goesOn: true);
 }

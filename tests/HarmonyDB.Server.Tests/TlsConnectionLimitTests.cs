@@ -21,7 +21,8 @@ public sealed class TlsConnectionLimitTests : IDisposable
     public async Task S5_ConnectionEnds_ItsPlaceIsFreeHoweverItEnded()
     {
         var fault = new IOException("The peer is gone.");
-        Task ConnectAsync(Func<Task> serve) => _limit.AdmitStranger(_limit.AdmitClient(_ => serve()))(new DefaultConnectionContext());
+        Task ConnectAsync(Func<Task> serve) =>
+            _limit.AdmitStranger(_limit.AdmitClient(_ => serve()))(new DefaultConnectionContext());
         await ConnectAsync(() => Task.CompletedTask);
         await Assert.ThrowsAsync<IOException>(() => ConnectAsync(() => Task.FromException(fault)));
         await Assert.ThrowsAsync<IOException>(() => ConnectAsync(() => throw fault));

@@ -49,7 +49,8 @@ public sealed class TlsTests : IAsyncLifetime
     {
         Assert.Equal($"https://{_server!.Endpoint}/", _server.Url.ToString());
         using var client = Connect(_authority.Client());
-        await client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFromUtf8("1") });
+        await client.PutAsync(
+            new PutRequest { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFromUtf8("1") });
         Assert.True((await client.HealthAsync(_server.Url)).Healthy);
 
         foreach (var version in (Version[])[HttpVersion.Version11, HttpVersion.Version20])
@@ -68,7 +69,8 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData("expired", "NotTimeValid")]
     [InlineData("early", "NotTimeValid")]
     [InlineData("server", "NotValidForUsage")]
-    public async Task S8_S11_ClientWithoutACertificateThatCounts_IsRefusedWhateverItAsksFor(string? name, string reasons)
+    public async Task S8_S11_ClientWithoutACertificateThatCounts_IsRefusedWhateverItAsksFor(
+        string? name, string reasons)
     {
         _authority.Issue("expired", TestAuthority.ForClients, fromDays: -2, untilDays: -1).Dispose();
         _authority.Issue("early", TestAuthority.ForClients, fromDays: 1, untilDays: 2).Dispose();
@@ -97,7 +99,8 @@ public sealed class TlsTests : IAsyncLifetime
         using var others = new TestAuthority();
         others.Issue("stranger", TestAuthority.ForClients, subject: "a\r\nError: " + new string('b', 10_000)).Dispose();
         using var client = Connect(others.Client("stranger") with { TrustedCaFile = _authority.RootFile });
-        await Assert.ThrowsAsync<EtcdException>(() => client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }));
+        await Assert.ThrowsAsync<EtcdException>(
+            () => client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") }));
 
         var line = Assert.Single(_log.Lines);
         Assert.Contains("a??Error: bbb", line, StringComparison.Ordinal);
@@ -110,7 +113,8 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData(3, new byte[] { 22 })]
     public async Task TlsBelow12_IsRefusedForItsVersion(byte minorVersion, byte[] answer)
     {
-        // A ClientHello (RFC 5246, section 7.4.1.2) with a suite for each version, and the curve and signatures of our certificates. The answer is the alert protocol_version, or a ServerHello.
+        // A ClientHello (RFC 5246, section 7.4.1.2) with a suite for each version, and the curve and signatures of our
+        // certificates. The answer is the alert protocol_version, or a ServerHello.
         byte[] suites = [0, 4, 0xC0, 0x2B, 0xC0, 0x09];
         byte[] extensions = [0, 16, 0, 10, 0, 4, 0, 2, 0, 23, 0, 13, 0, 4, 0, 2, 4, 3];
         byte[] hello = [3, minorVersion, .. new byte[32], 0, .. suites, 1, 0, .. extensions];
@@ -129,8 +133,14 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
         Assert.Equal("{\"error\":\"this port speaks TLS: use https://\"}", await response.Content.ReadAsStringAsync());
 
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [$"http://{_server.Endpoint}"], RequestTimeout = Patience, ConnectTimeout = Patience });
-        var refused = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("a") }));
+        using var client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [$"http://{_server.Endpoint}"],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
+        var refused = await Assert.ThrowsAsync<EtcdException>(
+            () => client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("a") }));
         Assert.Contains("https://", refused.Message, StringComparison.Ordinal);
         Assert.False(refused.MayHaveHappened);
         Assert.Equal(0, _database.Requests);
@@ -140,7 +150,8 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task ClearText_LongRequest_IsHeardOutBeforeTheEnd()
     {
         using var socket = await ConnectAsync();
-        byte[] request = [.. "POST /v3/kv/put HTTP/1.1\r\nContent-Length: 16777216\r\n\r\n"u8, .. new byte[16 * 1024 * 1024]];
+        byte[] request =
+            [.. "POST /v3/kv/put HTTP/1.1\r\nContent-Length: 16777216\r\n\r\n"u8, .. new byte[16 * 1024 * 1024]];
         for (var sent = 0; sent < request.Length;)
         {
             sent += await socket.SendAsync(request.AsMemory(sent)).AsTask().WaitAsync(Patience);
@@ -148,7 +159,8 @@ public sealed class TlsTests : IAsyncLifetime
 
         var received = new byte[1024];
         var count = await socket.ReceiveAsync(received).WaitAsync(Patience);
-        Assert.StartsWith("HTTP/1.1 400", System.Text.Encoding.ASCII.GetString(received, 0, count), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "HTTP/1.1 400", System.Text.Encoding.ASCII.GetString(received, 0, count), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -169,7 +181,13 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task S4_MoreSilentStrangersThanPlaces_ClientsAreServed()
     {
         // They would be closed for their silence only long after the test.
-        var options = new HarmonyServerOptions { Port = 0, Tls = _authority.Server(), MaxConnections = 4, RequestHeadersTimeout = TimeSpan.FromMinutes(5) };
+        var options = new HarmonyServerOptions
+        {
+            Port = 0,
+            Tls = _authority.Server(),
+            MaxConnections = 4,
+            RequestHeadersTimeout = TimeSpan.FromMinutes(5),
+        };
         await using var server = await HarmonyServer.StartAsync(_database, options);
         var strangers = new List<Socket>();
         for (var i = 0; i < 2 * options.MaxConnections; i++)
@@ -193,7 +211,9 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task S5_ClientsOverTheCap_AreClosedAsWithoutTls()
     {
-        await using var server = await HarmonyServer.StartAsync(_database, new HarmonyServerOptions { Port = 0, Tls = _authority.Server(), MaxConnections = 1, LoggerFactory = _log });
+        await using var server = await HarmonyServer.StartAsync(
+            _database,
+            new HarmonyServerOptions { Port = 0, Tls = _authority.Server(), MaxConnections = 1, LoggerFactory = _log });
         using var client = Connect(_authority.Client(), server);
         await client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("a") });
 
@@ -219,7 +239,9 @@ public sealed class TlsTests : IAsyncLifetime
         await begun.Task.WaitAsync(Patience);
         _database.Wait = _ => Task.CompletedTask;
         var clock = Stopwatch.StartNew();
-        await client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[512 * 1024]) }).WaitAsync(Patience);
+        await client.PutAsync(
+            new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[512 * 1024]) })
+                .WaitAsync(Patience);
         Assert.True(clock.Elapsed > RequestPacer.PauseMax / 2, $"It was read at once: {clock.Elapsed}");
         gate.SetResult();
         await hanging.WaitAsync(Patience);
@@ -230,7 +252,8 @@ public sealed class TlsTests : IAsyncLifetime
     {
         _authority.IssueBelow("server below", TestAuthority.ForServers);
         _authority.IssueBelow("client below", TestAuthority.ForClients);
-        await using var server = await HarmonyServer.StartAsync(_database, new HarmonyServerOptions { Port = 0, Tls = _authority.Server("server below") });
+        await using var server = await HarmonyServer.StartAsync(
+            _database, new HarmonyServerOptions { Port = 0, Tls = _authority.Server("server below") });
 
         // By name and twice: only then does a client ask to go on with the session that it had.
         for (var i = 0; i < 2; i++)
@@ -246,7 +269,8 @@ public sealed class TlsTests : IAsyncLifetime
         using var others = new TestAuthority();
         var tls = _authority.Client() with { TrustedCaFile = others.RootFile };
         using var client = Connect(tls);
-        var refused = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("a") }));
+        var refused = await Assert.ThrowsAsync<EtcdException>(
+            () => client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("a") }));
         Assert.False(refused.MayHaveHappened);
         Assert.Contains("certificate", refused.Message, StringComparison.Ordinal);
         Assert.Equal(0, _database.Requests);
@@ -258,10 +282,12 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task S19_BeyondLoopback_NeedsNoInsecureButIsToldWhenAnybodyGetsIn()
     {
-        var options = new HarmonyServerOptions { Host = "*", Port = 0, Tls = _authority.Server(), LoggerFactory = _log };
+        var options =
+            new HarmonyServerOptions { Host = "*", Port = 0, Tls = _authority.Server(), LoggerFactory = _log };
         await (await HarmonyServer.StartAsync(_database, options)).DisposeAsync();
         Assert.Empty(_log.Lines);
-        await (await HarmonyServer.StartAsync(_database, options with { Tls = _authority.Server(asksClients: false) })).DisposeAsync();
+        await (await HarmonyServer.StartAsync(_database, options with { Tls = _authority.Server(asksClients: false) }))
+            .DisposeAsync();
         Assert.Contains("trusted-ca-file", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
@@ -278,27 +304,30 @@ public sealed class TlsTests : IAsyncLifetime
         {
             return await connection.ReadAsync(new byte[64]).AsTask().WaitAsync(Patience);
         }
-        catch (IOException exception) when (exception.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
+        catch (IOException exception)
+            when (exception.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
         {
             return 0;
         }
     }
 
-    private EtcdClient Connect(TlsClientOptions tls, HarmonyServer? server = null, string host = "127.0.0.1") => new(new EtcdClientOptions
-    {
-        Endpoints = [$"{host}:{(server ?? _server!).Endpoint.Port}"],
-        Tls = tls,
-        RequestTimeout = Patience,
-        ConnectTimeout = Patience,
-    });
+    private EtcdClient Connect(TlsClientOptions tls, HarmonyServer? server = null, string host = "127.0.0.1") =>
+        new(new EtcdClientOptions
+        {
+            Endpoints = [$"{host}:{(server ?? _server!).Endpoint.Port}"],
+            Tls = tls,
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
 
-    private HttpClient Browse(TlsClientOptions tls, Version version) => new(new SocketsHttpHandler { ConnectCallback = new TlsConnector(tls).ConnectAsync, UseProxy = false })
-    {
-        BaseAddress = _server!.Url,
-        Timeout = Patience,
-        DefaultRequestVersion = version,
-        DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
-    };
+    private HttpClient Browse(TlsClientOptions tls, Version version) =>
+        new(new SocketsHttpHandler { ConnectCallback = new TlsConnector(tls).ConnectAsync, UseProxy = false })
+        {
+            BaseAddress = _server!.Url,
+            Timeout = Patience,
+            DefaultRequestVersion = version,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
 
     private async Task<Socket> ConnectAsync(HarmonyServer? server = null)
     {
@@ -310,7 +339,8 @@ public sealed class TlsTests : IAsyncLifetime
     private async Task<SslStream> SecureAsync(Socket socket)
     {
         var secured = new SslStream(new NetworkStream(socket));
-        using var certificate = X509Certificate2.CreateFromPemFile(_authority.CertificateFile("client"), _authority.KeyFile("client"));
+        using var certificate = X509Certificate2.CreateFromPemFile(
+            _authority.CertificateFile("client"), _authority.KeyFile("client"));
         await secured.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
         {
             TargetHost = "127.0.0.1",

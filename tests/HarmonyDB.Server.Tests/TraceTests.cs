@@ -13,7 +13,8 @@ namespace HarmonyDB.Server.Tests;
 [Collection(nameof(TraceTests))]
 public sealed class TraceTests : ServerFixture
 {
-    private static readonly byte[] Range = Frame(new Wire.RangeRequest { Key = ByteString.CopyFromUtf8("a") }.ToByteArray());
+    private static readonly byte[] Range = Frame(
+        new Wire.RangeRequest { Key = ByteString.CopyFromUtf8("a") }.ToByteArray());
 
     private readonly ActivityTraceId _trace = ActivityTraceId.CreateRandom();
     private readonly ActivitySpanId _caller = ActivitySpanId.CreateRandom();
@@ -39,7 +40,10 @@ public sealed class TraceTests : ServerFixture
         }
 
         Database.Failure = new RequestTimeoutException("no leader");
-        using (var json = Traced(new HttpRequestMessage(HttpMethod.Post, "/v3/kv/range") { Content = new StringContent("{\"key\":\"YQ==\"}", Encoding.UTF8, "application/json") }))
+        using (var json = Traced(new HttpRequestMessage(HttpMethod.Post, "/v3/kv/range")
+        {
+            Content = new StringContent("{\"key\":\"YQ==\"}", Encoding.UTF8, "application/json"),
+        }))
         using (var answer = await Http.SendAsync(json))
         {
             Assert.False(answer.IsSuccessStatusCode);
@@ -54,12 +58,17 @@ public sealed class TraceTests : ServerFixture
         var (served, failed) = (ended.ElementAt(0), ended.ElementAt(1));
         Assert.All([served, failed], activity =>
         {
-            Assert.Equal(("etcdserverpb.KV/Range", ActivityKind.Server, _caller), (activity.OperationName, activity.Kind, activity.ParentSpanId));
+            Assert.Equal(
+                ("etcdserverpb.KV/Range", ActivityKind.Server, _caller),
+                (activity.OperationName, activity.Kind, activity.ParentSpanId));
             Assert.True(activity.HasRemoteParent);
-            Assert.Equal(("grpc", "etcdserverpb.KV/Range"), (activity.GetTagItem("rpc.system.name"), activity.GetTagItem("rpc.method")));
+            Assert.Equal(
+                ("grpc", "etcdserverpb.KV/Range"),
+                (activity.GetTagItem("rpc.system.name"), activity.GetTagItem("rpc.method")));
         });
         Assert.Equal(("OK", ActivityStatusCode.Unset), (served.GetTagItem("rpc.response.status_code"), served.Status));
-        Assert.Equal(("UNAVAILABLE", ActivityStatusCode.Error), (failed.GetTagItem("rpc.response.status_code"), failed.Status));
+        Assert.Equal(
+            ("UNAVAILABLE", ActivityStatusCode.Error), (failed.GetTagItem("rpc.response.status_code"), failed.Status));
     }
 
     private HttpRequestMessage Traced(HttpRequestMessage request)

@@ -6,13 +6,16 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>A field that this version's messages do not have is ignored, as in etcd: a newer client may send it.</summary>
+/// <summary>
+/// A field that this version's messages do not have is ignored, as in etcd: a newer client may send it.
+/// </summary>
 public sealed class UnknownFieldTests : ServerFixture
 {
     [Fact]
     public async Task Message_WithFieldsOfANewerVersion_IsTakenWithoutThem()
     {
-        var known = new PutRequest { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFromUtf8("1") }.ToByteArray();
+        var known = new PutRequest { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFromUtf8("1") }
+            .ToByteArray();
 
         // Field 500: a number, then bytes.
         byte[] unknown = [0xa0, 0x1f, 0x07, 0xa2, 0x1f, 0x02, 0x01, 0x02];

@@ -30,21 +30,22 @@ public sealed class WaiterQueueTests
     [Theory]
     [InlineData(false, 2)]
     [InlineData(true, 1)]
-    public Task CallerGivesUp_PlaceIsStillBeingWritten_IsTakenBackUnlessAnEarlierCallMayHoldIt(bool wasThere, int requests) => WithoutContextAsync(async () =>
-    {
-        var written = new TaskCompletionSource();
-        var database = new FakeDatabase
+    public Task CallerGivesUp_PlaceIsStillBeingWritten_IsTakenBackUnlessAnEarlierCallMayHoldIt(
+        bool wasThere, int requests) => WithoutContextAsync(async () =>
         {
-            TxnAnswer = header => Joined(header, Own, Own, wasThere ? Own with { ModRevision = 2 } : null),
-            Wait = written.Task.WaitAsync,
-        };
-        using var patience = new CancellationTokenSource();
-        var joining = new WaiterQueue(database).JoinAsync(Name, Own.Lease, default, patience.Token);
-        await patience.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => joining);
-        written.SetResult();
-        Assert.Equal(requests, database.Requests);
-    });
+            var written = new TaskCompletionSource();
+            var database = new FakeDatabase
+            {
+                TxnAnswer = header => Joined(header, Own, Own, wasThere ? Own with { ModRevision = 2 } : null),
+                Wait = written.Task.WaitAsync,
+            };
+            using var patience = new CancellationTokenSource();
+            var joining = new WaiterQueue(database).JoinAsync(Name, Own.Lease, default, patience.Token);
+            await patience.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => joining);
+            written.SetResult();
+            Assert.Equal(requests, database.Requests);
+        });
 
     [Fact]
     public Task CallerGivesUp_PlaceIsBeingTouchedForItsTurn_IsTakenBack() => WithoutContextAsync(async () =>
@@ -63,44 +64,50 @@ public sealed class WaiterQueueTests
         await patience.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => turn);
         written.SetResult();
-        Assert.Equal(TxnCompare.ModRevision(Own.Key, TxnCompareResult.Equal, touched.ModRevision), Assert.Single(database.LastTxn!.Compares));
+        Assert.Equal(
+            TxnCompare.ModRevision(Own.Key, TxnCompareResult.Equal, touched.ModRevision),
+            Assert.Single(database.LastTxn!.Compares));
         Assert.Equal(Own.Key, Assert.IsType<DeleteRangeRequest>(Assert.Single(database.LastTxn.Success)).Key);
     });
 
     [Fact]
-    public Task CallersGiveUpInTurn_PlaceIsStillBeingWritten_IsWrittenOnceAndTakenBack() => WithoutContextAsync(async () =>
-    {
-        var written = new TaskCompletionSource();
-        var database = new FakeDatabase { TxnAnswer = header => Joined(header, Own, Own), Wait = written.Task.WaitAsync };
-        var turns = new WaiterQueue(database);
-        for (var call = 0; call < 2; call++)
+    public Task CallersGiveUpInTurn_PlaceIsStillBeingWritten_IsWrittenOnceAndTakenBack() =>
+        WithoutContextAsync(async () =>
         {
-            using var patience = new CancellationTokenSource();
-            var joining = turns.JoinAsync(Name, Own.Lease, default, patience.Token);
-            await patience.CancelAsync();
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => joining);
-        }
+            var written = new TaskCompletionSource();
+            var database =
+                new FakeDatabase { TxnAnswer = header => Joined(header, Own, Own), Wait = written.Task.WaitAsync };
+            var turns = new WaiterQueue(database);
+            for (var call = 0; call < 2; call++)
+            {
+                using var patience = new CancellationTokenSource();
+                var joining = turns.JoinAsync(Name, Own.Lease, default, patience.Token);
+                await patience.CancelAsync();
+                await Assert.ThrowsAnyAsync<OperationCanceledException>(() => joining);
+            }
 
-        written.SetResult();
-        Assert.Equal(2, database.Requests);
-        Assert.Equal(Own.Key, Assert.IsType<DeleteRangeRequest>(Assert.Single(database.LastTxn!.Success)).Key);
-        Assert.True((await turns.JoinAsync(Name, Own.Lease, default, default)).IsFirst);
-    });
+            written.SetResult();
+            Assert.Equal(2, database.Requests);
+            Assert.Equal(Own.Key, Assert.IsType<DeleteRangeRequest>(Assert.Single(database.LastTxn!.Success)).Key);
+            Assert.True((await turns.JoinAsync(Name, Own.Lease, default, default)).IsFirst);
+        });
 
     [Fact]
     public Task CallerGivesUp_PlaceIsBeingGivenItsValue_IsTakenBack() => WithoutContextAsync(async () =>
     {
         var database = await GiveUpCampaignAsync(header => Joined(header with { Revision = 4 }, Own, Other));
-        Assert.Equal(TxnCompare.ModRevision(Own.Key, TxnCompareResult.Equal, 4), Assert.Single(database.LastTxn!.Compares));
+        Assert.Equal(
+            TxnCompare.ModRevision(Own.Key, TxnCompareResult.Equal, 4), Assert.Single(database.LastTxn!.Compares));
         Assert.Equal(Own.Key, Assert.IsType<DeleteRangeRequest>(Assert.Single(database.LastTxn.Success)).Key);
     });
 
     [Fact]
-    public Task CallerGivesUp_PlaceIsBeingGivenItsValueAndHasItsTurnByThen_StaysWithTheEarlierCall() => WithoutContextAsync(async () =>
-    {
-        var database = await GiveUpCampaignAsync(header => Joined(header, Own, Own));
-        Assert.IsType<PutRequest>(database.LastTxn!.Success[0]);
-    });
+    public Task CallerGivesUp_PlaceIsBeingGivenItsValueAndHasItsTurnByThen_StaysWithTheEarlierCall() =>
+        WithoutContextAsync(async () =>
+        {
+            var database = await GiveUpCampaignAsync(header => Joined(header, Own, Own));
+            Assert.IsType<PutRequest>(database.LastTxn!.Success[0]);
+        });
 
     [Theory]
     [InlineData(1)]
@@ -108,12 +115,21 @@ public sealed class WaiterQueueTests
     public async Task Campaign_LeaderFallsBeforeItAnswers_HoldsThePlaceThatMayBeWritten(int failing)
     {
         var database = new FakeDatabase();
-        database.TxnAnswer = header => database.LastTxn!.Failure.Count > 0 ? Joined(header, Own, Own, Own) : Joined(header, Own, Own);
-        database.Wait = _ => database.Requests == failing ? Task.FromException(new OutcomeUnknownException("The leader fell.")) : Task.CompletedTask;
-        var request = new Etcd.CampaignRequest { Name = ByteString.CopyFrom(Name), Lease = Own.Lease, Value = ByteString.CopyFromUtf8("new") };
+        database.TxnAnswer = header =>
+            database.LastTxn!.Failure.Count > 0 ? Joined(header, Own, Own, Own) : Joined(header, Own, Own);
+        database.Wait = _ => database.Requests == failing
+            ? Task.FromException(new OutcomeUnknownException("The leader fell."))
+            : Task.CompletedTask;
+        var request = new Etcd.CampaignRequest
+        {
+            Name = ByteString.CopyFrom(Name),
+            Lease = Own.Lease,
+            Value = ByteString.CopyFromUtf8("new"),
+        };
         Assert.Equal(
             Own.CreateRevision,
-            (await new ElectionService(database, new WaiterQueue(database)).CampaignAsync(request, default)).Leader.Rev);
+            (await new ElectionService(database, new WaiterQueue(database)).CampaignAsync(request, default))
+                .Leader.Rev);
         Assert.Equal(3, database.Requests);
     }
 
@@ -131,7 +147,9 @@ public sealed class WaiterQueueTests
     {
         var database = new FakeDatabase { TxnAnswer = header => Joined(header, Own, Own, Own) };
         await new WaiterQueue(database).JoinAsync(Name, Own.Lease, default, default);
-        Assert.Single(database.LastTxn!.Failure, operation => operation is RangeRequest { KeysOnly: false } or PutRequest { PreviousKeyValue: true });
+        Assert.Single(
+            database.LastTxn!.Failure,
+            operation => operation is RangeRequest { KeysOnly: false } or PutRequest { PreviousKeyValue: true });
     }
 
     [Fact]
@@ -149,7 +167,9 @@ public sealed class WaiterQueueTests
     // There, whatever waits for a task goes on before the one that completes it does.
     private static Task WithoutContextAsync(Func<Task> test) => Task.Run(test);
 
-    /// <summary>Gives a campaign up while its second request, which gives the place another value, takes its time.</summary>
+    /// <summary>
+    /// Gives a campaign up while its second request, which gives the place another value, takes its time.
+    /// </summary>
     /// <param name="changed">What that request ends with.</param>
     private static async Task<FakeDatabase> GiveUpCampaignAsync(Func<ResponseHeader, TxnResult> changed)
     {
@@ -158,7 +178,12 @@ public sealed class WaiterQueueTests
         database.TxnAnswer = header => database.Requests == 1 ? Joined(header, Own, Other, Own) : changed(header);
         database.Wait = token => database.Requests == 2 ? written.Task.WaitAsync(token) : Task.CompletedTask;
         using var patience = new CancellationTokenSource();
-        var request = new Etcd.CampaignRequest { Name = ByteString.CopyFrom(Name), Lease = Own.Lease, Value = ByteString.CopyFromUtf8("new") };
+        var request = new Etcd.CampaignRequest
+        {
+            Name = ByteString.CopyFrom(Name),
+            Lease = Own.Lease,
+            Value = ByteString.CopyFromUtf8("new"),
+        };
         var campaign = new ElectionService(database, new WaiterQueue(database)).CampaignAsync(request, patience.Token);
         await patience.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => campaign);
@@ -169,7 +194,10 @@ public sealed class WaiterQueueTests
     private static TxnResult Joined(ResponseHeader header, KeyValue own, KeyValue first, KeyValue? before = null)
     {
         var put = new PutResult(header, null);
-        return new(header, before is null, before is null ? [put, Found(own), Found(first)] : [Found(before), put, Found(own), Found(first)]);
+        return new(
+            header,
+            before is null,
+            before is null ? [put, Found(own), Found(first)] : [Found(before), put, Found(own), Found(first)]);
 
         RangeResult Found(KeyValue keyValue) => new(header, [keyValue], false, 1);
     }

@@ -61,11 +61,18 @@ public sealed class WatchCallerTests
         Assert.Equal([0, 10, 10], server.StartRevisions);
     }
 
-    private static IAsyncEnumerator<WatchResponse> Watch(HttpClient http, long startRevision = 0, bool progressNotify = false) =>
+    private static IAsyncEnumerator<WatchResponse> Watch(
+        HttpClient http, long startRevision = 0, bool progressNotify = false) =>
         new WatchCaller(new GrpcTransport(http, int.MaxValue), [new Uri("http://127.0.0.1:2379")], Patience)
-            .WatchAsync(new WatchCreateRequest { StartRevision = startRevision, ProgressNotify = progressNotify }, null, 0, default).GetAsyncEnumerator();
+            .WatchAsync(
+                new WatchCreateRequest { StartRevision = startRevision, ProgressNotify = progressNotify }, null, 0,
+                default)
+            .GetAsyncEnumerator();
 
-    /// <summary>As etcd it answers nothing, not even with headers, before it has read a message. Then it says that the watch is created, and breaks off.</summary>
+    /// <summary>
+    /// As etcd it answers nothing, not even with headers, before it has read a message. Then it says that the watch is
+    /// created, and breaks off.
+    /// </summary>
     /// <param name="clusters">Of which cluster it is at each call.</param>
     private sealed class EtcdServer(params ulong[] clusters) : HttpMessageHandler
     {
@@ -75,17 +82,26 @@ public sealed class WatchCallerTests
         /// <summary>Whether it also says how far it is, to those who want to know.</summary>
         public bool TellsProgress { get; init; }
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var requests = new Pipe();
             _ = request.Content!.CopyToAsync(requests.Writer.AsStream(), cancellationToken);
-            var asked = await new GrpcMessageReader(requests.Reader, int.MaxValue).ReadAsync(WatchRequest.Parser, cancellationToken);
+            var asked = await new GrpcMessageReader(requests.Reader, int.MaxValue)
+                .ReadAsync(WatchRequest.Parser, cancellationToken);
             StartRevisions.Add(asked!.CreateRequest.StartRevision);
             var answer = new ArrayBufferWriter<byte>();
-            GrpcFrame.Write(answer, new WatchResponse { Header = new ResponseHeader { ClusterId = clusters[StartRevisions.Count - 1], Revision = 5 }, Created = true });
+            GrpcFrame.Write(answer, new WatchResponse
+            {
+                Header = new ResponseHeader { ClusterId = clusters[StartRevisions.Count - 1], Revision = 5 },
+                Created = true,
+            });
             if (TellsProgress && asked.CreateRequest.ProgressNotify)
             {
-                GrpcFrame.Write(answer, new WatchResponse { Header = new ResponseHeader { ClusterId = clusters[StartRevisions.Count - 1], Revision = 9 } });
+                GrpcFrame.Write(answer, new WatchResponse
+                {
+                    Header = new ResponseHeader { ClusterId = clusters[StartRevisions.Count - 1], Revision = 9 },
+                });
             }
 
             var content = new ByteArrayContent(answer.WrittenSpan.ToArray());

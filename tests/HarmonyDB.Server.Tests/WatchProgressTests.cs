@@ -8,7 +8,9 @@ using Wire = HarmonyDB.Server.Etcd;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>Who asks a watch over the network how far it is gets an answer, whatever becomes of the connection.</summary>
+/// <summary>
+/// Who asks a watch over the network how far it is gets an answer, whatever becomes of the connection.
+/// </summary>
 public sealed class WatchProgressTests : ServerFixture
 {
     private const int TestTimeoutMilliseconds = 60_000;
@@ -19,7 +21,12 @@ public sealed class WatchProgressTests : ServerFixture
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Request_ConnectionBreaksBeforeTheAnswer_IsMadeAgain()
     {
-        using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [Server.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [Server.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
         await using var watch = Watch(client);
         Assert.True(await watch.MoveNextAsync());
         var first = await _opened.Reader.ReadAsync();
@@ -38,7 +45,8 @@ public sealed class WatchProgressTests : ServerFixture
         next = watch.MoveNextAsync().AsTask();
         second.Answers.Writer.Complete(new RequestTimeoutException("The node makes its store anew."));
         var third = await _opened.Reader.ReadAsync();
-        third.Answers.Writer.TryWrite(new WatchResponse(default, [new WatchEvent(WatchEventType.Put, new KeyValue("a"u8.ToArray(), default, 2, 2, 1, 0), null)]));
+        third.Answers.Writer.TryWrite(new WatchResponse(
+            default, [new WatchEvent(WatchEventType.Put, new KeyValue("a"u8.ToArray(), default, 2, 2, 1, 0), null)]));
         Assert.True(await next);
         Assert.False(watch.Current.IsProgress);
         Assert.False(third.Asked.Task.IsCompleted);
@@ -47,7 +55,12 @@ public sealed class WatchProgressTests : ServerFixture
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Request_MadeAgainBeforeTheAnswer_ConnectionBreaksAfterIt_IsMadeOnceMore()
     {
-        using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [Server.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [Server.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
         await using var watch = Watch(client);
         Assert.True(await watch.MoveNextAsync());
         var first = await _opened.Reader.ReadAsync();
@@ -87,7 +100,12 @@ public sealed class WatchProgressTests : ServerFixture
     public async Task Request_WithoutAConnection_IsMadeWhenThereIsOne()
     {
         Database.Leader = 0;
-        using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [Server.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [Server.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
         await using var watch = Watch(client);
         var created = watch.MoveNextAsync().AsTask();
         _progress.Request();
@@ -107,7 +125,8 @@ public sealed class WatchProgressTests : ServerFixture
         return client.WatchAsync(new WatchRequest("a"u8.ToArray()) { Progress = _progress }).GetAsyncEnumerator();
     }
 
-    private async IAsyncEnumerable<WatchResponse> ServeAsync(WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<WatchResponse> ServeAsync(
+        WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var opened = new Opened();
         request.Progress!.Requested += () => opened.Asked.TrySetResult();

@@ -15,7 +15,9 @@ public sealed class WatchServiceTests : ServerFixture
     private readonly Dictionary<string, Channel<WatchResponse>> _told = [];
     private readonly List<WatchRequest> _requests = [];
     private readonly List<string> _ended = [];
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler { UseProxy = false })
+    { Timeout = Timeout.InfiniteTimeSpan };
 
     [Fact]
     public async Task Create_SaysSo_AndPassesEverythingOn()
@@ -49,7 +51,9 @@ public sealed class WatchServiceTests : ServerFixture
         var ofB = await ReadAsync(stream);
         Tell("a", Events(13, "a"));
         var ofA = await ReadAsync(stream);
-        Assert.Equal([(1L, 12L, "b"), (0L, 13L, "a")], new[] { ofB, ofA }.Select(r => (r.WatchId, r.Header.Revision, r.Events[0].Kv.Key.ToStringUtf8())));
+        Assert.Equal(
+            [(1L, 12L, "b"), (0L, 13L, "a")],
+            new[] { ofB, ofA }.Select(r => (r.WatchId, r.Header.Revision, r.Events[0].Kv.Key.ToStringUtf8())));
     }
 
     [Fact]
@@ -135,7 +139,9 @@ public sealed class WatchServiceTests : ServerFixture
         var request = Create("a");
         request.CreateRequest.StartRevision = -5;
         await stream.WriteAsync(request);
-        Assert.Equal((0L, true, false), await ReadAsync(stream) is var created ? (created.WatchId, created.Created, created.Canceled) : default);
+        Assert.Equal(
+            (0L, true, false),
+            await ReadAsync(stream) is var created ? (created.WatchId, created.Created, created.Canceled) : default);
         Assert.Equal(1, Assert.Single(_requests).StartRevision);
     }
 
@@ -147,7 +153,8 @@ public sealed class WatchServiceTests : ServerFixture
         await ReadAsync(stream);
         _told["a"].Writer.Complete(new NodeStoppedException("stopped"));
         var exception = await Assert.ThrowsAsync<EtcdException>(() => ReadAsync(stream));
-        Assert.Equal((GrpcStatusCode.Unavailable, "etcdserver: server stopped"), (exception.StatusCode, exception.Detail));
+        Assert.Equal(
+            (GrpcStatusCode.Unavailable, "etcdserver: server stopped"), (exception.StatusCode, exception.Detail));
     }
 
     [Fact]
@@ -160,7 +167,9 @@ public sealed class WatchServiceTests : ServerFixture
         var exception = await Assert.ThrowsAsync<EtcdException>(() => ReadAsync(stream));
 
         // With the text for no leader they would end all watches of the stream.
-        Assert.Equal((GrpcStatusCode.Unavailable, "etcdserver: this member makes its store anew"), (exception.StatusCode, exception.Detail));
+        Assert.Equal(
+            (GrpcStatusCode.Unavailable, "etcdserver: this member makes its store anew"),
+            (exception.StatusCode, exception.Detail));
     }
 
     [Fact]
@@ -202,14 +211,18 @@ public sealed class WatchServiceTests : ServerFixture
         Tell("b", Events(13, "b"));
         await UntilAsync(() => _told["b"].Reader.Count == 0);
         Tell("parts", Events(12, "y"));
-        Assert.Equal([(0L, false), (1L, false)], new[] { await ReadAsync(stream), await ReadAsync(stream) }.Select(r => (r.WatchId, r.Fragment)));
+        Assert.Equal(
+            [(0L, false), (1L, false)],
+            new[] { await ReadAsync(stream), await ReadAsync(stream) }.Select(r => (r.WatchId, r.Fragment)));
 
         Tell("parts", Events(14, "x") with { IsFragment = true });
         Assert.True((await ReadAsync(stream)).Fragment);
         await stream.WriteAsync(Create("c"));
         await UntilAsync(() => _requests.Count == 3);
         Tell("parts", Events(14, "y"));
-        Assert.Equal([(0L, false), (2L, true)], new[] { await ReadAsync(stream), await ReadAsync(stream) }.Select(r => (r.WatchId, r.Created)));
+        Assert.Equal(
+            [(0L, false), (2L, true)],
+            new[] { await ReadAsync(stream), await ReadAsync(stream) }.Select(r => (r.WatchId, r.Created)));
     }
 
     [Fact]
@@ -231,7 +244,9 @@ public sealed class WatchServiceTests : ServerFixture
         Tell("b", Events(13, "b"));
         await UntilAsync(() => _told["b"].Reader.Count == 0);
         await stream.WriteAsync(new Wire.WatchRequest { CancelRequest = new Wire.WatchCancelRequest { WatchId = 0 } });
-        Assert.Equal([(0L, true), (2L, false)], new[] { await ReadAsync(stream), await ReadAsync(stream) }.Select(r => (r.WatchId, r.Canceled)));
+        Assert.Equal(
+            [(0L, true), (2L, false)],
+            new[] { await ReadAsync(stream), await ReadAsync(stream) }.Select(r => (r.WatchId, r.Canceled)));
         Tell("compacted", Events(12, "x") with { IsFragment = true });
         Assert.True((await ReadAsync(stream)).Fragment);
         _told["compacted"].Writer.Complete(new CompactedRevisionException(12, 20));
@@ -276,7 +291,8 @@ public sealed class WatchServiceTests : ServerFixture
         Assert.Equal(30, (await ReadAsync(stream)).Header.Revision);
         Tell("b", Progress(40));
         Tell("c", Progress(50));
-        Assert.Equal((-1, 30), await ReadAsync(stream) is var progress ? (progress.WatchId, progress.Header.Revision) : default);
+        Assert.Equal(
+            (-1, 30), await ReadAsync(stream) is var progress ? (progress.WatchId, progress.Header.Revision) : default);
     }
 
     [Fact]
@@ -292,7 +308,9 @@ public sealed class WatchServiceTests : ServerFixture
         Tell("a", Events(30, "a"));
         Assert.Equal(30, (await ReadAsync(stream)).Header.Revision);
         Tell("b", Progress(25));
-        Assert.Equal([(0L, 30L), (1L, 25L)], new[] { await ReadAsync(stream), await ReadAsync(stream) }.Select(r => (r.WatchId, r.Header.Revision)));
+        Assert.Equal(
+            [(0L, 30L), (1L, 25L)],
+            new[] { await ReadAsync(stream), await ReadAsync(stream) }.Select(r => (r.WatchId, r.Header.Revision)));
     }
 
     [Fact]
@@ -313,7 +331,8 @@ public sealed class WatchServiceTests : ServerFixture
         Tell("a", Events(3, "a"));
         Tell("a", Progress(3));
         Assert.Equal((0, 3), await ReadAsync(stream) is var told ? (told.WatchId, told.Header.Revision) : default);
-        Assert.Equal((-1, 3), await ReadAsync(stream) is var progress ? (progress.WatchId, progress.Header.Revision) : default);
+        Assert.Equal(
+            (-1, 3), await ReadAsync(stream) is var progress ? (progress.WatchId, progress.Header.Revision) : default);
     }
 
     [Fact]
@@ -328,7 +347,10 @@ public sealed class WatchServiceTests : ServerFixture
             await stream.WriteAsync(new Wire.WatchRequest { ProgressRequest = new Wire.WatchProgressRequest() });
 
             // Once this is refused the request is known.
-            await stream.WriteAsync(new Wire.WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("b"), RangeEnd = ByteString.CopyFromUtf8("a") } });
+            await stream.WriteAsync(new Wire.WatchRequest
+            {
+                CreateRequest = new() { Key = ByteString.CopyFromUtf8("b"), RangeEnd = ByteString.CopyFromUtf8("a") },
+            });
             Assert.True((await ReadAsync(stream)).Canceled);
             await Database.PutAsync(new PutRequest("a"u8.ToArray(), default));
         }
@@ -336,7 +358,8 @@ public sealed class WatchServiceTests : ServerFixture
         Tell("a", Progress(2));
         Assert.Equal((-1, 2), await ReadAsync(stream) is var first ? (first.WatchId, first.Header.Revision) : default);
         Tell("a", Progress(3));
-        Assert.Equal((-1, 3), await ReadAsync(stream) is var second ? (second.WatchId, second.Header.Revision) : default);
+        Assert.Equal(
+            (-1, 3), await ReadAsync(stream) is var second ? (second.WatchId, second.Header.Revision) : default);
     }
 
     [Fact]
@@ -381,14 +404,16 @@ public sealed class WatchServiceTests : ServerFixture
         Database.Watch = (_, _) => throw new NodeStoppedException("stopped");
         await stream.WriteAsync(Create("a"));
         var exception = await Assert.ThrowsAsync<EtcdException>(() => ReadAsync(stream));
-        Assert.Equal((GrpcStatusCode.Unavailable, "etcdserver: server stopped"), (exception.StatusCode, exception.Detail));
+        Assert.Equal(
+            (GrpcStatusCode.Unavailable, "etcdserver: server stopped"), (exception.StatusCode, exception.Detail));
     }
 
     [Fact]
     public async Task Client_WhoseStreamBreaks_GoesOnAfterTheLastWholeRevision()
     {
         Prepare();
-        await using var watch = Client.WatchAsync(new Wire.WatchCreateRequest { Key = ByteString.CopyFromUtf8("a"), Fragment = true }).GetAsyncEnumerator();
+        await using var watch = Client.WatchAsync(
+            new Wire.WatchCreateRequest { Key = ByteString.CopyFromUtf8("a"), Fragment = true }).GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync() && watch.Current.Created);
         Tell("a", Events(12, "a"));
         Assert.True(await watch.MoveNextAsync());
@@ -407,12 +432,14 @@ public sealed class WatchServiceTests : ServerFixture
     public async Task S3_Client_RevisionIsCompactedWhileItComes_LearnsThatAndGetsNoHalf()
     {
         Prepare();
-        await using var watch = Client.WatchAsync(new Wire.WatchCreateRequest { Key = ByteString.CopyFromUtf8("a"), Fragment = true }).GetAsyncEnumerator();
+        await using var watch = Client.WatchAsync(
+            new Wire.WatchCreateRequest { Key = ByteString.CopyFromUtf8("a"), Fragment = true }).GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync());
         Tell("a", Events(13, "a") with { IsFragment = true });
         _told["a"].Writer.Complete(new CompactedRevisionException(13, 20));
         Assert.True(await watch.MoveNextAsync().AsTask().WaitAsync(Patience));
-        Assert.Equal((true, 20L, 0), (watch.Current.Canceled, watch.Current.CompactRevision, watch.Current.Events.Count));
+        Assert.Equal(
+            (true, 20L, 0), (watch.Current.Canceled, watch.Current.CompactRevision, watch.Current.Events.Count));
         Assert.False(await watch.MoveNextAsync());
     }
 
@@ -420,9 +447,17 @@ public sealed class WatchServiceTests : ServerFixture
     public async Task Client_NextNodeHasAsManyStreamsAsItTakes_GoesOnWhenThereIsRoom()
     {
         Prepare();
-        await using var full = await HarmonyServer.StartAsync(new FakeDatabase { Watch = (_, _) => throw new TooManyRequestsException("too many") }, new HarmonyServerOptions { Port = 0 });
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [Server.Endpoint.ToString(), full.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
-        await using var watch = client.WatchAsync(new Wire.WatchCreateRequest { Key = ByteString.CopyFromUtf8("a") }).GetAsyncEnumerator();
+        await using var full = await HarmonyServer.StartAsync(
+            new FakeDatabase { Watch = (_, _) => throw new TooManyRequestsException("too many") },
+            new HarmonyServerOptions { Port = 0 });
+        using var client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [Server.Endpoint.ToString(), full.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
+        await using var watch = client.WatchAsync(new Wire.WatchCreateRequest { Key = ByteString.CopyFromUtf8("a") })
+            .GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync());
         _told["a"].Writer.Complete(new RequestTimeoutException("not now"));
         var next = watch.MoveNextAsync().AsTask();
@@ -442,9 +477,14 @@ public sealed class WatchServiceTests : ServerFixture
 
     private static WatchResponse Progress(long revision) => new(Header(revision), []);
 
-    private static WatchResponse Events(long revision, string key) => new(
-        Header(revision),
-        [new WatchEvent(WatchEventType.Put, new KeyValue(System.Text.Encoding.UTF8.GetBytes(key), default, revision, revision, 1, 0), null)]);
+    private static WatchResponse Events(long revision, string key) =>
+        new(Header(revision),
+        [
+            new WatchEvent(
+                WatchEventType.Put,
+                new KeyValue(System.Text.Encoding.UTF8.GetBytes(key), default, revision, revision, 1, 0),
+                null),
+        ]);
 
     private void Tell(string key, WatchResponse response)
     {
@@ -467,7 +507,8 @@ public sealed class WatchServiceTests : ServerFixture
     private static async Task<Wire.WatchResponse> ReadAsync(EtcdStream<Wire.WatchRequest, Wire.WatchResponse> stream) =>
         (await stream.ReadAsync().AsTask().WaitAsync(Patience))!;
 
-    private async IAsyncEnumerable<WatchResponse> WatchAsync(WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<WatchResponse> WatchAsync(
+        WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var key = System.Text.Encoding.UTF8.GetString(request.Key.Span);
         var told = Channel.CreateUnbounded<WatchResponse>();

@@ -17,7 +17,9 @@ public sealed class WatchStreamTests : ServerFixture
 
     private readonly TaskCompletionSource _happens = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ends = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler { UseProxy = false })
+    { Timeout = Timeout.InfiniteTimeSpan };
 
     // Watches that have the first part of the revision, and those that asked for the second.
     private volatile int _begun;
@@ -41,7 +43,8 @@ public sealed class WatchStreamTests : ServerFixture
     [Theory]
     [InlineData(WholeRevisions.Max + 1, 1, WholeRevisions.Max)]
     [InlineData(1, 2, 1)]
-    public async Task S1_LargeRevision_CallersTakeNoFragments_IsGatheredForAFewAtATime(int streams, int watchesOfEach, int atATime)
+    public async Task S1_LargeRevision_CallersTakeNoFragments_IsGatheredForAFewAtATime(
+        int streams, int watchesOfEach, int atATime)
     {
         Database.Watch = TellInPartsAsync;
         var callers = await WatchAsync(Server, streams, watchesOfEach);
@@ -58,7 +61,8 @@ public sealed class WatchStreamTests : ServerFixture
         {
             for (var i = 0; i < watchesOfEach; i++)
             {
-                Assert.Equal((2, false), await ReadAsync(caller) is { } whole ? (whole.Events.Count, whole.Fragment) : default);
+                Assert.Equal(
+                    (2, false), await ReadAsync(caller) is { } whole ? (whole.Events.Count, whole.Fragment) : default);
             }
         }));
     }
@@ -66,7 +70,8 @@ public sealed class WatchStreamTests : ServerFixture
     [Fact]
     public async Task S1_LargeRevision_WaitsForAPlace_OtherWatchesOfTheStreamGoOn()
     {
-        Database.Watch = (request, cancellation) => request.Key.Span[0] == 'a' ? TellInPartsAsync(request, cancellation) : CreatedAsync(cancellation);
+        Database.Watch = (request, cancellation) =>
+            request.Key.Span[0] == 'a' ? TellInPartsAsync(request, cancellation) : CreatedAsync(cancellation);
         await WatchAsync(Server, WholeRevisions.Max, 1);
         _happens.SetResult();
         await UntilAsync(() => _gathered == WholeRevisions.Max);
@@ -81,7 +86,8 @@ public sealed class WatchStreamTests : ServerFixture
     public async Task S1_LargeRevision_WaitsForTheTurnOfItsStream_LeavesThePlaceToOthers()
     {
         var fragmentsEnd = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Database.Watch = (request, cancellation) => TellInPartsAsync(request, request.Key.Span[0] == 'a' ? _ends.Task : fragmentsEnd.Task, cancellation);
+        Database.Watch = (request, cancellation) =>
+            TellInPartsAsync(request, request.Key.Span[0] == 'a' ? _ends.Task : fragmentsEnd.Task, cancellation);
         var first = await WatchAsync(Server, WholeRevisions.Max, 1);
         _happens.SetResult();
         await UntilAsync(() => _gathered == WholeRevisions.Max);
@@ -106,7 +112,9 @@ public sealed class WatchStreamTests : ServerFixture
         fragmentsEnd.SetResult();
         foreach (var caller in busy)
         {
-            Assert.Equal([1, 2], new[] { await ReadAsync(caller), await ReadAsync(caller) }.Select(response => response!.Events.Count));
+            Assert.Equal(
+                [1, 2],
+                new[] { await ReadAsync(caller), await ReadAsync(caller) }.Select(response => response!.Events.Count));
         }
     }
 
@@ -118,7 +126,8 @@ public sealed class WatchStreamTests : ServerFixture
         Database.Watch = TellInPartsAsync;
         _ends.SetResult();
         var methods = EtcdApi.CreateMethods(Database, new AnswerBudget(1), TimeSpan.FromSeconds(5));
-        await using var server = await HarmonyServer.StartAsync(Database, methods, new HarmonyServerOptions { Port = 0 }, default);
+        await using var server = await HarmonyServer.StartAsync(
+            Database, methods, new HarmonyServerOptions { Port = 0 }, default);
         await WatchAsync(server, WholeRevisions.Max, 1);
         _happens.SetResult();
         await UntilAsync(() => _gathered == WholeRevisions.Max);
@@ -135,18 +144,22 @@ public sealed class WatchStreamTests : ServerFixture
         await using var parts = CreatedAsync(CancellationToken.None).GetAsyncEnumerator();
         Assert.True(await parts.MoveNextAsync());
         await wholes.EnterAsync(turn, CancellationToken.None);
-        await wholes.SendAsync(1, parts, (_, _) => new ValueTask(cutOff.Task), () => cutOff.TrySetResult()).AsTask().WaitAsync(Patience);
+        await wholes.SendAsync(1, parts, (_, _) => new ValueTask(cutOff.Task), () => cutOff.TrySetResult())
+            .AsTask()
+            .WaitAsync(Patience);
     }
 
     [Fact]
     public async Task S2_LargeEvent_CallerTakesNothingOfIt_HasItLater()
     {
         // A large revision that is cut off shows that there was time.
-        Database.Watch = (request, cancellation) => TellLargeAsync(request, 10 * PartBytes, isFragment: request.Key.Span[0] == 'b', cancellation);
+        Database.Watch = (request, cancellation) =>
+            TellLargeAsync(request, 10 * PartBytes, isFragment: request.Key.Span[0] == 'b', cancellation);
         _happens.SetResult();
         _ends.SetResult();
         var methods = EtcdApi.CreateMethods(Database, new AnswerBudget(1), TimeSpan.FromMilliseconds(100));
-        await using var server = await HarmonyServer.StartAsync(Database, methods, new HarmonyServerOptions { Port = 0 }, default);
+        await using var server = await HarmonyServer.StartAsync(
+            Database, methods, new HarmonyServerOptions { Port = 0 }, default);
         var caller = Assert.Single(await WatchAsync(server, 1, 1));
         await UntilAsync(() => _begun == 1);
         using var other = await OpenAsync(server);
@@ -171,34 +184,44 @@ public sealed class WatchStreamTests : ServerFixture
     [Fact]
     public async Task S2_LargeEvent_ThereIsNoRoom_StreamEndsWithTheReasonInstead()
     {
-        Database.Watch = (request, cancellation) => TellLargeAsync(request, 10 * PartBytes, isFragment: false, cancellation);
+        Database.Watch = (request, cancellation) =>
+            TellLargeAsync(request, 10 * PartBytes, isFragment: false, cancellation);
         _happens.SetResult();
-        var watch = new StreamingMethod<Wire.WatchRequest, Wire.WatchResponse>(EtcdMethods.Watch, Wire.WatchRequest.Parser, async stream =>
-        {
-            await using var caller = new StreamCaller(() => { });
-            var large = new LargeResponses(0, TimeSpan.FromDays(1));
-            using var watches = new WatchStream(Database, stream, new WholeRevisions(Patience), large, new(1), caller);
-            await watches.RunAsync();
-        });
+        var watch = new StreamingMethod<Wire.WatchRequest, Wire.WatchResponse>(
+            EtcdMethods.Watch, Wire.WatchRequest.Parser, async stream =>
+            {
+                await using var caller = new StreamCaller(() => { });
+                var large = new LargeResponses(0, TimeSpan.FromDays(1));
+                using var watches = new WatchStream(
+                    Database, stream, new WholeRevisions(Patience), large, new(1), caller);
+                await watches.RunAsync();
+            });
         var methods = new RpcMethodTable(Wire.RpcReflection.Descriptor.Services, [watch]);
-        await using var server = await HarmonyServer.StartAsync(Database, methods, new HarmonyServerOptions { Port = 0 }, default);
+        await using var server = await HarmonyServer.StartAsync(
+            Database, methods, new HarmonyServerOptions { Port = 0 }, default);
         var told = Assert.Single(await WatchAsync(server, 1, 1));
-        Assert.Equal("etcdserver: too many large events wait for watchers", (await Assert.ThrowsAsync<EtcdException>(() => ReadAsync(told))).Detail);
+        Assert.Equal(
+            "etcdserver: too many large events wait for watchers",
+            (await Assert.ThrowsAsync<EtcdException>(() => ReadAsync(told))).Detail);
     }
 
-    private static Wire.WatchRequest Create(string key) => new() { CreateRequest = new Wire.WatchCreateRequest { Key = ByteString.CopyFromUtf8(key) } };
+    private static Wire.WatchRequest Create(string key) =>
+        new() { CreateRequest = new Wire.WatchCreateRequest { Key = ByteString.CopyFromUtf8(key) } };
 
-    private static async Task<Wire.WatchResponse?> ReadAsync(EtcdStream<Wire.WatchRequest, Wire.WatchResponse> stream) =>
+    private static async Task<Wire.WatchResponse?> ReadAsync(
+        EtcdStream<Wire.WatchRequest, Wire.WatchResponse> stream) =>
         await stream.ReadAsync().AsTask().WaitAsync(Patience);
 
-    private static async IAsyncEnumerable<WatchResponse> CreatedAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    private static async IAsyncEnumerable<WatchResponse> CreatedAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         yield return new WatchResponse(default, []) { IsCreated = true };
         await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
     }
 
     /// <summary>Opens streams with as many watches each, which are created when this returns.</summary>
-    private async Task<List<EtcdStream<Wire.WatchRequest, Wire.WatchResponse>>> WatchAsync(HarmonyServer server, int streams, int watchesOfEach)
+    private async Task<List<EtcdStream<Wire.WatchRequest, Wire.WatchResponse>>> WatchAsync(
+        HarmonyServer server, int streams, int watchesOfEach)
     {
         var callers = new List<EtcdStream<Wire.WatchRequest, Wire.WatchResponse>>();
         for (var i = 0; i < streams; i++)
@@ -214,10 +237,12 @@ public sealed class WatchStreamTests : ServerFixture
         return callers;
     }
 
-    private IAsyncEnumerable<WatchResponse> TellInPartsAsync(WatchRequest request, CancellationToken cancellationToken) =>
+    private IAsyncEnumerable<WatchResponse> TellInPartsAsync(
+        WatchRequest request, CancellationToken cancellationToken) =>
         TellInPartsAsync(request, _ends.Task, cancellationToken);
 
-    private async IAsyncEnumerable<WatchResponse> TellInPartsAsync(WatchRequest request, Task ends, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<WatchResponse> TellInPartsAsync(
+        WatchRequest request, Task ends, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var put = new WatchEvent(WatchEventType.Put, new KeyValue(request.Key, new byte[PartBytes], 2, 2, 1, 0), null);
         var part = new WatchResponse(default, [.. Enumerable.Repeat(put, _eventsOfPart)]);
@@ -231,13 +256,20 @@ public sealed class WatchStreamTests : ServerFixture
         await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
     }
 
-    private async IAsyncEnumerable<WatchResponse> TellLargeAsync(WatchRequest request, int valueBytes, bool isFragment, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<WatchResponse> TellLargeAsync(
+        WatchRequest request,
+        int valueBytes,
+        bool isFragment,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         try
         {
             yield return new WatchResponse(default, []) { IsCreated = true };
             await _happens.Task.WaitAsync(cancellationToken);
-            var put = new WatchResponse(default, [new WatchEvent(WatchEventType.Put, new KeyValue(request.Key, new byte[valueBytes], 2, 2, 1, 0), null)]);
+            var put = new WatchResponse(default,
+            [
+                new WatchEvent(WatchEventType.Put, new KeyValue(request.Key, new byte[valueBytes], 2, 2, 1, 0), null),
+            ]);
             Interlocked.Increment(ref _begun);
             yield return put with { IsFragment = isFragment };
             await _ends.Task.WaitAsync(cancellationToken);

@@ -41,7 +41,8 @@ public sealed class WebSocketTests(AuthNode node) : IClassFixture<AuthNode>, IDi
         await SendAsync("""{"create_request":{"key":"d3M="}}""");
         Assert.True((bool?)(await ReceiveAsync())["result"]!["created"]);
 
-        PutResponse put = await node.Root.PutAsync(new() { Key = Bytes("ws"), Value = Bytes(new string('v', 200_000)) });
+        PutResponse put = await node.Root.PutAsync(
+            new() { Key = Bytes("ws"), Value = Bytes(new string('v', 200_000)) });
         JsonNode value = (await ReceiveAsync())["result"]!["events"]![0]!["kv"]!["value"]!;
         Assert.Equal(200_000, Convert.FromBase64String((string)value!).Length);
 
@@ -60,7 +61,8 @@ public sealed class WebSocketTests(AuthNode node) : IClassFixture<AuthNode>, IDi
         await SendAsync(request);
 
         Assert.Contains(error, (string?)(await ReceiveAsync())["error"]!["message"], StringComparison.Ordinal);
-        Assert.Equal(WebSocketMessageType.Close, (await _socket.ReceiveAsync(new byte[1], _deadline.Token)).MessageType);
+        Assert.Equal(
+            WebSocketMessageType.Close, (await _socket.ReceiveAsync(new byte[1], _deadline.Token)).MessageType);
     }
 
     [Theory]

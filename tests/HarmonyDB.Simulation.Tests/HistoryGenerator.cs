@@ -1,8 +1,8 @@
 namespace HarmonyDB.Simulation.Tests;
 
 /// <summary>
-/// Makes histories of a register. Good ones come from a register: each operation happens at an instant between its begin and its end, or, with
-/// an unknown outcome, at any instant after its begin, or never.
+/// Makes histories of a register. Good ones come from a register: each operation happens at an instant between its
+/// begin and its end, or, with an unknown outcome, at any instant after its begin, or never.
 /// </summary>
 internal sealed class HistoryGenerator(ulong seed)
 {
@@ -35,8 +35,8 @@ internal sealed class HistoryGenerator(ulong seed)
     }
 
     /// <summary>
-    /// A history that no register can have: a good one in which one read says something else, that was either never there or overwritten
-    /// by then and before the read began.
+    /// A history that no register can have: a good one in which one read says something else, that was either never
+    /// there or overwritten by then and before the read began.
     /// </summary>
     public List<RegisterOperation> Bad(int operations, int overlap)
     {
@@ -56,10 +56,14 @@ internal sealed class HistoryGenerator(ulong seed)
                 return history;
             }
 
-            // A value that was certainly written over before the read began: another write began after its end, and ended before.
+            // A value that was certainly written over before the read began: another write began after its end, and
+            // ended before.
             RegisterOperation reader = history[read];
-            RegisterOperation[] stale = [.. history.Where(w => w.Writes && w.Value != 0 && w.IsKnown && w.Value != reader.Value
-                && history.Any(o => o.Writes && o.IsKnown && o.Begin > w.End && o.End < reader.Begin))];
+            RegisterOperation[] stale =
+            [
+                .. history.Where(w => w.Writes && w.Value != 0 && w.IsKnown && w.Value != reader.Value
+                    && history.Any(o => o.Writes && o.IsKnown && o.Begin > w.End && o.End < reader.Begin)),
+            ];
             if (stale.Length > 0)
             {
                 history[read] = reader with { Saw = _random.Pick(stale).Value };
@@ -99,7 +103,9 @@ internal sealed class HistoryGenerator(ulong seed)
             Value = kind >= 8 ? 0 : id,
 
             // Filled in when it happens: reads and half of the writes look.
-            Saw = !writes || _random.Chance(500) ? (writes && kind >= 8 && _random.Chance(500) ? ClientOperation.SawSomething : 0) : ClientOperation.SawNothing,
+            Saw = !writes || _random.Chance(500)
+                ? (writes && kind >= 8 && _random.Chance(500) ? ClientOperation.SawSomething : 0)
+                : ClientOperation.SawNothing,
         };
     }
 

@@ -2,7 +2,10 @@ using Xunit;
 
 namespace HarmonyDB.Simulation.Tests;
 
-/// <summary>M5: the checker of histories, checked: against a thousand histories of a register, a thousand that no register has, and all orders.</summary>
+/// <summary>
+/// M5: the checker of histories, checked: against a thousand histories of a register, a thousand that no register has,
+/// and all orders.
+/// </summary>
 public sealed class LinearizabilityTests
 {
     private const int Histories = 1000;
@@ -38,8 +41,12 @@ public sealed class LinearizabilityTests
             List<RegisterOperation> history = new HistoryGenerator(seed).Any(1 + (int)(seed % 8));
             bool expected = BruteForce(history, 0, 0);
             linearizable += expected ? 1 : 0;
-            Assert.True(expected == (LinearizabilityChecker.Search(history) == LinearizabilityResult.Linearizable), $"seed {seed}: all orders say {expected}");
-            Assert.True(expected == (LinearizabilityChecker.Check(history) == LinearizabilityResult.Linearizable), $"seed {seed}, hints: all orders say {expected}");
+            Assert.True(
+                expected == (LinearizabilityChecker.Search(history) == LinearizabilityResult.Linearizable),
+                $"seed {seed}: all orders say {expected}");
+            Assert.True(
+                expected == (LinearizabilityChecker.Check(history) == LinearizabilityResult.Linearizable),
+                $"seed {seed}, hints: all orders say {expected}");
         }
 
         Assert.InRange(linearizable, Histories / 2, 5 * Histories / 2);
@@ -51,9 +58,11 @@ public sealed class LinearizabilityTests
         var random = new SimulatedRandom(7);
         for (ulong seed = 1; seed <= Histories; seed++)
         {
-            List<RegisterOperation> good = [.. new HistoryGenerator(seed).Good(20, 3).Select(o => o with { Hint = random.Between(0, 20) })];
+            List<RegisterOperation> good =
+                [.. new HistoryGenerator(seed).Good(20, 3).Select(o => o with { Hint = random.Between(0, 20) })];
             Assert.True(LinearizabilityChecker.Check(good) == LinearizabilityResult.Linearizable, $"seed {seed}");
-            List<RegisterOperation> bad = [.. new HistoryGenerator(seed).Bad(20, 3).Select(o => o with { Hint = random.Between(0, 20) })];
+            List<RegisterOperation> bad =
+                [.. new HistoryGenerator(seed).Bad(20, 3).Select(o => o with { Hint = random.Between(0, 20) })];
             Assert.True(LinearizabilityChecker.Check(bad) == LinearizabilityResult.NotLinearizable, $"seed {seed}");
         }
     }
@@ -63,14 +72,18 @@ public sealed class LinearizabilityTests
     {
         RegisterOperation put = Operation(0, long.MaxValue, 1, ClientOperation.SawNothing);
         Assert.Equal(LinearizabilityResult.Linearizable, LinearizabilityChecker.Check([put, Read(10, 20, 0)]));
-        Assert.Equal(LinearizabilityResult.Linearizable, LinearizabilityChecker.Check([put, Read(10, 20, 0), Read(30, 40, 1)]));
-        Assert.Equal(LinearizabilityResult.NotLinearizable, LinearizabilityChecker.Check([put, Read(10, 20, 1), Read(30, 40, 0)]));
+        Assert.Equal(
+            LinearizabilityResult.Linearizable, LinearizabilityChecker.Check([put, Read(10, 20, 0), Read(30, 40, 1)]));
+        Assert.Equal(
+            LinearizabilityResult.NotLinearizable,
+            LinearizabilityChecker.Check([put, Read(10, 20, 1), Read(30, 40, 0)]));
     }
 
     [Fact]
     public void Check_StaleRead_IsFound()
     {
-        RegisterOperation[] history = [Operation(0, 10, 1, ClientOperation.SawNothing), Operation(20, 30, 2, 1), Read(40, 50, 1)];
+        RegisterOperation[] history =
+            [Operation(0, 10, 1, ClientOperation.SawNothing), Operation(20, 30, 2, 1), Read(40, 50, 1)];
         Assert.Equal(LinearizabilityResult.NotLinearizable, LinearizabilityChecker.Check(history));
     }
 
@@ -80,8 +93,8 @@ public sealed class LinearizabilityTests
     private static RegisterOperation Read(long begin, long end, long saw) =>
         new() { Begin = begin, End = end, Writes = false, Value = 0, Saw = saw, Hint = RegisterOperation.NoHint };
 
-    // The definition itself: some order of all known and some of the unknown operations in which each could happen, and none is placed
-    // after one that began when it was over.
+    // The definition itself: some order of all known and some of the unknown operations in which each could happen, and
+    // none is placed after one that began when it was over.
     private static bool BruteForce(List<RegisterOperation> history, int placed, long state)
     {
         bool done = true;

@@ -18,7 +18,9 @@ public sealed class SimulationTests
             SeedRun.Run(settings, first);
             SeedRun.Run(settings, second);
             Assert.True(first.Count > 200, $"seed {seed}: only {first.Count} events");
-            Assert.True(first.Count == second.Count && first.Hash == second.Hash, $"seed {seed} of {settings.Nodes} nodes does not repeat itself");
+            Assert.True(
+                first.Count == second.Count && first.Hash == second.Hash,
+                $"seed {seed} of {settings.Nodes} nodes does not repeat itself");
         }
     }
 
@@ -33,7 +35,8 @@ public sealed class SimulationTests
             SeedSettings settings = SeedSettings.Draw(seed, Size(seed), Duration, Canary.None);
             (SeedResult? result, string? failure) = SeedRun.Run(settings);
             Assert.True(result is not null, $"seed {seed}, {settings.Nodes} nodes: {failure}");
-            Assert.True(result.Operations >= 200 * Duration.TotalSeconds, $"seed {seed}: only {result.Operations} operations");
+            Assert.True(
+                result.Operations >= 200 * Duration.TotalSeconds, $"seed {seed}: only {result.Operations} operations");
             acknowledged += result.Acknowledged;
             elections += result.Elections;
             faults.Add(result.Faults);

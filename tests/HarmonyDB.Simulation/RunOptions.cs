@@ -63,7 +63,9 @@ internal sealed record RunOptions
                 continue;
             }
 
-            string value = i + 1 < arguments.Count ? arguments[++i] : throw new FormatException($"'{name}' needs a value.");
+            string value = i + 1 < arguments.Count
+                ? arguments[++i]
+                : throw new FormatException($"'{name}' needs a value.");
             options = name switch
             {
                 "--seeds" => options with { Seeds = Number(name, value, 1, 100_000_000) },
@@ -71,7 +73,12 @@ internal sealed record RunOptions
                 "--nodes" => options with { Nodes = [.. value.Split(',').Select(n => Number(name, n, 1, 7))] },
                 "--seconds" => options with { Duration = TimeSpan.FromSeconds(Number(name, value, 1, 100_000)) },
                 "--jobs" => options with { Jobs = Number(name, value, 1, 1024) },
-                "--canary" => options with { Canary = Enum.TryParse(value, out Canary canary) ? canary : throw new FormatException($"There is no canary '{value}'.") },
+                "--canary" => options with
+                {
+                    Canary = Enum.TryParse(value, out Canary canary)
+                        ? canary
+                        : throw new FormatException($"There is no canary '{value}'."),
+                },
                 _ => throw new FormatException($"Unknown option '{name}'."),
             };
         }
@@ -80,7 +87,8 @@ internal sealed record RunOptions
     }
 
     private static int Number(string name, string text, int minimum, int maximum) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= minimum && number <= maximum
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= minimum
+        && number <= maximum
             ? number
             : throw new FormatException($"'{name} {text}': a number from {minimum} to {maximum} is needed.");
 }

@@ -17,7 +17,9 @@ internal static class SeedRun
         catch (Exception exception)
         {
             // Whatever it is: a simulated node does not throw unless something is wrong with it, or with the simulator.
-            string text = exception is SimulationFailedException { InnerException: null } ? exception.Message : exception.ToString();
+            string text = exception is SimulationFailedException { InnerException: null }
+                ? exception.Message
+                : exception.ToString();
             return (null, text);
         }
     }
@@ -31,6 +33,8 @@ internal static class SeedRun
         var trace = new Trace(events);
         (_, string? failure) = Run(settings, trace);
         trace.WriteTo(output);
-        output.WriteLine(failure is null ? "IT DID NOT FAIL AGAIN: something in it is not deterministic." : $"{trace.Count} events; {failure}");
+        output.WriteLine(failure is null
+            ? "IT DID NOT FAIL AGAIN: something in it is not deterministic."
+            : $"{trace.Count} events; {failure}");
     }
 }

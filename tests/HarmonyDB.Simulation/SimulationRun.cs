@@ -48,7 +48,9 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         Report(clock.Elapsed);
         if (options.Canary != Canary.None)
         {
-            output.WriteLine(_failed.Count > 0 ? $"The canary {options.Canary} was found." : $"FAILED: the canary {options.Canary} was not found.");
+            output.WriteLine(_failed.Count > 0
+                ? $"The canary {options.Canary} was found."
+                : $"FAILED: the canary {options.Canary} was not found.");
             return _failed.Count > 0 ? 0 : 1;
         }
 
@@ -59,7 +61,8 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     }
 
     private static string Commit() =>
-        typeof(SimulationRun).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
+        typeof(SimulationRun).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion
+        ?? "unknown";
 
     // M2: a run that finds nothing says something only if it would have found what is there.
     private bool CanariesAreFound()
@@ -69,7 +72,9 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         {
             int seed = Enumerable.Range(1, CanarySeeds).FirstOrDefault(
                 s => SeedRun.Run(SeedSettings.Draw((ulong)s, CanaryNodes, CanaryDuration, canary)).Failure is not null);
-            output.WriteLine(seed > 0 ? $"canary {canary}: found by seed {seed}" : $"FAILED: canary {canary} was not found in {CanarySeeds} seeds");
+            output.WriteLine(seed > 0
+                ? $"canary {canary}: found by seed {seed}"
+                : $"FAILED: canary {canary} was not found in {CanarySeeds} seeds");
             all &= seed > 0;
         }
 
@@ -169,7 +174,9 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
         if (options.Canary == Canary.None)
         {
             output.WriteLine($"  faults: {string.Join(' ', settings.Faults.Order())}");
-            output.WriteLine($"  again: --seeds 1 --from {settings.Seed} --nodes {settings.Nodes} --seconds {settings.DurationTicks / TimeSpan.TicksPerSecond}"
+            output.WriteLine(
+                $"  again: --seeds 1 --from {settings.Seed} --nodes {settings.Nodes} --seconds "
+                + $"{settings.DurationTicks / TimeSpan.TicksPerSecond}"
                 + (settings.HasStreams ? " --streams" : ""));
             SeedRun.Explain(settings, options.Traces ? int.MaxValue : SeedRun.LastEvents, output);
         }
@@ -203,5 +210,6 @@ internal sealed class SimulationRun(RunOptions options, TextWriter output)
     }
 
     private static string Name(FaultKind kind) =>
-        string.Concat(kind.ToString().Select((c, i) => char.IsUpper(c) && i > 0 ? "-" + char.ToLowerInvariant(c) : char.ToLowerInvariant(c).ToString()));
+        string.Concat(kind.ToString().Select(
+            (c, i) => char.IsUpper(c) && i > 0 ? "-" + char.ToLowerInvariant(c) : char.ToLowerInvariant(c).ToString()));
 }

@@ -16,10 +16,13 @@ public sealed class Arguments
         {
             if (!knownOptions.Contains(arguments[i]))
             {
-                throw new FormatException($"Unknown option '{arguments[i]}'; known are {string.Join(", ", knownOptions)}.");
+                throw new FormatException(
+                    $"Unknown option '{arguments[i]}'; known are {string.Join(", ", knownOptions)}.");
             }
 
-            _options[arguments[i]] = i + 1 < arguments.Count ? arguments[i + 1] : throw new FormatException($"'{arguments[i]}' needs a value.");
+            _options[arguments[i]] = i + 1 < arguments.Count
+                ? arguments[i + 1]
+                : throw new FormatException($"'{arguments[i]}' needs a value.");
         }
     }
 
@@ -42,7 +45,8 @@ public sealed class Arguments
             return otherwise;
         }
 
-        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= minimum && number <= maximum
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= minimum
+            && number <= maximum
             ? number
             : throw new FormatException($"'{option} {text}': a number from {minimum} to {maximum} is needed.");
     }

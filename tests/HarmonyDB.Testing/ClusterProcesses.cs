@@ -5,7 +5,10 @@ using HarmonyDB.Server.Etcd;
 
 namespace HarmonyDB.Testing;
 
-/// <summary>A cluster of node processes on this machine, over the loopback or a network of namespaces, in a folder of its own that is deleted at the end.</summary>
+/// <summary>
+/// A cluster of node processes on this machine, over the loopback or a network of namespaces, in a folder of its own
+/// that is deleted at the end.
+/// </summary>
 public sealed class ClusterProcesses : IAsyncDisposable
 {
     private const string Loopback = "127.0.0.1";
@@ -24,9 +27,11 @@ public sealed class ClusterProcesses : IAsyncDisposable
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Nodes, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Nodes, 7);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Nodes + options.JoiningNodes, options.Network?.Count ?? int.MaxValue, nameof(options));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(
+            options.Nodes + options.JoiningNodes, options.Network?.Count ?? int.MaxValue, nameof(options));
         _options = options;
-        _folder = Path.Combine(options.ParentFolder ?? Path.GetTempPath(), $"harmony-{Environment.ProcessId}-{Guid.NewGuid():N}");
+        _folder = Path.Combine(
+            options.ParentFolder ?? Path.GetTempPath(), $"harmony-{Environment.ProcessId}-{Guid.NewGuid():N}");
         _ports = FreePorts.Take(2 * (options.Nodes + options.JoiningNodes));
         int[] all = [.. Enumerable.Range(0, options.Nodes)];
         Nodes = [.. all.Select(i => Prepare(i, joins: false, all))];
@@ -65,15 +70,20 @@ public sealed class ClusterProcesses : IAsyncDisposable
         return new EtcdClient(nodes.Length == 1 ? options with { ConnectTimeout = requestTimeout } : options);
     }
 
-    /// <summary>Waits until all of some nodes name the same leader, and that leader is one of them and says so itself.</summary>
-    /// <exception cref="TimeoutException">They did not within <see cref="ClusterProcessesOptions.ReadyTimeout"/>.</exception>
+    /// <summary>
+    /// Waits until all of some nodes name the same leader, and that leader is one of them and says so itself.
+    /// </summary>
+    /// <exception cref="TimeoutException">
+    /// They did not within <see cref="ClusterProcessesOptions.ReadyTimeout"/>.
+    /// </exception>
     public async Task<NodeProcess> LeaderAsync(IReadOnlyList<NodeProcess> among, CancellationToken cancellationToken)
     {
         NodeProcess? leader = null;
         await WaitAsync($"{string.Join(", ", among.Select(n => n.Name))} follow one leader", async () =>
         {
             var statuses = await Task.WhenAll(among.Select(n => TryStatusAsync(n, cancellationToken)));
-            if (statuses.Any(s => s is null || s.Leader == 0 || s.Leader != statuses[0]!.Leader || s.Header.RaftTerm != statuses[0]!.Header.RaftTerm))
+            if (statuses.Any(s => s is null || s.Leader == 0 || s.Leader != statuses[0]!.Leader
+                || s.Header.RaftTerm != statuses[0]!.Header.RaftTerm))
             {
                 return false;
             }
@@ -86,7 +96,9 @@ public sealed class ClusterProcesses : IAsyncDisposable
     }
 
     /// <summary>Waits until a node has applied a revision.</summary>
-    /// <exception cref="TimeoutException">It did not within <see cref="ClusterProcessesOptions.ReadyTimeout"/>.</exception>
+    /// <exception cref="TimeoutException">
+    /// It did not within <see cref="ClusterProcessesOptions.ReadyTimeout"/>.
+    /// </exception>
     public Task RevisionAppliedAsync(NodeProcess node, long revision, CancellationToken cancellationToken) => WaitAsync(
         $"{node.Name} has applied revision {revision.ToString(CultureInfo.InvariantCulture)}",
         async () => await TryStatusAsync(node, cancellationToken) is { } status && status.Header.Revision >= revision,
@@ -106,9 +118,13 @@ public sealed class ClusterProcesses : IAsyncDisposable
         }
     }
 
-    /// <summary>Prepares a node that joins once it is started; its raft address must have been added to the cluster by then.</summary>
+    /// <summary>
+    /// Prepares a node that joins once it is started; its raft address must have been added to the cluster by then.
+    /// </summary>
     /// <param name="members">Whom it is told of: members by the time it starts.</param>
-    /// <exception cref="InvalidOperationException">There were <see cref="ClusterProcessesOptions.JoiningNodes"/> already.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// There were <see cref="ClusterProcessesOptions.JoiningNodes"/> already.
+    /// </exception>
     public NodeProcess PrepareJoining(IReadOnlyList<NodeProcess> members)
     {
         if (_joining.Count == _options.JoiningNodes)
@@ -150,20 +166,23 @@ public sealed class ClusterProcesses : IAsyncDisposable
         {
             if (Nodes.FirstOrDefault(n => n.HasEnded && !_mayEnd.Contains(n)) is { } ended)
             {
-                throw new InvalidOperationException($"{ended.Name} ended by itself while waiting until {what}. Its last words:\n{ended.LastOutput()}");
+                throw new InvalidOperationException(
+                    $"{ended.Name} ended by itself while waiting until {what}. Its last words:\n{ended.LastOutput()}");
             }
 
             if (waited.Elapsed > _options.ReadyTimeout)
             {
                 var outputs = Nodes.Select(n => $"--- {n.Name}\n{n.LastOutput()}");
-                throw new TimeoutException($"Waited {waited.Elapsed.TotalSeconds:F0} s in vain until {what}.\n{string.Join('\n', outputs)}");
+                throw new TimeoutException(
+                    $"Waited {waited.Elapsed.TotalSeconds:F0} s in vain until {what}.\n{string.Join('\n', outputs)}");
             }
 
             await Task.Delay(PollInterval, cancellationToken);
         }
     }
 
-    private string RaftAddress(int position) => $"{_options.Network?.PeerAddress(position) ?? Loopback}:{_ports[2 * position]}";
+    private string RaftAddress(int position) =>
+        $"{_options.Network?.PeerAddress(position) ?? Loopback}:{_ports[2 * position]}";
 
     private string ClientHost(int position) => _options.Network?.ClientAddress(position) ?? Loopback;
 
@@ -173,8 +192,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
         var folder = Path.Combine(_folder, name);
         var dataFolder = _options.DataFolder?.Invoke(name) ?? Path.Combine(folder, "data");
         var configurationFile = Path.Combine(folder, "node.conf");
-        var members = (_options.MembersFromAkkaCluster ? [position] : listed).Select(i =>
-            $$"""    { name = n{{i + 1}}, raft-address = "{{RaftAddress(i)}}", client-urls = ["http://{{ClientHost(i)}}:{{_ports[(2 * i) + 1]}}"] }""");
+        var members = (_options.MembersFromAkkaCluster ? [position] : listed).Select(
+            i => $$"""    { name = n{{i + 1}}, raft-address = "{{RaftAddress(i)}}", client-urls = ["http://{{ClientHost(i)}}:{{_ports[(2 * i) + 1]}}"] }""");
         Directory.CreateDirectory(folder);
         File.WriteAllText(configurationFile, $$"""
             harmony {
@@ -191,10 +210,13 @@ public sealed class ClusterProcesses : IAsyncDisposable
 
             """);
         string[] wrapper = [.. _options.Network?.Wrapper(position) ?? [], .. _options.Wrapper(folder)];
-        return new NodeProcess(name, folder, dataFolder, ClientHost(position), _ports[(2 * position) + 1], configurationFile, _options.ProgramFolder, wrapper);
+        return new NodeProcess(
+            name, folder, dataFolder, ClientHost(position), _ports[(2 * position) + 1], configurationFile,
+            _options.ProgramFolder, wrapper);
     }
 
-    // As in an application that has a cluster already. A member is missed soon, so that whoever took that for a reason to vote without it would be seen to.
+    // As in an application that has a cluster already. A member is missed soon, so that whoever took that for a reason
+    // to vote without it would be seen to.
     private string AkkaCluster() => $$"""
         harmony.cluster {
           members-from-akka-cluster = on

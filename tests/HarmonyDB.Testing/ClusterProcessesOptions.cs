@@ -9,29 +9,41 @@ public sealed record ClusterProcessesOptions
     /// <summary>Number of nodes that may join later.</summary>
     public int JoiningNodes { get; init; }
 
-    /// <summary>A folder on the disk that is to be used; null for the system's temporary folder. What is created in it is deleted at the end.</summary>
+    /// <summary>
+    /// A folder on the disk that is to be used; null for the system's temporary folder. What is created in it is
+    /// deleted at the end.
+    /// </summary>
     public string? ParentFolder { get; init; }
 
-    /// <summary>The folder with the build of <c>harmony</c> that is run; by default the one that was built with this program.</summary>
+    /// <summary>
+    /// The folder with the build of <c>harmony</c> that is run; by default the one that was built with this program.
+    /// </summary>
     public string ProgramFolder { get; init; } = AppContext.BaseDirectory;
 
     /// <summary>HOCON lines added to every node's configuration.</summary>
     public string ExtraConfiguration { get; init; } = "";
 
-    /// <summary>A command and its arguments that each node is run under, for the folder of that node; none by default.</summary>
+    /// <summary>
+    /// A command and its arguments that each node is run under, for the folder of that node; none by default.
+    /// </summary>
     public Func<string, IReadOnlyList<string>> Wrapper { get; init; } = _ => [];
 
     /// <summary>
-    /// The data folder of a node, by its name; null for a folder <c>data</c> in the node's own. Whoever chooses it also deletes it.
+    /// The data folder of a node, by its name; null for a folder <c>data</c> in the node's own. Whoever chooses it also
+    /// deletes it.
     /// </summary>
     public Func<string, string>? DataFolder { get; init; }
 
     /// <summary>
-    /// A network that each node gets a namespace of, joining ones too; null for the loopback. Whoever made it disposes it, after the cluster.
+    /// A network that each node gets a namespace of, joining ones too; null for the loopback. Whoever made it disposes
+    /// it, after the cluster.
     /// </summary>
     public NetworkNamespaces? Network { get; init; }
 
-    /// <summary>Whether the members find each other by Akka.Cluster, and follow it ever after, instead of a list that all of them have.</summary>
+    /// <summary>
+    /// Whether the members find each other by Akka.Cluster, and follow it ever after, instead of a list that all of
+    /// them have.
+    /// </summary>
     public bool MembersFromAkkaCluster { get; init; }
 
     /// <summary>How long the cluster may take to have a leader, and a node to come back.</summary>

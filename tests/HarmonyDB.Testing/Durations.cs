@@ -23,7 +23,10 @@ public sealed class Durations
         _isSorted = false;
     }
 
-    /// <summary>The smallest duration that at least this share of all do not exceed (nearest rank), in milliseconds; 0 when there is none.</summary>
+    /// <summary>
+    /// The smallest duration that at least this share of all do not exceed (nearest rank), in milliseconds; 0 when
+    /// there is none.
+    /// </summary>
     /// <param name="share">Above 0, at most 1: 0.5 is the median, 1 the worst.</param>
     public double Milliseconds(double share)
     {

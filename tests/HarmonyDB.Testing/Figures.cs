@@ -3,7 +3,8 @@ using System.Globalization;
 namespace HarmonyDB.Testing;
 
 /// <summary>
-/// What a program measured: first a table for people, then a line <c>figure NAME VALUE UNIT</c> each for whoever collects them.
+/// What a program measured: first a table for people, then a line <c>figure NAME VALUE UNIT</c> each for whoever
+/// collects them.
 /// </summary>
 public sealed class Figures
 {
@@ -16,7 +17,8 @@ public sealed class Figures
     public void Add(string name, double value, string unit) => _figures.Add((name, value, unit));
 
     /// <summary>The value of a figure; null if it was not added.</summary>
-    public double? Find(string name) => _figures.Where(f => f.Name == name).Select(f => (double?)f.Value).FirstOrDefault();
+    public double? Find(string name) =>
+        _figures.Where(f => f.Name == name).Select(f => (double?)f.Value).FirstOrDefault();
 
     /// <summary>Prints the figures added so far.</summary>
     public void Print(TextWriter output)
@@ -37,5 +39,6 @@ public sealed class Figures
     }
 
     private static string Text(double value) =>
-        value.ToString(value == Math.Floor(value) || Math.Abs(value) >= 1000 ? "F0" : "F3", CultureInfo.InvariantCulture);
+        value.ToString(
+            value == Math.Floor(value) || Math.Abs(value) >= 1000 ? "F0" : "F3", CultureInfo.InvariantCulture);
 }

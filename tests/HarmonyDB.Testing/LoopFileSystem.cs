@@ -4,19 +4,23 @@ using System.Globalization;
 namespace HarmonyDB.Testing;
 
 /// <summary>
-/// A file system in an image file, mounted through a loop device: it can be frozen, and its image copied at a moment, as a disk cannot. Needs root.
+/// A file system in an image file, mounted through a loop device: it can be frozen, and its image copied at a moment,
+/// as a disk cannot. Needs root.
 /// </summary>
 /// <remarks>
-/// For one thread. Disposing it unmounts it, and with that the loop device is given back. Should this process end without that, even by SIGKILL, a guard
-/// (a shell that waits for the end of its input) thaws and unmounts it: nothing that sleeps in a frozen file system could be ended otherwise.
+/// For one thread. Disposing it unmounts it, and with that the loop device is given back. Should this process end
+/// without that, even by SIGKILL, a guard (a shell that waits for the end of its input) thaws and unmounts it: nothing
+/// that sleeps in a frozen file system could be ended otherwise.
 /// </remarks>
 public sealed class LoopFileSystem : IDisposable
 {
     private const long ProbeBytes = 512L << 20;
 
     // The signals a terminal sends to the group are not for it: it must live as long as what it guards.
-    private const string GuardScript = "trap '' INT TERM HUP; read -r done; [ \"$done\" = done ] || { fsfreeze -u \"$0\"; umount -l \"$0\"; }";
-    private const string FreezeScript = "trap '' INT TERM HUP; fsfreeze -f \"$0\" && echo frozen && sleep \"$1\"; fsfreeze -u \"$0\"";
+    private const string GuardScript =
+        "trap '' INT TERM HUP; read -r done; [ \"$done\" = done ] || { fsfreeze -u \"$0\"; umount -l \"$0\"; }";
+    private const string FreezeScript =
+        "trap '' INT TERM HUP; fsfreeze -f \"$0\" && echo frozen && sleep \"$1\"; fsfreeze -u \"$0\"";
 
     private static readonly TimeSpan UnmountTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan UnmountInterval = TimeSpan.FromMilliseconds(50);
@@ -55,7 +59,9 @@ public sealed class LoopFileSystem : IDisposable
         var folder = Directory.CreateTempSubdirectory("harmony-loop-");
         try
         {
-            using var probe = Create(Path.Combine(folder.FullName, "image"), Path.Combine(folder.FullName, "mounted"), ProbeBytes, makeFileSystem);
+            using var probe = Create(
+                Path.Combine(folder.FullName, "image"), Path.Combine(folder.FullName, "mounted"), ProbeBytes,
+                makeFileSystem);
             return null;
         }
         catch (InvalidOperationException exception)
@@ -74,7 +80,8 @@ public sealed class LoopFileSystem : IDisposable
     /// <param name="lengthBytes">Its size.</param>
     /// <param name="makeFileSystem">What makes the file system, without the image file.</param>
     /// <exception cref="InvalidOperationException">The system refused.</exception>
-    public static LoopFileSystem Create(string imageFile, string mountPoint, long lengthBytes, params IReadOnlyList<string> makeFileSystem)
+    public static LoopFileSystem Create(
+        string imageFile, string mountPoint, long lengthBytes, params IReadOnlyList<string> makeFileSystem)
     {
         using (var image = new FileStream(imageFile, FileMode.CreateNew))
         {
@@ -85,7 +92,9 @@ public sealed class LoopFileSystem : IDisposable
         return Mount(imageFile, mountPoint);
     }
 
-    /// <summary>Mounts an image that has a file system already; what was going on in it when it was copied is recovered by that.</summary>
+    /// <summary>
+    /// Mounts an image that has a file system already; what was going on in it when it was copied is recovered by that.
+    /// </summary>
     /// <param name="imageFile">The image.</param>
     /// <param name="mountPoint">A folder, created if missing.</param>
     /// <param name="options">More mount options, such as <c>nouuid</c>.</param>
@@ -98,7 +107,8 @@ public sealed class LoopFileSystem : IDisposable
     }
 
     /// <summary>
-    /// Freezes it for a time: whoever writes or flushes waits in the kernel until it is over. The thaw does not depend on this process.
+    /// Freezes it for a time: whoever writes or flushes waits in the kernel until it is over. The thaw does not depend
+    /// on this process.
     /// </summary>
     /// <param name="duration">For how long.</param>
     /// <param name="cancellationToken">Thaws it at once.</param>
@@ -107,7 +117,8 @@ public sealed class LoopFileSystem : IDisposable
     public async Task FreezeAsync(TimeSpan duration, CancellationToken cancellationToken, Action? frozen = null)
     {
         var start = new ProcessStartInfo(
-            "/bin/sh", ["-c", FreezeScript, MountPoint, duration.TotalSeconds.ToString("F3", CultureInfo.InvariantCulture)])
+            "/bin/sh",
+            ["-c", FreezeScript, MountPoint, duration.TotalSeconds.ToString("F3", CultureInfo.InvariantCulture)])
         {
             RedirectStandardOutput = true,
         };
@@ -133,7 +144,8 @@ public sealed class LoopFileSystem : IDisposable
     }
 
     /// <summary>
-    /// The device cannot read, from now on, what lies behind its first part. Nothing can be written any more, and the system has forgotten what it had read.
+    /// The device cannot read, from now on, what lies behind its first part. Nothing can be written any more, and the
+    /// system has forgotten what it had read.
     /// </summary>
     /// <param name="readableBytes">How much of it is left.</param>
     /// <exception cref="InvalidOperationException">The system refused.</exception>
@@ -145,11 +157,16 @@ public sealed class LoopFileSystem : IDisposable
             image.SetLength(readableBytes);
         }
 
-        SystemCommand.Run("losetup", "--set-capacity", SystemCommand.Run("findmnt", "--noheadings", "--output", "SOURCE", MountPoint).Trim());
+        SystemCommand.Run(
+            "losetup",
+            "--set-capacity",
+            SystemCommand.Run("findmnt", "--noheadings", "--output", "SOURCE", MountPoint).Trim());
         File.WriteAllText("/proc/sys/vm/drop_caches", "3");
     }
 
-    /// <summary>Unmounts it; a process that just ended may hold it for a moment. After 20 s it goes away with its last user.</summary>
+    /// <summary>
+    /// Unmounts it; a process that just ended may hold it for a moment. After 20 s it goes away with its last user.
+    /// </summary>
     public void Dispose()
     {
         if (!_isMounted)

@@ -4,19 +4,21 @@ using System.Globalization;
 namespace HarmonyDB.Testing;
 
 /// <summary>
-/// A small network of its own on this machine, that can be cut: a network namespace for each node, with two interfaces. One leads to the other nodes, over a
-/// switch (a bridge) from which it can be unplugged; one leads here, and is never cut, so that clients reach both sides of a partition. Needs root and
-/// iproute2.
+/// A small network of its own on this machine, that can be cut: a network namespace for each node, with two interfaces.
+/// One leads to the other nodes, over a switch (a bridge) from which it can be unplugged; one leads here, and is never
+/// cut, so that clients reach both sides of a partition. Needs root and iproute2.
 /// </summary>
 /// <remarks>
 /// <para>
-/// For one thread. A partition drops what is sent across it in silence, as a failed switch does: connections stay open and learn of it by their time-outs. Cut
-/// and whole again are in force when the method returns; what was on its way already may still arrive.
+/// For one thread. A partition drops what is sent across it in silence, as a failed switch does: connections stay open
+/// and learn of it by their time-outs. Cut and whole again are in force when the method returns; what was on its way
+/// already may still arrive.
 /// </para>
 /// <para>
-/// Everything it makes has a name that begins with <see cref="Prefix"/> and goes away by that name when it is disposed: end the processes in it before. Should
-/// this process end without that, even by SIGKILL, a guard (a shell that waits for the end of its input) does the same; and whatever an earlier process left
-/// behind all the same is removed by the next <see cref="Create"/>.
+/// Everything it makes has a name that begins with <see cref="Prefix"/> and goes away by that name when it is disposed:
+/// end the processes in it before. Should this process end without that, even by SIGKILL, a guard (a shell that waits
+/// for the end of its input) does the same; and whatever an earlier process left behind all the same is removed by the
+/// next <see cref="Create"/>.
 /// </para>
 /// </remarks>
 public sealed class NetworkNamespaces : IDisposable
@@ -28,7 +30,8 @@ public sealed class NetworkNamespaces : IDisposable
     private const int LastNetwork = 254;
     private const string CommandSeconds = "20";
 
-    // Whatever begins with the prefix: namespaces, then links. Deleting one end of a pair deletes the other, so a second deletion may find nothing.
+    // Whatever begins with the prefix: namespaces, then links. Deleting one end of a pair deletes the other, so a
+    // second deletion may find nothing.
     private const string RemoveScript = """
         for n in $(ip netns list | cut -d' ' -f1 | grep "^$0"); do ip netns del "$n"; done
         for l in $(ip -o link | cut -d: -f2 | tr -d ' ' | cut -d@ -f1 | grep "^$0"); do ip link del "$l" 2>/dev/null; done
@@ -36,7 +39,8 @@ public sealed class NetworkNamespaces : IDisposable
         """;
 
     // The signals a terminal sends to the group are not for it: it must live as long as what it guards.
-    private const string GuardScript = $"trap '' INT TERM HUP; read -r done; [ \"$done\" = done ] || sleep 1; {RemoveScript}";
+    private const string GuardScript =
+        $"trap '' INT TERM HUP; read -r done; [ \"$done\" = done ] || sleep 1; {RemoveScript}";
 
     private static int _created;
 
@@ -78,7 +82,9 @@ public sealed class NetworkNamespaces : IDisposable
             using var probe = Create(2);
             probe.Isolate(0);
             probe.Heal();
-            return SystemCommand.TryRun("ip", ["netns", "exec", probe.Name(0), "true"], out var complaint) ? null : complaint.Trim();
+            return SystemCommand.TryRun("ip", ["netns", "exec", probe.Name(0), "true"], out var complaint)
+                ? null
+                : complaint.Trim();
         }
         catch (InvalidOperationException exception)
         {
@@ -94,7 +100,8 @@ public sealed class NetworkNamespaces : IDisposable
         ArgumentOutOfRangeException.ThrowIfLessThan(nodes, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, NodesMaximum);
         RemoveOrphans();
-        var prefix = string.Create(CultureInfo.InvariantCulture, $"h{Environment.ProcessId}x{Interlocked.Increment(ref _created)}-");
+        var prefix = string.Create(
+            CultureInfo.InvariantCulture, $"h{Environment.ProcessId}x{Interlocked.Increment(ref _created)}-");
         var made = new NetworkNamespaces(prefix, FreeNetwork(), nodes);
         try
         {
@@ -117,11 +124,15 @@ public sealed class NetworkNamespaces : IDisposable
     /// <summary>A node's address as clients on this machine see it; never cut.</summary>
     public string ClientAddress(int node) => string.Create(CultureInfo.InvariantCulture, $"10.{_network}.1.{node + 1}");
 
-    /// <summary>The command that a program and its arguments are put after, to run in a node's namespace under the same process id.</summary>
+    /// <summary>
+    /// The command that a program and its arguments are put after, to run in a node's namespace under the same process
+    /// id.
+    /// </summary>
     public IReadOnlyList<string> Wrapper(int node) => ["ip", "netns", "exec", Name(node)];
 
     /// <summary>
-    /// Nodes of one group reach each other and nobody else; nodes in no group reach nobody. Replaces the partition before it. One-way cuts stay.
+    /// Nodes of one group reach each other and nobody else; nodes in no group reach nobody. Replaces the partition
+    /// before it. One-way cuts stay.
     /// </summary>
     /// <param name="groups">Disjoint groups of positions, counted from 0.</param>
     public void Partition(params IReadOnlyList<IReadOnlyList<int>> groups)
@@ -158,7 +169,10 @@ public sealed class NetworkNamespaces : IDisposable
     /// <summary>Some nodes reach no other node, the rest reach each other.</summary>
     public void Isolate(params IReadOnlyList<int> nodes) => Partition([.. Enumerable.Range(0, Count).Except(nodes)]);
 
-    /// <summary>Takes a node's link to the others down, so that its kernel sees it (no carrier): connections learn of it sooner than of a partition.</summary>
+    /// <summary>
+    /// Takes a node's link to the others down, so that its kernel sees it (no carrier): connections learn of it sooner
+    /// than of a partition.
+    /// </summary>
     public void TakeLinkDown(int node) => Ip("link", "set", PeerCable(node), "down");
 
     /// <summary>Drops what one node sends to another; the other way goes on.</summary>
@@ -237,7 +251,8 @@ public sealed class NetworkNamespaces : IDisposable
     private string PeerCable(int node) => string.Create(CultureInfo.InvariantCulture, $"{Prefix}p{node + 1}");
 
     // The kernel may wait for references to a device that is going away; a run must not wait with it for ever.
-    private static void Ip(params IReadOnlyList<string> arguments) => SystemCommand.Run("timeout", [CommandSeconds, "ip", .. arguments]);
+    private static void Ip(params IReadOnlyList<string> arguments) =>
+        SystemCommand.Run("timeout", [CommandSeconds, "ip", .. arguments]);
 
     private static int FreeNetwork()
     {
@@ -247,19 +262,22 @@ public sealed class NetworkNamespaces : IDisposable
         {
             // Two runs that begin together do not begin at the same number.
             var candidate = FirstNetwork + ((Environment.ProcessId + i) % count);
-            if (!taken.Contains(string.Create(CultureInfo.InvariantCulture, $"10.{candidate}."), StringComparison.Ordinal))
+            if (!taken.Contains(
+                string.Create(CultureInfo.InvariantCulture, $"10.{candidate}."), StringComparison.Ordinal))
             {
                 return candidate;
             }
         }
 
-        throw new InvalidOperationException($"Every network from 10.{FirstNetwork} to 10.{LastNetwork} has a route already.");
+        throw new InvalidOperationException(
+            $"Every network from 10.{FirstNetwork} to 10.{LastNetwork} has a route already.");
     }
 
     // Those of processes that are gone. A process id that was given anew keeps them for as long as that one lives.
     private static void RemoveOrphans()
     {
-        foreach (var line in SystemCommand.Run("timeout", CommandSeconds, "ip", "netns", "list").Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        foreach (var line in SystemCommand.Run("timeout", CommandSeconds, "ip", "netns", "list")
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             var name = line.Split(' ')[0];
             var end = name.IndexOf('x', StringComparison.Ordinal);
@@ -267,7 +285,8 @@ public sealed class NetworkNamespaces : IDisposable
                 && int.TryParse(name.AsSpan(1, end - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var owner)
                 && !Directory.Exists($"/proc/{owner}"))
             {
-                SystemCommand.TryRun("/bin/sh", ["-c", RemoveScript, name[..(name.IndexOf('-', StringComparison.Ordinal) + 1)]], out _);
+                SystemCommand.TryRun(
+                    "/bin/sh", ["-c", RemoveScript, name[..(name.IndexOf('-', StringComparison.Ordinal) + 1)]], out _);
             }
         }
     }

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Testing;
 
-/// <summary>A node that runs as a process of its own: <c>harmony start --config FILE</c>. It can be killed and started again over the same folder.</summary>
+/// <summary>
+/// A node that runs as a process of its own: <c>harmony start --config FILE</c>. It can be killed and started again
+/// over the same folder.
+/// </summary>
 /// <remarks>For one thread. Disposing it kills the process if it runs; never any other.</remarks>
 public sealed class NodeProcess : IDisposable
 {
@@ -12,7 +15,15 @@ public sealed class NodeProcess : IDisposable
     private ChildProcess? _process;
     private bool _wasKilled;
 
-    internal NodeProcess(string name, string folder, string dataFolder, string host, int clientPort, string configurationFile, string programFolder, IReadOnlyList<string> wrapper)
+    internal NodeProcess(
+        string name,
+        string folder,
+        string dataFolder,
+        string host,
+        int clientPort,
+        string configurationFile,
+        string programFolder,
+        IReadOnlyList<string> wrapper)
     {
         ProgramFolder = programFolder;
         Name = name;

@@ -8,10 +8,13 @@ public static class SystemCommand
 {
     /// <summary>Runs it.</summary>
     /// <returns>What it printed.</returns>
-    /// <exception cref="InvalidOperationException">It is not there, or it failed; the message has what it said.</exception>
-    public static string Run(string command, params IReadOnlyList<string> arguments) => TryRun(command, arguments, out var output)
-        ? output
-        : throw new InvalidOperationException($"{command} {string.Join(' ', arguments)}: {output.Trim()}");
+    /// <exception cref="InvalidOperationException">
+    /// It is not there, or it failed; the message has what it said.
+    /// </exception>
+    public static string Run(string command, params IReadOnlyList<string> arguments) =>
+        TryRun(command, arguments, out var output)
+            ? output
+            : throw new InvalidOperationException($"{command} {string.Join(' ', arguments)}: {output.Trim()}");
 
     /// <summary>Runs it.</summary>
     /// <param name="command">Its name, looked for on the PATH.</param>

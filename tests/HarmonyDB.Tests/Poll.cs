@@ -12,7 +12,8 @@ internal static class Poll
     /// <param name="what">The condition in words, for the failure.</param>
     /// <param name="condition">Asked again and again.</param>
     /// <exception cref="TimeoutException">It did not hold in time.</exception>
-    public static Task UntilAsync(string what, Func<bool> condition) => UntilAsync(what, () => Task.FromResult(condition()));
+    public static Task UntilAsync(string what, Func<bool> condition) =>
+        UntilAsync(what, () => Task.FromResult(condition()));
 
     /// <inheritdoc cref="UntilAsync(string, Func{bool})"/>
     public static async Task UntilAsync(string what, Func<Task<bool>> condition)

@@ -23,10 +23,12 @@ internal static class TestSettings
         """;
 
     /// <summary>
-    /// For an ActorSystem that runs a node's actors under TestKit. What is expected may take longer than TestKit's default of 3 s, on a machine that does other things; nothing
-    /// that comes is waited for any longer.
+    /// For an ActorSystem that runs a node's actors under TestKit. What is expected may take longer than TestKit's
+    /// default of 3 s, on a machine that does other things; nothing that comes is waited for any longer.
     /// </summary>
-    public static Config ForActors => ConfigurationFactory.ParseString(NodeDispatchers.Definitions + "\nakka.test.single-expect-default = 15s\nakka.test.filter-leeway = 15s");
+    public static Config ForActors =>
+        ConfigurationFactory.ParseString(
+            NodeDispatchers.Definitions + "\nakka.test.single-expect-default = 15s\nakka.test.filter-leeway = 15s");
 
     /// <summary>What tests of Raft's timing write their times for, whatever the defaults are.</summary>
     public static RaftOptions Raft(MemberId member) => new()
@@ -46,7 +48,8 @@ internal static class TestSettings
     /// <summary>What is wrong with the settings once these are replaced. Every problem is in the message.</summary>
     public static IReadOnlyList<string> Problems(string replacements)
     {
-        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(() => Read(replacements));
+        ConfigurationProblemException exception =
+            Assert.Throws<ConfigurationProblemException>(() => Read(replacements));
         Assert.All(exception.Problems, p => Assert.Contains(p, exception.Message, StringComparison.Ordinal));
         return exception.Problems;
     }

@@ -68,7 +68,9 @@ internal sealed class ClientsBenchmark(IReadOnlyList<string> only, TimeSpan dura
             for (int round = 1; round <= rounds; round++)
             {
                 Console.WriteLine($"round {round} of {rounds}");
-                foreach ((int index, IServerCluster cluster) in round % 2 == 0 ? clusters.Index().Reverse() : clusters.Index())
+                foreach ((int index, IServerCluster cluster) in round % 2 == 0
+                    ? clusters.Index().Reverse()
+                    : clusters.Index())
                 {
                     await MeasureAsync(generator, index, cluster, round, cancellationToken);
                 }

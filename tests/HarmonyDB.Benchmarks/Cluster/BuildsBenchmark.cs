@@ -6,8 +6,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
-/// <c>builds</c>: clusters of several builds of <c>harmony</c>, or of what it is compared with, under the same loads, in many short turns. The machine changes its speed by more than most changes of the code do, so each
-/// round is held against the first build's of the same seconds.
+/// <c>builds</c>: clusters of several builds of <c>harmony</c>, or of what it is compared with, under the same loads,
+/// in many short turns. The machine changes its speed by more than most changes of the code do, so each round is held
+/// against the first build's of the same seconds.
 /// </summary>
 /// <param name="loads">What is asked of them.</param>
 /// <param name="duration">Of each measurement.</param>
@@ -83,7 +84,10 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
     {
         "this" => new HarmonyServers(),
         "auth" => new AuthServers(),
-        "etcd" => EtcdServers.TryVersion() is null ? throw new FormatException("etcd is not installed (Debian: etcd-server).") : new EtcdServers(),
+        "etcd" =>
+            EtcdServers.TryVersion() is null
+                ? throw new FormatException("etcd is not installed (Debian: etcd-server).")
+                : new EtcdServers(),
         "bare" => new BareServers(),
         _ => File.Exists(Path.Combine(build, NodeProcess.ProgramName))
             ? new HarmonyServers(new ClusterProcessesOptions
@@ -92,7 +96,8 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
                 ExtraConfiguration = string.Concat(
                     Directory.GetFiles(build, "benchmark.conf").Select(File.ReadAllText)),
             })
-            : throw new FormatException($"'{build}' has no {NodeProcess.ProgramName}; a copy of src/HarmonyDB.Cli/bin/Release/net10.0 has."),
+            : throw new FormatException(
+                $"'{build}' has no {NodeProcess.ProgramName}; a copy of src/HarmonyDB.Cli/bin/Release/net10.0 has."),
     };
 
     private async Task RoundAsync(List<IServerCluster> clusters, int round, CancellationToken cancellationToken)
@@ -110,7 +115,8 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
             cluster.Pause();
         }
 
-        Console.WriteLine(string.Concat(_results.Values.Select(results => string.Create(CultureInfo.InvariantCulture, $" {results[^1].PerSecond,7:F0}"))));
+        Console.WriteLine(string.Concat(_results.Values.Select(
+            results => string.Create(CultureInfo.InvariantCulture, $" {results[^1].PerSecond,7:F0}"))));
     }
 
     private void Report(IReadOnlyList<string> builds)
@@ -126,7 +132,8 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
                     var ratios = results.Zip(_results[(0, load)], (own, first) => of(own) / of(first)).ToList();
                     Console.WriteLine(string.Create(
                         CultureInfo.InvariantCulture,
-                        $"  {load,-12} {measure,-11} {Quantile.Of(results.Select(of), 0.5),9:F0} {Quantile.Of(ratios, 0.5),15:F3} "
+                        $"  {load,-12} {measure,-11} {Quantile.Of(results.Select(of), 0.5),9:F0} "
+                        + $"{Quantile.Of(ratios, 0.5),15:F3} "
                         + $"{Quantile.Of(ratios, 0.25),11:F2} to {Quantile.Of(ratios, 0.75):F2}  {name}"));
                 }
             }

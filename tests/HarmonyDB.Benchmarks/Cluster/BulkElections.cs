@@ -7,7 +7,10 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary><c>bulk-elections</c>: elections while values are loaded at full speed and a snapshot goes to a node that joins. There should be none.</summary>
+/// <summary>
+/// <c>bulk-elections</c>: elections while values are loaded at full speed and a snapshot goes to a node that joins.
+/// There should be none.
+/// </summary>
 internal static class BulkElections
 {
     // As much as one frame of the generator holds with its key.
@@ -37,26 +40,30 @@ internal static class BulkElections
         });
         await cluster.StartAsync(cancellationToken);
         await cluster.ResumeAsync(cancellationToken);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{keys:N0} values of {ValueBytes} bytes, the log keeps {retained} MiB"));
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture, $"{keys:N0} values of {ValueBytes} bytes, the log keeps {retained} MiB"));
         var nodes = cluster.Processes;
         using var client = ClusterProcesses.Client(TimeSpan.FromSeconds(10), [.. cluster.Nodes]);
         var first = await StatusAsync(cluster, cancellationToken);
         var clock = Stopwatch.StartNew();
-        var load = new Workload { Templates = [RequestTemplate.Put(value)], Keys = keys, InFlight = InFlight, InOrder = true };
+        var load =
+            new Workload { Templates = [RequestTemplate.Put(value)], Keys = keys, InFlight = InFlight, InOrder = true };
         var loading = Task.Run(() =>
         {
             var failures = LoadRun.Fill(cluster, load);
             return (Failed: failures.Values.Sum(), clock.Elapsed);
         }, cancellationToken);
 
-        while ((await StatusAsync(cluster, cancellationToken)).Revision < first.Revision + (keys / 2) && !loading.IsCompleted)
+        while ((await StatusAsync(cluster, cancellationToken)).Revision < first.Revision + (keys / 2)
+            && !loading.IsCompleted)
         {
             await Task.Delay(PollInterval, cancellationToken);
         }
 
         var wasLoading = !loading.IsCompleted;
         var joiner = nodes.PrepareJoining(cluster.Nodes);
-        var added = await client.MemberAddAsync(new MemberAddRequest { PeerURLs = { $"tcp://{nodes.RaftAddress(joiner)}" } }, cancellationToken);
+        var added = await client.MemberAddAsync(
+            new MemberAddRequest { PeerURLs = { $"tcp://{nodes.RaftAddress(joiner)}" } }, cancellationToken);
         joiner.Start();
         var joined = await JoinedAsync(client, added.Member.ID, clock, cancellationToken);
         var (failed, loaded) = await loading;
@@ -79,14 +86,17 @@ internal static class BulkElections
     }
 
     // The term can only grow: whoever stands for election, in vain or not, leaves a trace in it.
-    private static async Task<(long Revision, double Term)> StatusAsync(HarmonyServers cluster, CancellationToken cancellationToken)
+    private static async Task<(long Revision, double Term)> StatusAsync(
+        HarmonyServers cluster, CancellationToken cancellationToken)
     {
-        var statuses = await Task.WhenAll(cluster.Nodes.Select(n => cluster.Processes.TryStatusAsync(n, cancellationToken)));
+        var statuses = await Task.WhenAll(
+            cluster.Nodes.Select(n => cluster.Processes.TryStatusAsync(n, cancellationToken)));
         var answers = statuses.OfType<StatusResponse>().ToList();
         return answers.Count == 0 ? (0, 0) : (answers.Max(s => s.Header.Revision), answers.Max(s => s.RaftTerm));
     }
 
-    private static async Task<TimeSpan> JoinedAsync(EtcdClient client, ulong id, Stopwatch clock, CancellationToken cancellationToken)
+    private static async Task<TimeSpan> JoinedAsync(
+        EtcdClient client, ulong id, Stopwatch clock, CancellationToken cancellationToken)
     {
         var began = clock.Elapsed;
         while (clock.Elapsed - began < JoinTimeout)

@@ -3,20 +3,28 @@ using System.Globalization;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary><c>cluster</c>: every <see cref="ClusterFigure"/> beside its limit. Each benchmark has a process of its own, so that none runs on the heap that another has left.</summary>
+/// <summary>
+/// <c>cluster</c>: every <see cref="ClusterFigure"/> beside its limit. Each benchmark has a process of its own, so that
+/// none runs on the heap that another has left.
+/// </summary>
 internal static class ClusterScorecard
 {
     /// <summary>Runs it.</summary>
     /// <param name="only">The figures that are wanted; none for all.</param>
     /// <param name="options">For each benchmark.</param>
-    /// <param name="check">Whether a limit that is missed, or a figure that could not be measured, is a failure.</param>
+    /// <param name="check">
+    /// Whether a limit that is missed, or a figure that could not be measured, is a failure.
+    /// </param>
     /// <returns>The exit code.</returns>
     /// <exception cref="FormatException">There is no such figure.</exception>
-    public static async Task<int> RunAsync(IReadOnlyList<string> only, IEnumerable<KeyValuePair<string, string>> options, bool check)
+    public static async Task<int> RunAsync(
+        IReadOnlyList<string> only, IEnumerable<KeyValuePair<string, string>> options, bool check)
     {
         if (only.Except(ClusterFigure.All.Select(figure => figure.Name)).FirstOrDefault() is { } unknown)
         {
-            throw new FormatException($"'{unknown}' is no figure; there are {string.Join(", ", ClusterFigure.All.Select(figure => figure.Name))}.");
+            throw new FormatException(
+                $"'{unknown}' is no figure; "
+                + $"there are {string.Join(", ", ClusterFigure.All.Select(figure => figure.Name))}.");
         }
 
         var wanted = ClusterFigure.All.Where(figure => only.Count == 0 || only.Contains(figure.Name)).ToList();
@@ -25,7 +33,8 @@ internal static class ClusterScorecard
         foreach (var verb in wanted.Select(figure => figure.Verb).Distinct())
         {
             Console.WriteLine($"== {verb}");
-            if (!await TryRunAsync([verb, .. options.SelectMany(option => (string[])[option.Key, option.Value])], values))
+            if (!await TryRunAsync(
+                [verb, .. options.SelectMany(option => (string[])[option.Key, option.Value])], values))
             {
                 failed.Add(verb);
             }
@@ -51,8 +60,11 @@ internal static class ClusterScorecard
     // Shows what it prints, and keeps its figures.
     private static async Task<bool> TryRunAsync(string[] arguments, Dictionary<string, double> values)
     {
-        var start = new ProcessStartInfo("dotnet", [typeof(ClusterScorecard).Assembly.Location, .. arguments]) { RedirectStandardOutput = true };
-        using var process = Process.Start(start) ?? throw new InvalidOperationException($"{arguments[0]} did not start.");
+        var start = new ProcessStartInfo(
+            "dotnet", [typeof(ClusterScorecard).Assembly.Location, .. arguments])
+        { RedirectStandardOutput = true };
+        using var process = Process.Start(start)
+            ?? throw new InvalidOperationException($"{arguments[0]} did not start.");
         while (await process.StandardOutput.ReadLineAsync() is { } line)
         {
             Console.WriteLine(line);

@@ -2,7 +2,10 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary>What the disk can do by itself: a loop of one write and one flush, through the same seam as the log, into a preallocated file.</summary>
+/// <summary>
+/// What the disk can do by itself: a loop of one write and one flush, through the same seam as the log, into a
+/// preallocated file.
+/// </summary>
 internal static class DiskLimit
 {
     private const long FileBytes = 64 << 20;
@@ -12,7 +15,8 @@ internal static class DiskLimit
     /// <param name="writeBytes">Bytes in each write.</param>
     /// <param name="duration">How long.</param>
     /// <param name="cancellationToken">Ends it early.</param>
-    public static async Task<Measurement> MeasureAsync(string folder, int writeBytes, TimeSpan duration, CancellationToken cancellationToken)
+    public static async Task<Measurement> MeasureAsync(
+        string folder, int writeBytes, TimeSpan duration, CancellationToken cancellationToken)
     {
         var path = Path.Combine(folder, $"harmony-disk-limit-{Environment.ProcessId}");
         var disk = new SystemDisk();

@@ -11,8 +11,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
-/// <c>embedded</c>: this process embeds one node of three and makes it the leader, the other two are processes of their own; clients in this process put, beside etcd's put-1000,
-/// and read linearizably by the leader's lease.
+/// <c>embedded</c>: this process embeds one node of three and makes it the leader, the other two are processes of their
+/// own; clients in this process put, beside etcd's put-1000, and read linearizably by the leader's lease.
 /// </summary>
 internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
 {
@@ -32,9 +32,11 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
         var etcdVersion = options.HasPeer ? EtcdServers.TryVersion() : null;
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"one node of three in this process, {Environment.ProcessorCount} processors, {options.InFlight} puts of {options.ValueBytes} bytes in flight, {options.Readers} threads that read"));
+            $"one node of three in this process, {Environment.ProcessorCount} processors, {options.InFlight} puts of "
+                + $"{options.ValueBytes} bytes in flight, {options.Readers} threads that read"));
         Console.WriteLine(etcdVersion ?? "without etcd: nothing is compared");
-        await using var others = new ClusterProcesses(new ClusterProcessesOptions { ExtraConfiguration = "harmony.raft.lease-reads = on" });
+        await using var others = new ClusterProcesses(
+            new ClusterProcessesOptions { ExtraConfiguration = "harmony.raft.lease-reads = on" });
         await using var node = await StartAsync(others, cancellationToken);
         await using var etcd = new EtcdServers();
         if (etcdVersion is not null)
@@ -55,13 +57,20 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
 
             // Not on a thread of the pool, which it would block: there are two of them, and the node's timers need one.
             reads.Add(await Task.Factory.StartNew(
-                () => Read(node.Database, cancellationToken), cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default));
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  round {round}: {puts[^1]:F0} puts/s, {reads[^1]:F0} lease reads/s"));
+                () => Read(node.Database, cancellationToken), cancellationToken, TaskCreationOptions.LongRunning,
+                TaskScheduler.Default));
+            Console.WriteLine(string.Create(
+                CultureInfo.InvariantCulture, $"  round {round}: {puts[^1]:F0} puts/s, {reads[^1]:F0} lease reads/s"));
             if (etcdVersion is not null)
             {
                 ProcessTimes.Signal("STOP", otherProcesses);
                 await etcd.ResumeAsync(cancellationToken);
-                var load = new Workload { Templates = [RequestTemplate.Put(_value)], Keys = Keys, InFlight = options.InFlight };
+                var load = new Workload
+                {
+                    Templates = [RequestTemplate.Put(_value)],
+                    Keys = Keys,
+                    InFlight = options.InFlight,
+                };
                 if (round == 1)
                 {
                     LoadRun.WarmUp(etcd, load);
@@ -71,7 +80,8 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
                 etcd.Pause();
                 ProcessTimes.Signal("CONT", otherProcesses);
                 ratios.Add(puts[^1] / theirs.PerSecond);
-                Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"           etcd {theirs.PerSecond:F0} puts/s over gRPC"));
+                Console.WriteLine(string.Create(
+                    CultureInfo.InvariantCulture, $"           etcd {theirs.PerSecond:F0} puts/s over gRPC"));
                 await LeadAsync(node, others, cancellationToken);
             }
         }
@@ -101,7 +111,8 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
 
         // Its log would be about its peers, which stand still while etcd is measured.
         var configuration = ConfigurationFactory.ParseString("akka.loglevel = OFF")
-            .WithFallback(ConfigurationFactory.ParseString(await File.ReadAllTextAsync(others.Nodes[0].ConfigurationFile, cancellationToken)));
+            .WithFallback(ConfigurationFactory.ParseString(
+                await File.ReadAllTextAsync(others.Nodes[0].ConfigurationFile, cancellationToken)));
         var node = await HarmonyNode.StartAsync(configuration, cancellationToken);
         try
         {
@@ -118,20 +129,23 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
     // Moves the leadership here, and waits until the lease is there too.
     private static async Task LeadAsync(HarmonyNode node, ClusterProcesses others, CancellationToken cancellationToken)
     {
-        using var client = new HarmonyDbClient(new EtcdClientOptions { Endpoints = [.. others.Nodes.Select(n => n.Endpoint.Authority)] });
+        using var client = new HarmonyDbClient(
+            new EtcdClientOptions { Endpoints = [.. others.Nodes.Select(n => n.Endpoint.Authority)] });
         var waited = Stopwatch.StartNew();
         while (true)
         {
             var status = await node.Database.StatusAsync(cancellationToken);
             if (status.Role == "Leader")
             {
-                await node.Database.ReadAsync("k"u8.ToArray(), 0, static (_, state) => state, ReadConsistency.Linearizable, cancellationToken);
+                await node.Database.ReadAsync(
+                    "k"u8.ToArray(), 0, static (_, state) => state, ReadConsistency.Linearizable, cancellationToken);
                 return;
             }
 
             if (waited.Elapsed > ReadyTimeout)
             {
-                throw new TimeoutException($"This process's node was to lead, and is {status.Role} after {ReadyTimeout.TotalSeconds:F0} s.");
+                throw new TimeoutException(
+                    $"This process's node was to lead, and is {status.Role} after {ReadyTimeout.TotalSeconds:F0} s.");
             }
 
             if (status.Leader != 0)
@@ -152,7 +166,8 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
     }
 
     // For a time, or, without one, each key once.
-    private async Task<double> PutAsync(IHarmonyDb database, TimeSpan duration, int keys, CancellationToken cancellationToken)
+    private async Task<double> PutAsync(
+        IHarmonyDb database, TimeSpan duration, int keys, CancellationToken cancellationToken)
     {
         var next = 0;
         var began = Stopwatch.GetTimestamp();
@@ -160,7 +175,9 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
         async Task ClientAsync(Random random)
         {
             var key = new byte[KeyBytes];
-            while (duration > TimeSpan.Zero ? Stopwatch.GetElapsedTime(began) < duration : Volatile.Read(ref next) < keys)
+            while (duration > TimeSpan.Zero
+                ? Stopwatch.GetElapsedTime(began) < duration
+                : Volatile.Read(ref next) < keys)
             {
                 var number = Interlocked.Increment(ref next) - 1;
                 WriteKey(key, duration > TimeSpan.Zero ? random.Next(keys) : number % keys);
@@ -169,7 +186,8 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
             }
         }
 
-        await Task.WhenAll(Enumerable.Range(0, options.InFlight).Select(seed => Task.Run(() => ClientAsync(new Random(seed)), cancellationToken)));
+        await Task.WhenAll(Enumerable.Range(0, options.InFlight)
+            .Select(seed => Task.Run(() => ClientAsync(new Random(seed)), cancellationToken)));
         return acknowledged / Stopwatch.GetElapsedTime(began).TotalSeconds;
     }
 
@@ -191,7 +209,9 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
         })).ToList();
         threads.ForEach(t => t.Start());
         threads.ForEach(t => t.Join());
-        return failure is null ? counts.Sum() / Stopwatch.GetElapsedTime(began).TotalSeconds : throw new InvalidOperationException($"A read failed: {failure.Message}", failure);
+        return failure is null
+            ? counts.Sum() / Stopwatch.GetElapsedTime(began).TotalSeconds
+            : throw new InvalidOperationException($"A read failed: {failure.Message}", failure);
     }
 
     private long ReadUntil(IHarmonyDb database, long began, int seed, CancellationToken cancellationToken)
@@ -204,11 +224,15 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
             for (var i = 0; i < ReadsBetweenLooks; i++)
             {
                 WriteKey(key, random.Next(Keys));
-                var read = database.ReadAsync(key, 0, static (entry, _) => entry.Value.Length, ReadConsistency.Linearizable, cancellationToken);
+                var read = database.ReadAsync(
+                    key, 0, static (entry, _) => entry.Value.Length, ReadConsistency.Linearizable, cancellationToken);
 
                 // By the lease it ends on this thread, before it returns; when the lease ran out a quorum is asked.
                 var length = read.IsCompletedSuccessfully ? read.Result : read.AsTask().GetAwaiter().GetResult();
-                count += length == options.ValueBytes ? 1 : throw new InvalidOperationException($"A value has {length} bytes instead of {options.ValueBytes}.");
+                count += length == options.ValueBytes
+                    ? 1
+                    : throw new InvalidOperationException(
+                        $"A value has {length} bytes instead of {options.ValueBytes}.");
             }
         }
 
@@ -231,4 +255,5 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
 /// <param name="Readers">Threads that read.</param>
 /// <param name="HasPeer">Whether etcd is measured beside.</param>
 /// <param name="Check">Whether a missed limit is a failure.</param>
-internal sealed record EmbeddedBenchmarkOptions(TimeSpan Duration, int Rounds, int ValueBytes, int InFlight, int Readers, bool HasPeer, bool Check);
+internal sealed record EmbeddedBenchmarkOptions(
+    TimeSpan Duration, int Rounds, int ValueBytes, int InFlight, int Readers, bool HasPeer, bool Check);

@@ -36,7 +36,8 @@ internal sealed class EtcdServers : IServerCluster
     public TimeSpan ProcessorTime => _processes.ProcessorTime;
 
     /// <summary>The version of the program that would be started; null if there is none.</summary>
-    public static string? TryVersion() => SystemCommand.TryRun(Program, ["--version"], out var output) ? output.Split('\n')[0].Trim() : null;
+    public static string? TryVersion() =>
+        SystemCommand.TryRun(Program, ["--version"], out var output) ? output.Split('\n')[0].Trim() : null;
 
     /// <inheritdoc/>
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -46,7 +47,8 @@ internal sealed class EtcdServers : IServerCluster
         {
             string[] command =
             [
-                Program, "--name", $"e{i}", "--data-dir", Path.Combine(_processes.Folder, $"e{i}"), "--logger", "zap", "--log-level", "error",
+                Program, "--name", $"e{i}", "--data-dir", Path.Combine(_processes.Folder, $"e{i}"), "--logger", "zap",
+                "--log-level", "error",
                 "--listen-client-urls", Text(ClientUrl(i)), "--advertise-client-urls", Text(ClientUrl(i)),
                 "--listen-peer-urls", PeerUrl(i), "--initial-advertise-peer-urls", PeerUrl(i),
                 "--initial-cluster", cluster, "--initial-cluster-state", "new",
@@ -86,8 +88,10 @@ internal sealed class EtcdServers : IServerCluster
         var waited = Stopwatch.StartNew();
         while (waited.Elapsed < ReadyTimeout)
         {
-            var statuses = await Task.WhenAll(Enumerable.Range(0, Members).Select(i => TryStatusAsync(i, cancellationToken)));
-            var leader = Array.FindIndex(statuses, s => s is not null && s.Leader != 0 && s.Header.MemberId == s.Leader);
+            var statuses = await Task.WhenAll(
+                Enumerable.Range(0, Members).Select(i => TryStatusAsync(i, cancellationToken)));
+            var leader = Array.FindIndex(
+                statuses, s => s is not null && s.Leader != 0 && s.Header.MemberId == s.Leader);
             if (leader >= 0 && statuses.All(s => s?.Leader == statuses[leader]!.Leader))
             {
                 Endpoint = ClientUrl(leader);

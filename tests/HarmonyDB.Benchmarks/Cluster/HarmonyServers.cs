@@ -28,7 +28,8 @@ internal sealed class HarmonyServers : IServerCluster
     public ClusterProcesses Processes => _processes;
 
     /// <inheritdoc/>
-    public TimeSpan ProcessorTime => Nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + ProcessTimes.Used(node.ProcessId));
+    public TimeSpan ProcessorTime =>
+        Nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + ProcessTimes.Used(node.ProcessId));
 
     /// <inheritdoc/>
     public async Task StartAsync(CancellationToken cancellationToken)

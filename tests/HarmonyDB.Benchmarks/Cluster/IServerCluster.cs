@@ -18,7 +18,9 @@ internal interface IServerCluster : IAsyncDisposable
     /// <summary>Starts it.</summary>
     Task StartAsync(CancellationToken cancellationToken);
 
-    /// <summary>Stops every thread of every process where it is, so that an idle cluster costs the other one nothing.</summary>
+    /// <summary>
+    /// Stops every thread of every process where it is, so that an idle cluster costs the other one nothing.
+    /// </summary>
     void Pause();
 
     /// <summary>Lets it go on, and waits until it has a leader that all follow.</summary>

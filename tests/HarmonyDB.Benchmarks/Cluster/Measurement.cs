@@ -37,15 +37,22 @@ internal sealed class Measurement
     /// <param name="name">What is measured.</param>
     /// <param name="clients">Number of clients.</param>
     /// <param name="duration">How long is measured.</param>
-    /// <param name="operation">One operation of one client, given its number and the operation's; returns whether it succeeded.</param>
+    /// <param name="operation">
+    /// One operation of one client, given its number and the operation's; returns whether it succeeded.
+    /// </param>
     /// <param name="cancellationToken">Ends it early.</param>
     public static async Task<Measurement> RunAsync(
-        string name, int clients, TimeSpan duration, Func<int, int, Task<bool>> operation, CancellationToken cancellationToken)
+        string name,
+        int clients,
+        TimeSpan duration,
+        Func<int, int, Task<bool>> operation,
+        CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
         var begin = duration * Warmup;
         var end = begin + duration;
-        var parts = await Task.WhenAll(Enumerable.Range(0, clients).Select(client => Task.Run(() => ClientAsync(client), cancellationToken)));
+        var parts = await Task.WhenAll(
+            Enumerable.Range(0, clients).Select(client => Task.Run(() => ClientAsync(client), cancellationToken)));
 
         var latencies = new Durations();
         foreach (var part in parts)
@@ -82,8 +89,10 @@ internal sealed class Measurement
     }
 
     /// <summary>One line of a table; see <see cref="TableHead"/>.</summary>
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture, $"  {Name,-22} {PerSecond,12:F0} {MedianMilliseconds,10:F3} {Milliseconds99,10:F3} {Failures,9}");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"  {Name,-22} {PerSecond,12:F0} {MedianMilliseconds,10:F3} {Milliseconds99,10:F3} {Failures,9}");
 
     /// <summary>The head of the table.</summary>
     public static string TableHead => $"  {"",-22} {"per second",12} {"p50 ms",10} {"p99 ms",10} {"failures",9}";

@@ -5,8 +5,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
-/// <c>memory</c>: what a node of three keeps in memory of its own after it was given many keys and has gone on writing for a while. Pages of its file, which the system may take back at
-/// any time, are not counted; what is written and not yet in the file is.
+/// <c>memory</c>: what a node of three keeps in memory of its own after it was given many keys and has gone on writing
+/// for a while. Pages of its file, which the system may take back at any time, are not counted; what is written and not
+/// yet in the file is.
 /// </summary>
 internal static class MemoryBenchmark
 {
@@ -18,7 +19,8 @@ internal static class MemoryBenchmark
     /// <param name="duration">How long it goes on writing over them.</param>
     /// <param name="check">Whether a missed limit is a failure.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    public static async Task<int> RunAsync(int keys, int valueBytes, TimeSpan duration, bool check, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(
+        int keys, int valueBytes, TimeSpan duration, bool check, CancellationToken cancellationToken)
     {
         var value = new byte[valueBytes];
         new Random(1).NextBytes(value);
@@ -26,12 +28,15 @@ internal static class MemoryBenchmark
         await using var cluster = new HarmonyServers();
         await cluster.StartAsync(cancellationToken);
         await cluster.ResumeAsync(cancellationToken);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"three nodes, {keys:N0} keys, values of {valueBytes} bytes, {InFlight} puts in flight"));
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"three nodes, {keys:N0} keys, values of {valueBytes} bytes, {InFlight} puts in flight"));
         Print(cluster, "at the start");
         var failures = LoadRun.Fill(cluster, puts with { InOrder = true });
         Print(cluster, "with all keys");
         var load = LoadRun.Measure(cluster, puts, duration, seed: 1);
-        Print(cluster, string.Create(CultureInfo.InvariantCulture, $"after {duration.TotalSeconds:F0} s more at {load.PerSecond:F0} puts/s"));
+        Print(cluster, string.Create(
+            CultureInfo.InvariantCulture, $"after {duration.TotalSeconds:F0} s more at {load.PerSecond:F0} puts/s"));
 
         var figures = new Figures();
         figures.Add("rss", cluster.Nodes.Max(n => Mebibytes(n)), "MiB");
@@ -41,6 +46,8 @@ internal static class MemoryBenchmark
 
     private static double Mebibytes(NodeProcess node) => ProcessTimes.PrivateBytes(node.ProcessId) / (double)(1 << 20);
 
-    private static void Print(HarmonyServers cluster, string when) => Console.WriteLine(string.Create(
-        CultureInfo.InvariantCulture, $"  {when}: {string.Join(", ", cluster.Nodes.Select(n => string.Create(CultureInfo.InvariantCulture, $"{n.Name} {Mebibytes(n):F1} MiB")))}"));
+    private static void Print(HarmonyServers cluster, string when) =>
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"  {when}: {string.Join(", ", cluster.Nodes.Select(n => string.Create(CultureInfo.InvariantCulture, $"{n.Name} {Mebibytes(n):F1} MiB")))}"));
 }

@@ -4,7 +4,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary><c>overload</c>: what becomes of the puts that get through when many more are due than the servers manage.</summary>
+/// <summary>
+/// <c>overload</c>: what becomes of the puts that get through when many more are due than the servers manage.
+/// </summary>
 internal static class Overload
 {
     private const int Keys = 100_000;
@@ -20,7 +22,8 @@ internal static class Overload
     /// <param name="valueBytes">Bytes of each value.</param>
     /// <param name="check">Whether a missed limit is a failure.</param>
     /// <param name="cancellationToken">Gives up.</param>
-    public static async Task<int> RunAsync(TimeSpan duration, int rounds, int times, int valueBytes, bool check, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(
+        TimeSpan duration, int rounds, int times, int valueBytes, bool check, CancellationToken cancellationToken)
     {
         var value = new byte[valueBytes];
         new Random(1).NextBytes(value);
@@ -28,7 +31,8 @@ internal static class Overload
         await using var cluster = new HarmonyServers();
         await cluster.StartAsync(cancellationToken);
         await cluster.ResumeAsync(cancellationToken);
-        Console.WriteLine($"puts of {valueBytes} bytes at the leader, {InFlightAtPeak} in flight, and {times} times that rate");
+        Console.WriteLine(
+            $"puts of {valueBytes} bytes at the leader, {InFlightAtPeak} in flight, and {times} times that rate");
         LoadRun.WarmUp(cluster, closed);
         var goodput = new List<double>();
         var after = new List<double>();
@@ -37,16 +41,20 @@ internal static class Overload
         {
             await cluster.ResumeAsync(cancellationToken);
             var peak = LoadRun.Measure(cluster, closed, duration, round);
-            var flooded = LoadRun.Measure(cluster, closed with { InFlight = InFlightBeyond, PerSecond = times * peak.PerSecond }, duration, round);
+            var flooded = LoadRun.Measure(
+                cluster, closed with { InFlight = InFlightBeyond, PerSecond = times * peak.PerSecond }, duration,
+                round);
             await cluster.ResumeAsync(cancellationToken);
             var again = LoadRun.Measure(cluster, closed, duration, round);
             goodput.Add(flooded.PerSecond / peak.PerSecond);
             after.Add(again.PerSecond / peak.PerSecond);
             latencies.Add(flooded.Milliseconds99);
-            var refused = string.Join(", ", flooded.Failures.Select(f => string.Create(CultureInfo.InvariantCulture, $"{f.Value} {f.Key}")));
+            var refused = string.Join(
+                ", ", flooded.Failures.Select(f => string.Create(CultureInfo.InvariantCulture, $"{f.Value} {f.Key}")));
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"  round {round}: {peak.PerSecond:F0}/s at peak, {flooded.PerSecond:F0}/s flooded (p99 {flooded.Milliseconds99:F0} ms; {refused}), {again.PerSecond:F0}/s after"));
+                $"  round {round}: {peak.PerSecond:F0}/s at peak, {flooded.PerSecond:F0}/s flooded (p99 "
+                    + $"{flooded.Milliseconds99:F0} ms; {refused}), {again.PerSecond:F0}/s after"));
         }
 
         var figures = new Figures();

@@ -15,15 +15,19 @@ internal static class ProcessTimes
     {
         var text = File.ReadAllText($"/proc/{processId}/stat");
         var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
-        var ticks = long.Parse(fields[UserTime], CultureInfo.InvariantCulture) + long.Parse(fields[SystemTime], CultureInfo.InvariantCulture);
+        var ticks = long.Parse(fields[UserTime], CultureInfo.InvariantCulture)
+            + long.Parse(fields[SystemTime], CultureInfo.InvariantCulture);
         return TimeSpan.FromSeconds(ticks / TicksPerSecond);
     }
 
     /// <summary>Private memory of a process: what is its own and no file's (RssAnon).</summary>
     public static long PrivateBytes(int processId)
     {
-        var line = File.ReadLines($"/proc/{processId}/status").First(l => l.StartsWith("RssAnon:", StringComparison.Ordinal));
-        return long.Parse(line.Split((char[])[' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture) << 10;
+        var line = File.ReadLines($"/proc/{processId}/status")
+            .First(l => l.StartsWith("RssAnon:", StringComparison.Ordinal));
+        return long.Parse(
+            line.Split((char[])[' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
+            CultureInfo.InvariantCulture) << 10;
     }
 
     /// <summary>Sends a signal to processes this program has started.</summary>

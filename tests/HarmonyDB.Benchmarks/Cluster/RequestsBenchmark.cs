@@ -5,8 +5,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
-/// <c>requests</c>: three HarmonyDB processes and three of etcd, in turn, under the same load at their leaders. Clients and servers share this machine's
-/// processors; the cluster that is not measured stands still.
+/// <c>requests</c>: three HarmonyDB processes and three of etcd, in turn, under the same load at their leaders. Clients
+/// and servers share this machine's processors; the cluster that is not measured stands still.
 /// </summary>
 internal sealed class RequestsBenchmark
 {
@@ -35,14 +35,16 @@ internal sealed class RequestsBenchmark
         IServerCluster[] clusters = etcdVersion is null || !options.HasPeer ? [harmony] : [harmony, etcd];
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"three servers on {Environment.ProcessorCount} processors, values of {options.ValueBytes} bytes, {StandardLoads.Keys:N0} keys, {options.Duration.TotalSeconds:F0} s each"));
+            $"three servers on {Environment.ProcessorCount} processors, values of {options.ValueBytes} bytes, "
+                + $"{StandardLoads.Keys:N0} keys, {options.Duration.TotalSeconds:F0} s each"));
         Console.WriteLine(etcdVersion ?? "etcd is not installed (Debian: etcd-server), so nothing is compared");
         return await new RequestsBenchmark(options).RunAsync(clusters, cancellationToken);
     }
 
     private async Task<int> RunAsync(IServerCluster[] clusters, CancellationToken cancellationToken)
     {
-        var disk = await DiskLimit.MeasureAsync(Path.GetTempPath(), _options.ValueBytes + LogFrameBytes, _options.Duration, cancellationToken);
+        var disk = await DiskLimit.MeasureAsync(
+            Path.GetTempPath(), _options.ValueBytes + LogFrameBytes, _options.Duration, cancellationToken);
         foreach (var cluster in clusters)
         {
             await cluster.StartAsync(cancellationToken);
@@ -57,10 +59,12 @@ internal sealed class RequestsBenchmark
         }
 
         Console.WriteLine();
-        Console.WriteLine($"  {"",-10} {"",-14} {"per second",12} {"per cpu-s",12} {"p50 ms",10} {"p99 ms",10}  failures");
+        Console.WriteLine(
+            $"  {"",-10} {"",-14} {"per second",12} {"per cpu-s",12} {"p50 ms",10} {"p99 ms",10}  failures");
         foreach (var cluster in clusters)
         {
-            // What a server does in its first seconds, while its compiler is at work, is told by itself, and is in no figure that compares.
+            // What a server does in its first seconds, while its compiler is at work, is told by itself, and is in no
+            // figure that compares.
             await cluster.ResumeAsync(cancellationToken);
             Measure(cluster, FirstPuts, _loads.Puts, LoadRun.WarmUpDuration, round: 0);
             cluster.Pause();
@@ -71,15 +75,21 @@ internal sealed class RequestsBenchmark
         {
             // At a rate that both were seen to manage, or would have to.
             var peak = Median(clusters[^1].Name, "mixed-peak", r => r.PerSecond);
-            await RoundsAsync(clusters, [("mixed", mixed with { PerSecond = ShareOfPeak * peak, InFlight = 4 * StandardLoads.ManyInFlight })], cancellationToken);
+            await RoundsAsync(
+                clusters,
+                [("mixed", mixed with { PerSecond = ShareOfPeak * peak, InFlight = 4 * StandardLoads.ManyInFlight })],
+                cancellationToken);
         }
 
-        var diskAfter = await DiskLimit.MeasureAsync(Path.GetTempPath(), _options.ValueBytes + LogFrameBytes, _options.Duration, cancellationToken);
+        var diskAfter = await DiskLimit.MeasureAsync(
+            Path.GetTempPath(), _options.ValueBytes + LogFrameBytes, _options.Duration, cancellationToken);
         return Report(clusters, (disk.PerSecond + diskAfter.PerSecond) / 2);
     }
 
     private async Task RoundsAsync(
-        IServerCluster[] clusters, IReadOnlyList<(string Name, Workload Load)> loads, CancellationToken cancellationToken)
+        IServerCluster[] clusters,
+        IReadOnlyList<(string Name, Workload Load)> loads,
+        CancellationToken cancellationToken)
     {
         for (var round = 1; round <= _options.Rounds; round++)
         {
@@ -108,7 +118,8 @@ internal sealed class RequestsBenchmark
         _failures += result.Failures.Values.Sum();
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"  {cluster.Name,-10} {name,-14} {result.PerSecond,12:F0} {result.PerProcessorSecond,12:F0} {result.MedianMilliseconds,10:F3} {result.Milliseconds99,10:F3}  {Text(result.Failures)}"));
+            $"  {cluster.Name,-10} {name,-14} {result.PerSecond,12:F0} {result.PerProcessorSecond,12:F0} "
+                + $"{result.MedianMilliseconds,10:F3} {result.Milliseconds99,10:F3}  {Text(result.Failures)}"));
     }
 
     private static string Text(IReadOnlyDictionary<string, long> failures) => failures.Count == 0
@@ -120,7 +131,8 @@ internal sealed class RequestsBenchmark
         var figures = new Figures();
         if (clusters.Length > 1)
         {
-            foreach (var figure in ClusterFigure.All.Where(f => f.Verb == Verb && _results.ContainsKey((clusters[0].Name, MeasuredBy(f.Name).Load))))
+            foreach (var figure in ClusterFigure.All.Where(
+                f => f.Verb == Verb && _results.ContainsKey((clusters[0].Name, MeasuredBy(f.Name).Load))))
             {
                 // The median of the rounds' ratios.
                 figures.Add(figure.Name, Ratio(clusters[0].Name, clusters[1].Name, figure.Name), "ratio");
@@ -133,7 +145,10 @@ internal sealed class RequestsBenchmark
             {
                 var prefix = cluster == clusters[0] ? name : $"etcd-{name}";
                 figures.Add($"{prefix}-per-second", Median(cluster.Name, name, r => r.PerSecond), "operations/s");
-                figures.Add($"{prefix}-per-processor-second", Median(cluster.Name, name, r => r.PerProcessorSecond), "operations/s");
+                figures.Add(
+                    $"{prefix}-per-processor-second",
+                    Median(cluster.Name, name, r => r.PerProcessorSecond),
+                    "operations/s");
                 figures.Add($"{prefix}-p50-ms", Median(cluster.Name, name, r => r.MedianMilliseconds), "ms");
                 figures.Add($"{prefix}-p99-ms", Median(cluster.Name, name, r => r.Milliseconds99), "ms");
             }
@@ -160,7 +175,8 @@ internal sealed class RequestsBenchmark
         _ => ("range-ser", r => r.PerProcessorSecond),
     };
 
-    private double Median(string cluster, string load, Func<LoadResult, double> value) => Quantile.Median(_results[(cluster, load)].Select(value));
+    private double Median(string cluster, string load, Func<LoadResult, double> value) =>
+        Quantile.Median(_results[(cluster, load)].Select(value));
 }
 
 /// <summary>How to measure.</summary>
@@ -170,4 +186,5 @@ internal sealed class RequestsBenchmark
 /// <param name="Only">Loads to run; none for all.</param>
 /// <param name="HasPeer">Whether etcd is measured beside.</param>
 /// <param name="Check">Whether a missed limit is a failure.</param>
-internal sealed record RequestsBenchmarkOptions(TimeSpan Duration, int Rounds, int ValueBytes, IReadOnlyList<string> Only, bool HasPeer, bool Check);
+internal sealed record RequestsBenchmarkOptions(
+    TimeSpan Duration, int Rounds, int ValueBytes, IReadOnlyList<string> Only, bool HasPeer, bool Check);

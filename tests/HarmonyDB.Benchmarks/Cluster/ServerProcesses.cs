@@ -2,17 +2,21 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary>Servers that end with this program, also while they stand still, and a folder for them that is deleted at the end.</summary>
+/// <summary>
+/// Servers that end with this program, also while they stand still, and a folder for them that is deleted at the end.
+/// </summary>
 /// <param name="name">Whose they are.</param>
 internal sealed class ServerProcesses(string name) : IDisposable
 {
     private readonly List<ChildProcess> _servers = [];
 
     /// <summary>For their data, and what they print.</summary>
-    public string Folder { get; } = Path.Combine(Path.GetTempPath(), $"harmony-{name}-{Environment.ProcessId}-{Guid.NewGuid():N}");
+    public string Folder { get; } = Path.Combine(
+        Path.GetTempPath(), $"harmony-{name}-{Environment.ProcessId}-{Guid.NewGuid():N}");
 
     /// <summary>Processor time that all have used so far.</summary>
-    public TimeSpan ProcessorTime => _servers.Aggregate(TimeSpan.Zero, (sum, server) => sum + ProcessTimes.Used(server.Id));
+    public TimeSpan ProcessorTime =>
+        _servers.Aggregate(TimeSpan.Zero, (sum, server) => sum + ProcessTimes.Used(server.Id));
 
     /// <summary>Starts one more.</summary>
     public void Start(IReadOnlyList<string> command)

@@ -45,5 +45,6 @@ internal sealed class StandardLoads
     /// <summary>Whether those are nothing but puts.</summary>
     public bool ArePuts => Wanted.Values.All(load => load.Templates.SequenceEqual(Puts.Templates));
 
-    private static Workload Load(int inFlight, params RequestTemplate[] templates) => new() { Templates = templates, Keys = Keys, InFlight = inFlight };
+    private static Workload Load(int inFlight, params RequestTemplate[] templates) =>
+        new() { Templates = templates, Keys = Keys, InFlight = inFlight };
 }

@@ -9,8 +9,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
-/// <c>watch-fanout</c>: watchers of every key, spread over three HarmonyDB processes, while puts come at the leader. Each event a watcher gets counts, and each watcher
-/// checks that it gets every revision once, in order.
+/// <c>watch-fanout</c>: watchers of every key, spread over three HarmonyDB processes, while puts come at the leader.
+/// Each event a watcher gets counts, and each watcher checks that it gets every revision once, in order.
 /// </summary>
 internal static class WatchFanout
 {
@@ -25,7 +25,13 @@ internal static class WatchFanout
     /// <param name="check">Whether a missed limit is a failure.</param>
     /// <param name="cancellationToken">Gives up.</param>
     public static async Task<int> RunAsync(
-        TimeSpan duration, int rounds, int watchers, int inFlight, int valueBytes, bool check, CancellationToken cancellationToken)
+        TimeSpan duration,
+        int rounds,
+        int watchers,
+        int inFlight,
+        int valueBytes,
+        bool check,
+        CancellationToken cancellationToken)
     {
         var value = new byte[valueBytes];
         new Random(1).NextBytes(value);
@@ -34,14 +40,20 @@ internal static class WatchFanout
         await cluster.StartAsync(cancellationToken);
         await cluster.ResumeAsync(cancellationToken);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var clients = cluster.Nodes.Select(n => new EtcdClient(new EtcdClientOptions { Endpoints = [n.Endpoint.Authority] })).ToList();
+        var clients = cluster.Nodes
+            .Select(n => new EtcdClient(new EtcdClientOptions { Endpoints = [n.Endpoint.Authority] }))
+            .ToList();
         var counters = Enumerable.Range(0, watchers).Select(_ => new Counter()).ToList();
-        var watches = counters.Select((counter, i) => CountAsync(clients[i % clients.Count], counter, ending.Token)).ToList();
-        await Task.WhenAny(Task.WhenAll(counters.Select(c => c.Created.Task)), Task.WhenAll(watches)).WaitAsync(TimeSpan.FromSeconds(30), cancellationToken);
+        var watches = counters.Select((counter, i) => CountAsync(clients[i % clients.Count], counter, ending.Token))
+            .ToList();
+        await Task.WhenAny(Task.WhenAll(counters.Select(c => c.Created.Task)), Task.WhenAll(watches))
+            .WaitAsync(TimeSpan.FromSeconds(30), cancellationToken);
 
         var perSecond = new List<double>();
         var perProcessorSecond = new List<double>();
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{watchers} watchers of every key on 3 nodes, {inFlight} puts of {valueBytes} bytes in flight"));
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"{watchers} watchers of every key on 3 nodes, {inFlight} puts of {valueBytes} bytes in flight"));
 
         LoadRun.WarmUp(cluster, puts);
         for (var round = 1; round <= rounds; round++)
@@ -55,7 +67,9 @@ internal static class WatchFanout
             perSecond.Add(events / elapsed.TotalSeconds);
             perProcessorSecond.Add(events / (cluster.ProcessorTime - processor).TotalSeconds);
             Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture, $"  round {round}: {load.PerSecond:F0} puts/s, {perSecond[^1]:F0} events/s, {perProcessorSecond[^1]:F0} events per processor second of the servers"));
+                CultureInfo.InvariantCulture,
+                $"  round {round}: {load.PerSecond:F0} puts/s, {perSecond[^1]:F0} events/s, "
+                    + $"{perProcessorSecond[^1]:F0} events per processor second of the servers"));
         }
 
         await ending.CancelAsync();
@@ -85,7 +99,8 @@ internal static class WatchFanout
                 {
                     last = change.Kv.ModRevision == last + 1
                         ? last + 1
-                        : throw new InvalidOperationException($"A watcher got revision {change.Kv.ModRevision} after {last}.");
+                        : throw new InvalidOperationException(
+                            $"A watcher got revision {change.Kv.ModRevision} after {last}.");
                 }
 
                 Interlocked.Add(ref counter.Events, response.Events.Count);

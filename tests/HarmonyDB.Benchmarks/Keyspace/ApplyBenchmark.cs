@@ -9,8 +9,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Keyspace;
 
 /// <summary>
-/// <c>apply</c>: log entries of many puts applied to a store in one thread, with deferred durability: the work of the state machine and the tree, without log,
-/// network or flush. Keys of 24 bytes, values of 256.
+/// <c>apply</c>: log entries of many puts applied to a store in one thread, with deferred durability: the work of the
+/// state machine and the tree, without log, network or flush. Keys of 24 bytes, values of 256.
 /// </summary>
 internal static class ApplyBenchmark
 {
@@ -30,7 +30,8 @@ internal static class ApplyBenchmark
         var path = Path.Combine(directory, $"harmony-apply-{Environment.ProcessId}.hdb");
         try
         {
-            using var store = HarmonyDB.Storage.Tree.Store.Open(path, new StoreOptions { MaximumUnwrittenBytes = UnwrittenBytesMaximum });
+            using var store = HarmonyDB.Storage.Tree.Store.Open(
+                path, new StoreOptions { MaximumUnwrittenBytes = UnwrittenBytesMaximum });
             var stateMachine = new KeyspaceStateMachine(store);
             var order = Enumerable.Range(0, keys).ToArray();
             var figures = new Figures();
@@ -84,7 +85,14 @@ internal static class ApplyBenchmark
             BinaryPrimitives.WriteUInt64BigEndian(key.AsSpan(8), (ulong)number * 0x9E37_79B9_7F4A_7C15);
             var value = new byte[ValueBytes];
             BinaryPrimitives.WriteInt32LittleEndian(value, number);
-            batch.Commands.Add(new Command { Put = new PutCommand { Key = UnsafeByteOperations.UnsafeWrap(key), Value = UnsafeByteOperations.UnsafeWrap(value) } });
+            batch.Commands.Add(new Command
+            {
+                Put = new PutCommand
+                {
+                    Key = UnsafeByteOperations.UnsafeWrap(key),
+                    Value = UnsafeByteOperations.UnsafeWrap(value),
+                },
+            });
         }
 
         return batch.ToByteArray();

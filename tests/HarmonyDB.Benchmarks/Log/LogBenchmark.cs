@@ -6,8 +6,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Log;
 
 /// <summary>
-/// <c>log</c>: the replicated log alone on this machine's disk. Flushed appends beside a bare loop of <c>pwrite</c> and <c>fdatasync</c> on a file of the same kind, in turn;
-/// entries a second when a thousand wait for each flush; what an append waits that finds its segment full, with the next one prepared and without; bytes a second that opening reads
+/// <c>log</c>: the replicated log alone on this machine's disk. Flushed appends beside a bare loop of <c>pwrite</c> and
+/// <c>fdatasync</c> on a file of the same kind, in turn; entries a second when a thousand wait for each flush; what an
+/// append waits that finds its segment full, with the next one prepared and without; bytes a second that opening reads
 /// and verifies.
 /// </summary>
 internal static class LogBenchmark
@@ -31,7 +32,9 @@ internal static class LogBenchmark
     private static readonly TimeSpan AppendTurn = TimeSpan.FromSeconds(0.05);
 
     /// <summary>Runs the benchmark.</summary>
-    /// <param name="rounds">How many; figures are medians, that of appends over ten pairs of short turns in each round.</param>
+    /// <param name="rounds">
+    /// How many; figures are medians, that of appends over ten pairs of short turns in each round.
+    /// </param>
     /// <param name="folder">Where to create a folder for it.</param>
     /// <param name="replayMebibytes">How much log to open.</param>
     /// <param name="isChecked">Whether a figure that misses its limit fails the run.</param>
@@ -59,7 +62,8 @@ internal static class LogBenchmark
             var isReached = append >= AppendMinimum && batch >= BatchMinimum && replay >= ReplayMinimum;
             Console.WriteLine(isReached
                 ? "all figures reach their limits"
-                : $"short of the limits: {AppendMinimum} of the bare loop, {BatchMinimum:F0} records/s and {ReplayMinimum:F0} MB/s are wanted");
+                : $"short of the limits: {AppendMinimum} of the bare loop, "
+                    + $"{BatchMinimum:F0} records/s and {ReplayMinimum:F0} MB/s are wanted");
             return isChecked && !isReached ? 1 : 0;
         }
         finally
@@ -180,7 +184,9 @@ internal static class LogBenchmark
             while (log.LengthBytes <= mebibytes * (long)Mebibyte)
             {
                 var first = log.LastIndex + 1;
-                log.Append(null, [.. Enumerable.Range(0, BatchEntries).Select(i => new LogEntry(first + (ulong)i, 1, 0, record))]);
+                log.Append(
+                    null,
+                    [.. Enumerable.Range(0, BatchEntries).Select(i => new LogEntry(first + (ulong)i, 1, 0, record))]);
             }
 
             bytes = log.LengthBytes;

@@ -4,7 +4,10 @@ using RaftConfiguration = HarmonyDB.Raft.Configuration;
 
 namespace HarmonyDB.Benchmarks.Raft;
 
-/// <summary>Members in one thread. Writes are durable and messages delivered as soon as the work before them is done; nothing is lost.</summary>
+/// <summary>
+/// Members in one thread. Writes are durable and messages delivered as soon as the work before them is done; nothing is
+/// lost.
+/// </summary>
 internal sealed class MemoryCluster
 {
     private readonly RaftNode[] _nodes;
@@ -14,7 +17,8 @@ internal sealed class MemoryCluster
     /// <summary>Creates members with empty logs.</summary>
     public MemoryCluster(int members)
     {
-        var configuration = RaftConfiguration.ForVoters(Enumerable.Range(1, members).Select(id => new MemberId((ulong)id)));
+        var configuration = RaftConfiguration.ForVoters(
+            Enumerable.Range(1, members).Select(id => new MemberId((ulong)id)));
         _nodes =
         [
             .. configuration.Voters.Select(id => new RaftNode(
@@ -42,7 +46,9 @@ internal sealed class MemoryCluster
         node.Tick(node.NextDeadline);
         CarryOut(node);
         Deliver();
-        _leader = node.Role == Role.Leader ? node : throw new InvalidOperationException("The first member was not elected.");
+        _leader = node.Role == Role.Leader
+            ? node
+            : throw new InvalidOperationException("The first member was not elected.");
     }
 
     /// <summary>Proposes a batch and lets it be replicated, committed and applied everywhere.</summary>
@@ -54,7 +60,9 @@ internal sealed class MemoryCluster
         foreach (var payload in payloads)
         {
             var result = Leader.Propose(payload);
-            last = result.Status == ProposeStatus.Accepted ? result.Index : throw new InvalidOperationException($"Proposing: {result.Status}.");
+            last = result.Status == ProposeStatus.Accepted
+                ? result.Index
+                : throw new InvalidOperationException($"Proposing: {result.Status}.");
         }
 
         LeaderAllocatedBytes += GC.GetAllocatedBytesForCurrentThread() - before;
@@ -121,7 +129,8 @@ internal sealed class MemoryCluster
         var before = GC.GetAllocatedBytesForCurrentThread();
         for (var i = 0; i < count; i++)
         {
-            entries[i] = new Entry(new LogIndex((ulong)i + 1), new Term(1), EntryKind.Command, ReadOnlyMemory<byte>.Empty);
+            entries[i] = new Entry(
+                new LogIndex((ulong)i + 1), new Term(1), EntryKind.Command, ReadOnlyMemory<byte>.Empty);
         }
 
         var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
@@ -135,7 +144,8 @@ internal sealed class MemoryCluster
 
         public RaftConfiguration Decode(ReadOnlyMemory<byte> payload) => throw new FormatException(Never);
 
-        public ReadOnlyMemory<byte> EncodeJoint(RaftConfiguration current, RaftConfiguration target) => throw new InvalidOperationException(Never);
+        public ReadOnlyMemory<byte> EncodeJoint(RaftConfiguration current, RaftConfiguration target) =>
+            throw new InvalidOperationException(Never);
 
         public ReadOnlyMemory<byte> EncodeFinal(RaftConfiguration joint) => throw new InvalidOperationException(Never);
     }

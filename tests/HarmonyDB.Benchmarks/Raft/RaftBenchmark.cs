@@ -3,8 +3,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Raft;
 
 /// <summary>
-/// <c>raft</c>: three members in one thread, with a disk and a network that take no time. What remains is the work of the core itself: how many
-/// entries a second it replicates and commits, and how much it allocates for each on the leader.
+/// <c>raft</c>: three members in one thread, with a disk and a network that take no time. What remains is the work of
+/// the core itself: how many entries a second it replicates and commits, and how much it allocates for each on the
+/// leader.
 /// </summary>
 internal static class RaftBenchmark
 {
@@ -22,7 +23,9 @@ internal static class RaftBenchmark
     /// <param name="rounds">How many rounds; the figures are their medians.</param>
     /// <param name="entriesPerRound">How many entries each round commits.</param>
     /// <param name="isRateChecked">Whether too few entries per second fail the run.</param>
-    /// <param name="isAllocationChecked">Whether too many allocated bytes fail the run: they are the same on every machine.</param>
+    /// <param name="isAllocationChecked">
+    /// Whether too many allocated bytes fail the run: they are the same on every machine.
+    /// </param>
     /// <returns>The exit code.</returns>
     public static int Run(int rounds, int entriesPerRound, bool isRateChecked, bool isAllocationChecked)
     {
@@ -39,7 +42,9 @@ internal static class RaftBenchmark
         var rates = new List<double>();
         var allocations = new List<double>();
         var batches = entriesPerRound / BatchSize;
-        Console.WriteLine($"3 members in memory, batches of {BatchSize} entries of {PayloadBytes} bytes, {rounds} rounds of {batches * BatchSize} entries");
+        Console.WriteLine(
+            $"3 members in memory, batches of {BatchSize} entries of {PayloadBytes} bytes, "
+            + $"{rounds} rounds of {batches * BatchSize} entries");
         for (var round = 0; round < rounds; round++)
         {
             var committed = cluster.Committed;
@@ -64,7 +69,8 @@ internal static class RaftBenchmark
         var isLean = allocation <= AllocatedBytesMaximum;
         Console.WriteLine(isFast && isLean
             ? "both figures reach their limits"
-            : $"short of the limit: at least {EntriesPerSecondMinimum:F0} entries/s and at most {AllocatedBytesMaximum:F0} bytes are wanted");
+            : $"short of the limit: at least {EntriesPerSecondMinimum:F0} entries/s and at most "
+                + $"{AllocatedBytesMaximum:F0} bytes are wanted");
         return (isRateChecked && !isFast) || (isAllocationChecked && !isLean) ? 1 : 0;
     }
 

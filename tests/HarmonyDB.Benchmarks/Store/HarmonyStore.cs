@@ -7,7 +7,8 @@ namespace HarmonyDB.Benchmarks.Store;
 /// <summary>HarmonyDB's store, with its default options.</summary>
 internal sealed class HarmonyStore(string path, Durability durability, int keyBytes = Workload.KeyBytes) : StoreSubject
 {
-    // Loops that matter are cut into calls, so that they run as the compiler's last tier and not as code replaced in mid-loop.
+    // Loops that matter are cut into calls, so that they run as the compiler's last tier and not as code replaced in
+    // mid-loop.
     private const int ChunkSize = 1000;
     private const int KeysPerCall = 64;
 
@@ -111,7 +112,9 @@ internal sealed class HarmonyStore(string path, Durability durability, int keyBy
         return new Timing(Stopwatch.GetElapsedTime(started).TotalNanoseconds, count, sum);
     }
 
-    /// <summary>Bytes that a thread allocates per get: first in one transaction for all gets, then with a transaction for each.</summary>
+    /// <summary>
+    /// Bytes that a thread allocates per get: first in one transaction for all gets, then with a transaction for each.
+    /// </summary>
     public (double PerGet, double PerTransaction) AllocatedPerGet(int keys, int count)
     {
         var sequence = Workload.Keys(Workload.Order(keys, 1), count, keyBytes);

@@ -5,7 +5,10 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Store;
 
-/// <summary>How long a store takes to open after the process that wrote to it was killed. The writer is this program itself, started once more.</summary>
+/// <summary>
+/// How long a store takes to open after the process that wrote to it was killed. The writer is this program itself,
+/// started once more.
+/// </summary>
 internal static class KilledWriter
 {
     public const string Verb = "store-writer";
@@ -15,7 +18,9 @@ internal static class KilledWriter
     private const int DirtySeconds = 1;
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>Writes to a store until the process is killed: in ascending order up to a size, then here and there.</summary>
+    /// <summary>
+    /// Writes to a store until the process is killed: in ascending order up to a size, then here and there.
+    /// </summary>
     public static int Write(string path, long fileBytes)
     {
         using var store = TreeStore.Open(path, new StoreOptions());
@@ -58,7 +63,9 @@ internal static class KilledWriter
     public static (double OpenMilliseconds, double WithGetMilliseconds) KillAndOpen(string path, int mebibytes)
     {
         var self = Environment.ProcessPath!;
-        string[] host = Path.GetFileNameWithoutExtension(self) == "dotnet" ? [Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Benchmarks.dll")] : [];
+        string[] host = Path.GetFileNameWithoutExtension(self) == "dotnet"
+            ? [Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Benchmarks.dll")]
+            : [];
         using (var writer = new ChildProcess([self, .. host, Verb, "--file", path, "--mib", $"{mebibytes}"]))
         {
             var ready = writer.Output.ReadLineAsync();
@@ -75,7 +82,8 @@ internal static class KilledWriter
         using var store = TreeStore.Open(path, new StoreOptions());
         var opened = Stopwatch.GetElapsedTime(started).TotalMilliseconds;
         using var reader = store.BeginRead();
-        if (!reader.TryOpenTree(HarmonyStore.TreeName, out var tree) || !tree.TryGet(new byte[Workload.KeyBytes], out _))
+        if (!reader.TryOpenTree(HarmonyStore.TreeName, out var tree)
+            || !tree.TryGet(new byte[Workload.KeyBytes], out _))
         {
             throw new InvalidOperationException("What the killed writer had made durable is missing.");
         }

@@ -43,7 +43,8 @@ internal sealed class PeerProgram : IDisposable
         }
 
         var start = new ProcessStartInfo(target) { RedirectStandardInput = true, RedirectStandardOutput = true };
-        program = new PeerProgram(Process.Start(start) ?? throw new InvalidOperationException($"{target} did not start."), hasSqlite);
+        program = new PeerProgram(
+            Process.Start(start) ?? throw new InvalidOperationException($"{target} did not start."), hasSqlite);
         return true;
     }
 
@@ -75,7 +76,8 @@ internal sealed class PeerProgram : IDisposable
     {
         try
         {
-            using var compiler = Process.Start(new ProcessStartInfo("gcc", arguments) { RedirectStandardError = true })!;
+            using var compiler = Process.Start(
+                new ProcessStartInfo("gcc", arguments) { RedirectStandardError = true })!;
             var errors = compiler.StandardError.ReadToEnd();
             compiler.WaitForExit();
             var first = errors.Split('\n').FirstOrDefault(line => line.Contains("error", StringComparison.Ordinal)

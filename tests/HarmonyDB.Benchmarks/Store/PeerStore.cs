@@ -19,9 +19,11 @@ internal sealed class PeerStore(string name, PeerProgram program, string mode, s
 
     public override Timing Load(int count, int batch) => program.Run($"load {count} {batch}");
 
-    public override Timing Overwrite(int keys, int count, int batch, int seed) => program.Run($"overwrite {keys} {count} {batch} {seed}");
+    public override Timing Overwrite(int keys, int count, int batch, int seed) =>
+        program.Run($"overwrite {keys} {count} {batch} {seed}");
 
-    public override Timing Get(int keys, int count, int threads, int seed) => program.Run($"get {keys} {count} {threads} {seed}");
+    public override Timing Get(int keys, int count, int threads, int seed) =>
+        program.Run($"get {keys} {count} {threads} {seed}");
 
     public override Timing Scan() => program.Run($"scan");
 

@@ -4,8 +4,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Benchmarks.Store;
 
 /// <summary>
-/// <c>store</c>: HarmonyDB's store beside LMDB and SQLite called from C, in the same run, round by round in turn, on the same keys in the same order.
-/// Ratios are medians of paired rounds.
+/// <c>store</c>: HarmonyDB's store beside LMDB and SQLite called from C, in the same run, round by round in turn, on
+/// the same keys in the same order. Ratios are medians of paired rounds.
 /// </summary>
 internal sealed class StoreBenchmark
 {
@@ -59,7 +59,9 @@ internal sealed class StoreBenchmark
 
     private int Run()
     {
-        Console.WriteLine($"{_options.Keys} keys of {Workload.KeyBytes} bytes, values of {Workload.ValueBytes} bytes, batches of {Workload.BatchSize}, "
+        Console.WriteLine(
+            $"{_options.Keys} keys of {Workload.KeyBytes} bytes, values of {Workload.ValueBytes} bytes, "
+            + $"batches of {Workload.BatchSize}, "
             + $"{_options.Rounds} paired rounds; {Environment.ProcessorCount} processors, files in {_options.Folder}");
         StoreReport.PrintHead();
 
@@ -77,7 +79,9 @@ internal sealed class StoreBenchmark
             _report.PrintFigures();
         }
 
-        Console.WriteLine(_report.Missed.Count == 0 ? "every figure measured reaches its limit" : $"short of the limit: {string.Join(", ", _report.Missed)}");
+        Console.WriteLine(_report.Missed.Count == 0
+            ? "every figure measured reaches its limit"
+            : $"short of the limit: {string.Join(", ", _report.Missed)}");
         return _options.IsChecked && _report.Missed.Count > 0 ? 1 : 0;
     }
 
@@ -121,7 +125,9 @@ internal sealed class StoreBenchmark
     {
         var rounds = _options.Wants("load", "load-wm", "sqlite-load") ? _options.Rounds : 1;
         var writemap = _options.Wants("load-wm") ? Peer("LMDB WRITEMAP", "lmdb-writemap", "writemap.mdb") : null;
-        var sqlite = _options.Wants("sqlite-load", "sqlite-get") && _program is { HasSqlite: true } ? Peer("SQLite", "sqlite", "sqlite.db") : null;
+        var sqlite = _options.Wants("sqlite-load", "sqlite-get") && _program is { HasSqlite: true }
+            ? Peer("SQLite", "sqlite", "sqlite.db")
+            : null;
         StoreSubject?[] stores = [ours, lmdb, writemap, sqlite];
         foreach (var store in stores.OfType<StoreSubject>())
         {
@@ -158,7 +164,8 @@ internal sealed class StoreBenchmark
         {
             ours.Open();
             sqlite.Open();
-            var gets = InTurn([ours, sqlite], _options.Rounds, (store, seed) => store.Get(_options.Keys, Gets(_options.Keys), 1, seed));
+            var gets = InTurn([ours, sqlite], _options.Rounds, (store, seed) =>
+                store.Get(_options.Keys, Gets(_options.Keys), 1, seed));
             Report("sqlite-get", gets[0], gets[1]);
             sqlite.Close();
             ours.Close();
@@ -184,7 +191,8 @@ internal sealed class StoreBenchmark
         var keys = _options.Keys;
         Measure("get-1t", ours, lmdb, (store, seed) => store.Get(keys, Gets(keys), 1, seed));
         Measure("get-2t", ours, lmdb, (store, seed) => store.Get(keys, Gets(keys), 2, seed));
-        Measure("getmany", ours, lmdb, (store, seed) => store is HarmonyStore own ? own.GetMany(keys, Gets(keys), seed) : store.Get(keys, Gets(keys), 1, seed));
+        Measure("getmany", ours, lmdb, (store, seed) =>
+            store is HarmonyStore own ? own.GetMany(keys, Gets(keys), seed) : store.Get(keys, Gets(keys), 1, seed));
         Measure("scan", ours, lmdb, (store, _) => store.Scan());
         Measure("scan-cursor", ours, lmdb, (store, _) =>
         {
@@ -198,7 +206,8 @@ internal sealed class StoreBenchmark
     {
         if (_options.Wants("alloc-get"))
         {
-            var (perGet, perTransaction) = ours.AllocatedPerGet(_options.Keys, Math.Min(_options.Keys, GetsForAllocation));
+            var (perGet, perTransaction) = ours.AllocatedPerGet(
+                _options.Keys, Math.Min(_options.Keys, GetsForAllocation));
             _report.AddAlone("alloc-get", [perGet], "bytes");
             _report.Add("alloc-get-with-transaction", perTransaction, "bytes");
         }
@@ -207,7 +216,8 @@ internal sealed class StoreBenchmark
     private void Overwrite(HarmonyStore ours, PeerStore? lmdb)
     {
         var count = Math.Min(_options.Keys, OverwritesMaximum);
-        Measure("overwrite", ours, lmdb, (store, seed) => store.Overwrite(_options.Keys, count, Workload.BatchSize, seed));
+        Measure(
+            "overwrite", ours, lmdb, (store, seed) => store.Overwrite(_options.Keys, count, Workload.BatchSize, seed));
     }
 
     private void Commit()
@@ -218,7 +228,8 @@ internal sealed class StoreBenchmark
             var lmdb = Peer("LMDB sync", "lmdb-sync", "lmdb.mdb");
             ours.Open();
             lmdb?.Open();
-            Measure("commit-1", ours, lmdb, (store, seed) => store.Overwrite(_options.Keys, Math.Min(_options.Keys, FlushedCommits), 1, seed));
+            Measure("commit-1", ours, lmdb, (store, seed) =>
+                store.Overwrite(_options.Keys, Math.Min(_options.Keys, FlushedCommits), 1, seed));
             ours.Close();
             lmdb?.Close();
         }
@@ -229,7 +240,9 @@ internal sealed class StoreBenchmark
         if (_options.Wants("open-ms"))
         {
             var store = new HarmonyStore(FileOf("killed.hdb"), Durability.Deferred);
-            var opened = Enumerable.Range(0, _options.Rounds).Select(_ => KilledWriter.KillAndOpen(store.Path, _options.OpenMebibytes)).ToArray();
+            var opened = Enumerable.Range(0, _options.Rounds)
+                .Select(_ => KilledWriter.KillAndOpen(store.Path, _options.OpenMebibytes))
+                .ToArray();
             _report.AddAlone("open-ms", [.. opened.Select(times => times.OpenMilliseconds)], "ms");
             _report.Add("open-and-first-get-ms", opened.Max(times => times.WithGetMilliseconds), "ms");
             store.Delete();
@@ -279,15 +292,20 @@ internal sealed class StoreBenchmark
         {
             if (own.Checksum != other.Checksum || own.Operations != other.Operations)
             {
-                throw new InvalidOperationException($"{figure}: the stores do not hold the same data: {own} and {other}.");
+                throw new InvalidOperationException(
+                    $"{figure}: the stores do not hold the same data: {own} and {other}.");
             }
         }
 
         _report.AddPairs(figure, ours, theirs);
     }
 
-    /// <summary>Runs the stores round by round, the one that begins changing each time. A round that warms up comes first and is not counted.</summary>
-    private List<Timing>[] InTurn(StoreSubject?[] stores, int rounds, Func<StoreSubject, int, Timing> run, bool warmUp = true)
+    /// <summary>
+    /// Runs the stores round by round, the one that begins changing each time. A round that warms up comes first and is
+    /// not counted.
+    /// </summary>
+    private List<Timing>[] InTurn(
+        StoreSubject?[] stores, int rounds, Func<StoreSubject, int, Timing> run, bool warmUp = true)
     {
         var timings = stores.Select(_ => new List<Timing>()).ToArray();
         for (var round = warmUp ? -1 : 0; round < rounds; round++)
@@ -314,5 +332,6 @@ internal sealed class StoreBenchmark
 
     private string FileOf(string name) => Path.Combine(_options.Folder, name);
 
-    private PeerStore? Peer(string name, string mode, string file) => _program is null ? null : new PeerStore(name, _program, mode, FileOf(file));
+    private PeerStore? Peer(string name, string mode, string file) =>
+        _program is null ? null : new PeerStore(name, _program, mode, FileOf(file));
 }

@@ -7,7 +7,8 @@ namespace HarmonyDB.Benchmarks.Store;
 /// <param name="Only">Names of the figures wanted; empty for all.</param>
 /// <param name="OpenMebibytes">Size of the file that is opened after its writer was killed.</param>
 /// <param name="IsChecked">Whether a figure below its floor is a failure of the program.</param>
-internal sealed record StoreBenchmarkOptions(int Keys, int Rounds, string Folder, IReadOnlyList<string> Only, int OpenMebibytes, bool IsChecked)
+internal sealed record StoreBenchmarkOptions(
+    int Keys, int Rounds, string Folder, IReadOnlyList<string> Only, int OpenMebibytes, bool IsChecked)
 {
     /// <summary>Whether any of some figures is wanted.</summary>
     public bool Wants(params ReadOnlySpan<string> names)

@@ -35,11 +35,13 @@ internal sealed record StoreFigure(string Name, string Meaning, double? Limit, b
     /// <exception cref="FormatException">There is none.</exception>
     public static StoreFigure Named(string name) =>
         All.FirstOrDefault(figure => figure.Name == name)
-            ?? throw new FormatException($"'{name}' is no figure; there are {string.Join(", ", All.Select(figure => figure.Name))}.");
+            ?? throw new FormatException(
+                $"'{name}' is no figure; there are {string.Join(", ", All.Select(figure => figure.Name))}.");
 
     /// <summary>Whether a value satisfies the limit.</summary>
     public bool IsReached(double value) => Limit is not { } limit || (IsCeiling ? value <= limit : value >= limit);
 
     /// <summary>The limit as text.</summary>
-    public string LimitText => Limit is { } limit ? string.Create(CultureInfo.InvariantCulture, $"{(IsCeiling ? "<=" : ">=")} {limit}") : "";
+    public string LimitText =>
+        Limit is { } limit ? string.Create(CultureInfo.InvariantCulture, $"{(IsCeiling ? "<=" : ">=")} {limit}") : "";
 }

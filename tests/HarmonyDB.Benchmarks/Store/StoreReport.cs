@@ -16,8 +16,8 @@ internal sealed class StoreReport
     public bool IsEmpty { get; private set; } = true;
 
     /// <summary>Prints the head of the table.</summary>
-    public static void PrintHead() =>
-        Console.WriteLine($"  {"figure",-12} {"HarmonyDB",14} {"peer",14} {"ratio",8} {"least",8} {"most",8}  {"limit",-8} {"",-5} what");
+    public static void PrintHead() => Console.WriteLine(
+        $"  {"figure",-12} {"HarmonyDB",14} {"peer",14} {"ratio",8} {"least",8} {"most",8}  {"limit",-8} {"",-5} what");
 
     /// <summary>Adds paired rounds: the figure is the median of the ratios of time per operation.</summary>
     public void AddPairs(string name, IReadOnlyList<Timing> ours, IReadOnlyList<Timing> theirs)
@@ -25,7 +25,9 @@ internal sealed class StoreReport
         var ratios = ours.Zip(theirs, (own, other) => other.NanosecondsEach / own.NanosecondsEach).Order().ToArray();
         var own = Quantile.Median(ours.Select(timing => timing.NanosecondsEach));
         var other = Quantile.Median(theirs.Select(timing => timing.NanosecondsEach));
-        Line(StoreFigure.Named(name), Nanoseconds(own), Nanoseconds(other), Quantile.Median(ratios), ratios[0], ratios[^1], Ratio);
+        Line(
+            StoreFigure.Named(name), Nanoseconds(own), Nanoseconds(other), Quantile.Median(ratios), ratios[0],
+            ratios[^1], Ratio);
         _figures.Add($"{name}-ns", own, "ns");
         _figures.Add($"{name}-peer-ns", other, "ns");
     }
@@ -41,7 +43,9 @@ internal sealed class StoreReport
     public void AddAlone(string name, IReadOnlyList<double> values, string unit)
     {
         var median = Quantile.Median(values);
-        Line(StoreFigure.Named(name), string.Create(CultureInfo.InvariantCulture, $"{median:F2} {unit}"), "", median, values.Min(), values.Max(), unit);
+        Line(
+            StoreFigure.Named(name), string.Create(CultureInfo.InvariantCulture, $"{median:F2} {unit}"), "", median,
+            values.Min(), values.Max(), unit);
     }
 
     /// <summary>Adds an absolute time for which there is nothing to compare.</summary>
@@ -64,7 +68,8 @@ internal sealed class StoreReport
 
     private static string Nanoseconds(double value) => string.Create(CultureInfo.InvariantCulture, $"{value:N1} ns");
 
-    private void Line(StoreFigure figure, string ours, string theirs, double value, double least, double most, string unit)
+    private void Line(
+        StoreFigure figure, string ours, string theirs, double value, double least, double most, string unit)
     {
         var verdict = figure.Limit is null ? "" : figure.IsReached(value) ? "pass" : "FAIL";
         if (!figure.IsReached(value))
@@ -74,7 +79,8 @@ internal sealed class StoreReport
 
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"  {figure.Name,-12} {ours,14} {theirs,14} {value,8:F3} {least,8:F3} {most,8:F3}  {figure.LimitText,-8} {verdict,-5} {figure.Meaning}"));
+            $"  {figure.Name,-12} {ours,14} {theirs,14} {value,8:F3} {least,8:F3} {most,8:F3}  {figure.LimitText,-8} "
+                + $"{verdict,-5} {figure.Meaning}"));
         Add(figure.Name, value, unit);
     }
 }

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Benchmarks.Store;
 
-/// <summary>A store under measurement. All of them do the same work on the same keys in the same order; only the work itself is timed.</summary>
+/// <summary>
+/// A store under measurement. All of them do the same work on the same keys in the same order; only the work itself is
+/// timed.
+/// </summary>
 internal abstract class StoreSubject
 {
     /// <summary>What the table calls it.</summary>
@@ -24,7 +27,10 @@ internal abstract class StoreSubject
     /// <summary>Puts new values of <paramref name="count"/> out of <paramref name="keys"/> keys.</summary>
     public abstract Timing Overwrite(int keys, int count, int batch, int seed);
 
-    /// <summary>Gets <paramref name="count"/> out of <paramref name="keys"/> keys, each thread its share of them in one read transaction.</summary>
+    /// <summary>
+    /// Gets <paramref name="count"/> out of <paramref name="keys"/> keys, each thread its share of them in one read
+    /// transaction.
+    /// </summary>
     public abstract Timing Get(int keys, int count, int threads, int seed);
 
     /// <summary>Reads all keys and values forward.</summary>

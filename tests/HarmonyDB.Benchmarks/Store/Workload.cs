@@ -5,8 +5,8 @@ using System.Text.Unicode;
 namespace HarmonyDB.Benchmarks.Store;
 
 /// <summary>
-/// The keys, values and orders of the store benchmark, drawn with splitmix64 (Steele, Lea and Flood 2014) so that <c>peers.c</c> makes the very same
-/// ones. Checksums of what was read are compared between the two.
+/// The keys, values and orders of the store benchmark, drawn with splitmix64 (Steele, Lea and Flood 2014) so that
+/// <c>peers.c</c> makes the very same ones. Checksums of what was read are compared between the two.
 /// </summary>
 internal static class Workload
 {
@@ -95,7 +95,10 @@ internal static class Workload
         return order;
     }
 
-    /// <summary>The first <paramref name="count"/> keys of an order, one behind the other; in the order of their numbers if there is none.</summary>
+    /// <summary>
+    /// The first <paramref name="count"/> keys of an order, one behind the other; in the order of their numbers if
+    /// there is none.
+    /// </summary>
     public static byte[] Keys(uint[]? order, int count, int keyBytes = KeyBytes)
     {
         var keys = new byte[count * keyBytes];

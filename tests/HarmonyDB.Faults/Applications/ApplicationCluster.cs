@@ -21,21 +21,22 @@ internal sealed class ApplicationCluster : IDisposable
     /// <summary>
     /// Creates the nodes: one in each namespace, with leases; or without a network, three on the loopback.
     /// </summary>
-    public ApplicationCluster(NetworkNamespaces? network, string hocon, Action<ApplicationProcess, Report> reported) => Nodes =
-    [
-        .. Enumerable.Range(0, network?.Count ?? Members).Select(i => new ApplicationProcess(
-            $"n{i + 1}",
-            new NodeSettings(
-                network?.PeerAddress(i) ?? "127.0.0.1",
-                network is null ? FreePorts.Take(1)[0] : 4053,
-                HoldsData: i < Members,
-                Path.Combine(_root, $"n{i + 1}"),
-                Seeds: [],
-                UsesLeases: network is not null,
-                $"{QuickJoin}\n{hocon}"),
-            network?.Wrapper(i) ?? [],
-            reported)),
-    ];
+    public ApplicationCluster(NetworkNamespaces? network, string hocon, Action<ApplicationProcess, Report> reported) =>
+        Nodes =
+        [
+            .. Enumerable.Range(0, network?.Count ?? Members).Select(i => new ApplicationProcess(
+                $"n{i + 1}",
+                new NodeSettings(
+                    network?.PeerAddress(i) ?? "127.0.0.1",
+                    network is null ? FreePorts.Take(1)[0] : 4053,
+                    HoldsData: i < Members,
+                    Path.Combine(_root, $"n{i + 1}"),
+                    Seeds: [],
+                    UsesLeases: network is not null,
+                    $"{QuickJoin}\n{hocon}"),
+                network?.Wrapper(i) ?? [],
+                reported)),
+        ];
 
     public IReadOnlyList<ApplicationProcess> Nodes { get; }
 

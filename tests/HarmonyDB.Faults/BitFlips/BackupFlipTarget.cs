@@ -43,7 +43,9 @@ internal sealed class BackupFlipTarget : FlipTarget
         }
         catch (Exception exception) when (exception is InvalidDataException or NotSupportedException)
         {
-            return disk.FileExists(CrashImage.StorePath) ? throw new CrashCheckException("a refused backup left a store") : FlipOutcome.Refused;
+            return disk.FileExists(CrashImage.StorePath)
+                ? throw new CrashCheckException("a refused backup left a store")
+                : FlipOutcome.Refused;
         }
 
         throw new CrashCheckException("a damaged backup was restored");

@@ -5,8 +5,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.BitFlips;
 
 /// <summary>
-/// <c>bit-flips</c>: every bit of log segments, store files and a snapshot's stream, flipped; then more at once. What is touched must be refused; what may be the tail of
-/// an interrupted write is cut and counted; nothing wrong is ever served.
+/// <c>bit-flips</c>: every bit of log segments, store files and a snapshot's stream, flipped; then more at once. What
+/// is touched must be refused; what may be the tail of an interrupted write is cut and counted; nothing wrong is ever
+/// served.
 /// </summary>
 internal static class BitFlipsProgram
 {
@@ -29,7 +30,8 @@ internal static class BitFlipsProgram
         }
         else
         {
-            Parallel.For(0, options.Jobs, new ParallelOptions { MaxDegreeOfParallelism = options.Jobs }, _ => run.Work(Targets(), stopping));
+            Parallel.For(0, options.Jobs, new ParallelOptions { MaxDegreeOfParallelism = options.Jobs }, _ =>
+                run.Work(Targets(), stopping));
             stopping.ThrowIfCancellationRequested();
         }
 
@@ -64,7 +66,8 @@ internal static class BitFlipsProgram
 
             var counts = new Dictionary<string, long>();
             long first;
-            while ((first = Interlocked.Add(ref _next, BatchFlips) - BatchFlips) < options.Count && Volatile.Read(ref _failures) < FailuresMaximum)
+            while ((first = Interlocked.Add(ref _next, BatchFlips) - BatchFlips) < options.Count
+                && Volatile.Read(ref _failures) < FailuresMaximum)
             {
                 stopping.ThrowIfCancellationRequested();
                 counts.Clear();
@@ -102,7 +105,9 @@ internal static class BitFlipsProgram
                 {
                     _failures++;
                     var what = exception is CrashCheckException ? exception.Message : exception.ToString();
-                    Console.WriteLine($"FAILED: --seed {options.Seed} --image {number} ({target.Name}, bytes {damage.Start} to {damage.End - 1}): {what}");
+                    Console.WriteLine(
+                        $"FAILED: --seed {options.Seed} --image {number} ({target.Name}, "
+                        + $"bytes {damage.Start} to {damage.End - 1}): {what}");
                 }
 
                 return "failed";
@@ -123,7 +128,8 @@ internal static class BitFlipsProgram
             figures.Add("bit-flips-time", elapsed.TotalSeconds, "s");
             figures.Print(Console.Out);
             var isTelling = options.Image is not null
-                || new[] { "store-refused", "store-takenback", "log-refused", "log-cut", "snapshot-refused" }.All(_outcomes.ContainsKey);
+                || new[] { "store-refused", "store-takenback", "log-refused", "log-cut", "snapshot-refused" }
+                    .All(_outcomes.ContainsKey);
             if (!isTelling)
             {
                 Console.WriteLine("FAILED: too few kinds of outcome to prove anything");

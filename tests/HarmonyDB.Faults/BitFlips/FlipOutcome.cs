@@ -6,7 +6,9 @@ internal enum FlipOutcome
     /// <summary>Refused with an exception or a report that says what is damaged.</summary>
     Refused,
 
-    /// <summary>Taken for what a power cut leaves behind the last flushed record: cut and counted, never served.</summary>
+    /// <summary>
+    /// Taken for what a power cut leaves behind the last flushed record: cut and counted, never served.
+    /// </summary>
     Cut,
 
     /// <summary>The last commit was taken for one that a power cut interrupted: taken back whole.</summary>

@@ -21,14 +21,17 @@ internal abstract class FlipTarget
     /// <exception cref="CrashImages.CrashCheckException">It gave a wrong answer.</exception>
     public abstract FlipOutcome Try(byte[] bytes, int start, int end);
 
-    /// <summary>Does damage number so-and-so: first every single bit in an order that visits all parts soon, then more at once.</summary>
+    /// <summary>
+    /// Does damage number so-and-so: first every single bit in an order that visits all parts soon, then more at once.
+    /// </summary>
     /// <returns>What changed, or null when the damage would change nothing.</returns>
     public (byte[] Bytes, int Start, int End)? Damage(long number, int seed)
     {
         var bytes = Bytes.ToArray();
         if (number < Bits)
         {
-            // Odd steps through a number of bits that is a power of two times a small one: coprime as long as the step is a larger prime.
+            // Odd steps through a number of bits that is a power of two times a small one: coprime as long as the step
+            // is a larger prime.
             var bit = (int)(number * 1_000_003 % Bits);
             bytes[bit / 8] ^= (byte)(1 << (bit % 8));
             return (bytes, bit / 8, (bit / 8) + 1);

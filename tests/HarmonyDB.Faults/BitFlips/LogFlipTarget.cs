@@ -36,7 +36,9 @@ internal sealed class LogFlipTarget : FlipTarget
         {
             var payload = new byte[random.Next(5) == 0 ? 1_500 : random.Next(300)];
             random.NextBytes(payload);
-            log.Append(index % 4 == 1 ? new LogHardState(1 + (index / 8), 1 + (index / 8), index / 2) : null, [new LogEntry(index, 1 + (index / 8), (byte)(index % 3), payload)]);
+            log.Append(
+                index % 4 == 1 ? new LogHardState(1 + (index / 8), 1 + (index / 8), index / 2) : null,
+                [new LogEntry(index, 1 + (index / 8), (byte)(index % 3), payload)]);
             log.Flush();
         }
 
@@ -66,7 +68,8 @@ internal sealed class LogFlipTarget : FlipTarget
             var found = LogContent.Read(log);
             var isWhole = found.IsSameAs(_content);
             var isPrefix = found.LastIndex >= VouchedIndex(start, end) && found.LastIndex <= _content.LastIndex
-                && (found with { HardState = _content.HardState }).IsSameAs(_content with { Entries = _content.Entries[..found.Entries.Length] });
+                && (found with { HardState = _content.HardState })
+                    .IsSameAs(_content with { Entries = _content.Entries[..found.Entries.Length] });
             if (found.CutBytes > 0 && (isWhole || isPrefix))
             {
                 return FlipOutcome.Cut;
@@ -77,7 +80,9 @@ internal sealed class LogFlipTarget : FlipTarget
                 return FlipOutcome.Unharmed;
             }
 
-            throw new CrashCheckException(isWhole ? "the log opened as if nothing were wrong" : $"the log holds [{found}] instead of [{_content}]");
+            throw new CrashCheckException(isWhole
+                ? "the log opened as if nothing were wrong"
+                : $"the log holds [{found}] instead of [{_content}]");
         }
         catch (LogDamagedException)
         {
@@ -85,9 +90,11 @@ internal sealed class LogFlipTarget : FlipTarget
         }
     }
 
-    // The last index that is known to be flushed by what the damage left: it may have hit a record and the mark behind it alike (docs/format.md).
+    // The last index that is known to be flushed by what the damage left: it may have hit a record and the mark behind
+    // it alike (docs/format.md).
     private ulong VouchedIndex(int start, int end) =>
-        _marks.Where(mark => mark.End <= start || mark.Start >= end).Select(mark => mark.DurableIndex).Append(_indexBeforeSegment).Max();
+        _marks.Where(mark => mark.End <= start || mark.Start >= end).Select(mark => mark.DurableIndex)
+            .Append(_indexBeforeSegment).Max();
 
     // By the format alone (docs/format.md): nothing of the log's own code.
     private ulong ReadMarks()
@@ -107,14 +114,19 @@ internal sealed class LogFlipTarget : FlipTarget
             {
                 // A mark may name the end of the segment before: then all in it was flushed, and nothing here.
                 var flushedSegment = BinaryPrimitives.ReadUInt64LittleEndian(body[8..]);
-                var flushedBytes = flushedSegment == BinaryPrimitives.ReadUInt64LittleEndian(bytes[SequenceOffset..]) ? BinaryPrimitives.ReadInt64LittleEndian(body[16..]) : 0;
-                _marks.Add((start, end, entries.Where(e => e.End <= flushedBytes).Select(e => e.Index).DefaultIfEmpty().Max()));
+                var flushedBytes = flushedSegment == BinaryPrimitives.ReadUInt64LittleEndian(bytes[SequenceOffset..])
+                    ? BinaryPrimitives.ReadInt64LittleEndian(body[16..])
+                    : 0;
+                _marks.Add((
+                    start, end, entries.Where(e => e.End <= flushedBytes).Select(e => e.Index).DefaultIfEmpty().Max()));
             }
 
             start = end;
         }
 
-        return entries.Count > 0 ? entries[0].Index - 1 : throw new InvalidOperationException("The segment has no entries.");
+        return entries.Count > 0
+            ? entries[0].Index - 1
+            : throw new InvalidOperationException("The segment has no entries.");
     }
 
     private static CrashImage ReadImage(SimulatedDisk disk)

@@ -60,8 +60,10 @@ internal sealed class StoreFlipTarget : FlipTarget
         var isTouched = start / GranuleBytes == (end - 1) / GranuleBytes && _touched[start / GranuleBytes];
         return outcome switch
         {
-            FlipOutcome.Unharmed when isTouched && !isMeta => throw new CrashCheckException("damage to a page that was read went unnoticed"),
-            FlipOutcome.TakenBack when _isDisposed => throw new CrashCheckException("a commit that was confirmed was taken back"),
+            FlipOutcome.Unharmed when isTouched && !isMeta =>
+                throw new CrashCheckException("damage to a page that was read went unnoticed"),
+            FlipOutcome.TakenBack when _isDisposed =>
+                throw new CrashCheckException("a commit that was confirmed was taken back"),
             _ => outcome,
         };
     }
@@ -105,7 +107,8 @@ internal sealed class StoreFlipTarget : FlipTarget
         using var disk = new CrashImage([(CrashImage.StorePath, bytes)]).ToDisk(0);
         try
         {
-            using var store = Store.Open(CrashImage.StorePath, new StoreOptions { Disk = disk, ReadOnly = true, MaximumReaders = 4 });
+            using var store = Store.Open(
+                CrashImage.StorePath, new StoreOptions { Disk = disk, ReadOnly = true, MaximumReaders = 4 });
             List<(byte[] Key, byte[] Value)> entries;
             ulong mark;
             using (var reader = store.BeginRead())

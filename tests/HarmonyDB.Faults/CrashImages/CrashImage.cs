@@ -67,5 +67,6 @@ internal sealed class CrashImage(IReadOnlyList<(string Path, byte[] Bytes)> file
         return disk;
     }
 
-    private static ulong Mix(ulong hash, ulong value) => BitOperations.RotateLeft((hash ^ value) * 0xFF51AFD7ED558CCDul, 29);
+    private static ulong Mix(ulong hash, ulong value) =>
+        BitOperations.RotateLeft((hash ^ value) * 0xFF51AFD7ED558CCDul, 29);
 }

@@ -4,12 +4,15 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Faults.CrashImages;
 
 /// <summary>
-/// <c>crash-images</c>: histories of log, store and a node's folder, cut after every operation of the disk, with every subset of the sectors that were not flushed, each
-/// old, new, zero, garbage or half. All that was acknowledged must be there, nothing that never was, and work must go on.
+/// <c>crash-images</c>: histories of log, store and a node's folder, cut after every operation of the disk, with every
+/// subset of the sectors that were not flushed, each old, new, zero, garbage or half. All that was acknowledged must be
+/// there, nothing that never was, and work must go on.
 /// </summary>
 internal static class CrashImagesProgram
 {
-    /// <summary>With no more images than this a crash is tried in all of them, else in <see cref="DrawnMaximum"/>.</summary>
+    /// <summary>
+    /// With no more images than this a crash is tried in all of them, else in <see cref="DrawnMaximum"/>.
+    /// </summary>
     private const int EnumeratedMaximum = 640;
 
     private const int DrawnMaximum = 40;
@@ -23,7 +26,9 @@ internal static class CrashImagesProgram
         var started = Stopwatch.GetTimestamp();
         Console.WriteLine($"crash-images: {options.Count} images, seed {options.Seed}");
         CrashRunner.ForEachHistory(options, tally, stopping, number => RunHistory(options, number, tally));
-        return tally.Report("crash-images", options, Stopwatch.GetElapsedTime(started), tally.HasAll(CrashTally.Cut, CrashTally.Discarded, CrashTally.LogAhead, CrashTally.StoreAhead));
+        return tally.Report(
+            "crash-images", options, Stopwatch.GetElapsedTime(started),
+            tally.HasAll(CrashTally.Cut, CrashTally.Discarded, CrashTally.LogAhead, CrashTally.StoreAhead));
     }
 
     private static void RunHistory(CrashOptions options, int number, CrashTally tally)
@@ -46,7 +51,8 @@ internal static class CrashImagesProgram
 
             tally.Add(CrashTally.Prefixes);
             var drawn = 0;
-            foreach (var image in CrashRunner.Images(model, CrashRunner.Seed(options.Seed, number, prefix), EnumeratedMaximum, DrawnMaximum))
+            foreach (var image in CrashRunner.Images(
+                model, CrashRunner.Seed(options.Seed, number, prefix), EnumeratedMaximum, DrawnMaximum))
             {
                 var imageNumber = drawn++;
                 var hash = image.ComputeHash();
@@ -56,7 +62,9 @@ internal static class CrashImagesProgram
                 }
 
                 tally.AddImage(subject, hash);
-                tally.Try($"--seed {options.Seed} --history {number} --prefix {prefix} --image {imageNumber} ({subject})", () => Check(history, prefix, image, tally));
+                tally.Try(
+                    $"--seed {options.Seed} --history {number} --prefix {prefix} --image {imageNumber} ({subject})",
+                    () => Check(history, prefix, image, tally));
             }
         }
     }
@@ -71,9 +79,12 @@ internal static class CrashImagesProgram
         // What was done then survives the next power cut.
         disk.Crash(CrashKind.PowerLost);
         var again = FolderContent.Recover(history.Subject, disk);
-        if ((again.Log is not null && !again.Log.IsSameAs(after.Log!)) || (again.Store is not null && !again.Store.IsSameAs(after.Store!)))
+        if ((again.Log is not null && !again.Log.IsSameAs(after.Log!))
+            || (again.Store is not null && !again.Store.IsSameAs(after.Store!)))
         {
-            throw new CrashCheckException($"after recovery and more work [{after.Log} {after.Store}], after another power cut [{again.Log} {again.Store}]");
+            throw new CrashCheckException(
+                $"after recovery and more work [{after.Log} {after.Store}], "
+                + $"after another power cut [{again.Log} {again.Store}]");
         }
     }
 }

@@ -3,8 +3,9 @@ using System.Diagnostics;
 namespace HarmonyDB.Faults.CrashImages;
 
 /// <summary>
-/// <c>crash-recovery</c>: crashes as <c>crash-images</c> makes them, and then again at every operation of the recovery and of the first work after it, and in the recovery
-/// from that once more. The end must be the same as after one crash.
+/// <c>crash-recovery</c>: crashes as <c>crash-images</c> makes them, and then again at every operation of the recovery
+/// and of the first work after it, and in the recovery from that once more. The end must be the same as after one
+/// crash.
 /// </summary>
 internal static class CrashRecoveryProgram
 {
@@ -23,7 +24,9 @@ internal static class CrashRecoveryProgram
         var started = Stopwatch.GetTimestamp();
         Console.WriteLine($"crash-recovery: {options.Count} images, seed {options.Seed}");
         CrashRunner.ForEachHistory(options, tally, stopping, number => RunHistory(options, number, tally));
-        return tally.Report("crash-recovery", options, Stopwatch.GetElapsedTime(started), tally.HasAll(Second, Third, CrashTally.Cut, CrashTally.Discarded));
+        return tally.Report(
+            "crash-recovery", options, Stopwatch.GetElapsedTime(started),
+            tally.HasAll(Second, Third, CrashTally.Cut, CrashTally.Discarded));
     }
 
     private static void RunHistory(CrashOptions options, int number, CrashTally tally)
@@ -44,14 +47,16 @@ internal static class CrashRecoveryProgram
             }
 
             var imageNumber = 0;
-            foreach (var image in CrashRunner.Images(model, CrashRunner.Seed(options.Seed, number, prefix), enumeratedMaximum: 0, FirstImages[(int)subject]))
+            foreach (var image in CrashRunner.Images(
+                model, CrashRunner.Seed(options.Seed, number, prefix), enumeratedMaximum: 0, FirstImages[(int)subject]))
             {
                 var seed = CrashRunner.Seed(options.Seed, number, prefix, imageNumber);
                 if (options.Image is null || options.Image == imageNumber)
                 {
                     tally.Try(
                         $"--seed {options.Seed} --history {number} --prefix {prefix} --image {imageNumber} ({subject})",
-                        () => new Descent(subject, tally).Run(image, seed, found => tally.Add(history.Judge(prefix, found))));
+                        () => new Descent(subject, tally)
+                            .Run(image, seed, found => tally.Add(history.Judge(prefix, found))));
                 }
 
                 imageNumber++;
@@ -80,7 +85,8 @@ internal static class CrashRecoveryProgram
             });
         }
 
-        private static void ForEachCrash(CrashImage start, IReadOnlyList<DiskEvent> events, int seed, Action<CrashImage, bool, int> visit)
+        private static void ForEachCrash(
+            CrashImage start, IReadOnlyList<DiskEvent> events, int seed, Action<CrashImage, bool, int> visit)
         {
             var model = new DeviceModel(start);
             for (var prefix = 0; prefix <= events.Count; prefix++)
@@ -95,7 +101,8 @@ internal static class CrashRecoveryProgram
             }
         }
 
-        private (IReadOnlyList<DiskEvent> Events, (FolderContent Before, FolderContent After) Found) Recover(CrashImage image, Action<FolderContent> judge)
+        private (IReadOnlyList<DiskEvent> Events, (FolderContent Before, FolderContent After) Found) Recover(
+            CrashImage image, Action<FolderContent> judge)
         {
             using var disk = image.ToDisk(1);
             var recording = new RecordingDisk(disk, image);
@@ -110,16 +117,24 @@ internal static class CrashRecoveryProgram
             tally.AddImage(subject, image.ComputeHash());
         }
 
-        /// <summary>Log and store are each as they were before the work that was interrupted, or after it, or in the log between its records.</summary>
-        private static void AssertSame(FolderContent found, (FolderContent Before, FolderContent After) once, bool isFinished, string depth)
+        /// <summary>
+        /// Log and store are each as they were before the work that was interrupted, or after it, or in the log between
+        /// its records.
+        /// </summary>
+        private static void AssertSame(
+            FolderContent found, (FolderContent Before, FolderContent After) once, bool isFinished, string depth)
         {
-            var isLogSame = found.Log is null || found.Log.IsSameAs(once.After.Log!) || (!isFinished
-                && (found.Log.IsSameAs(once.Before.Log!) || found.Log.IsSameAs(once.Before.Log! with { HardState = once.After.Log!.HardState })));
-            var isStoreSame = found.Store is null || found.Store.IsSameAs(once.After.Store!) || (!isFinished && found.Store.IsSameAs(once.Before.Store!));
+            var isLogSame = found.Log is null || found.Log.IsSameAs(once.After.Log!)
+                || (!isFinished
+                    && (found.Log.IsSameAs(once.Before.Log!)
+                        || found.Log.IsSameAs(once.Before.Log! with { HardState = once.After.Log!.HardState })));
+            var isStoreSame = found.Store is null || found.Store.IsSameAs(once.After.Store!)
+                || (!isFinished && found.Store.IsSameAs(once.Before.Store!));
             if (!isLogSame || !isStoreSame)
             {
                 throw new CrashCheckException(
-                    $"at {depth} [{found.Log} {found.Store}], before [{once.Before.Log} {once.Before.Store}] and after [{once.After.Log} {once.After.Store}]");
+                    $"at {depth} [{found.Log} {found.Store}], before [{once.Before.Log} {once.Before.Store}] and after "
+                    + $"[{once.After.Log} {once.After.Store}]");
             }
         }
     }

@@ -4,7 +4,8 @@ namespace HarmonyDB.Faults.CrashImages;
 internal static class CrashRunner
 {
     /// <summary>Runs histories 0, 1, 2, ... or the only one that is asked for.</summary>
-    public static void ForEachHistory(CrashOptions options, CrashTally tally, CancellationToken stopping, Action<int> run)
+    public static void ForEachHistory(
+        CrashOptions options, CrashTally tally, CancellationToken stopping, Action<int> run)
     {
         if (options.History is { } only)
         {

@@ -48,7 +48,8 @@ internal sealed class CrashTally(int wanted)
             if (part > _reportedParts)
             {
                 _reportedParts = part;
-                Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{_images.Count} of {wanted}, {_failures} failed"));
+                Console.WriteLine(
+                    string.Create(CultureInfo.InvariantCulture, $"{_images.Count} of {wanted}, {_failures} failed"));
             }
         }
     }

@@ -25,7 +25,9 @@ internal sealed class DeviceFile
         _lengthBytes = _durableLengthBytes = bytes.Length;
     }
 
-    /// <summary>Number of images that <see cref="Draw"/> can give, as a number that may be far above what an integer holds.</summary>
+    /// <summary>
+    /// Number of images that <see cref="Draw"/> can give, as a number that may be far above what an integer holds.
+    /// </summary>
     public double CountImages()
     {
         var count = _lengthBytes == _durableLengthBytes ? 1.0 : 2.0;
@@ -72,7 +74,9 @@ internal sealed class DeviceFile
     /// <summary>The file as one of the possible power cuts leaves it.</summary>
     public byte[] Draw(ImageChooser chooser)
     {
-        var lengthBytes = _lengthBytes == _durableLengthBytes || chooser.Pick(2) == 1 ? _lengthBytes : _durableLengthBytes;
+        var lengthBytes = _lengthBytes == _durableLengthBytes || chooser.Pick(2) == 1
+            ? _lengthBytes
+            : _durableLengthBytes;
         var image = new byte[Math.Max(lengthBytes, _durable.Length)];
         _durable.CopyTo(image, 0);
         foreach (var (sector, versions) in _versions)
@@ -86,10 +90,12 @@ internal sealed class DeviceFile
     private static Span<byte> Sector(byte[] bytes, int sector) => bytes.AsSpan(sector * SectorBytes, SectorBytes);
 
     /// <summary>
-    /// What a sector may hold that was written and not flushed: what it held before, any of what was written since, or what a device leaves that was
-    /// interrupted: one half of the newest, or zeros or garbage in the bytes that were to change. Bytes that no write changes stay as they are.
+    /// What a sector may hold that was written and not flushed: what it held before, any of what was written since, or
+    /// what a device leaves that was interrupted: one half of the newest, or zeros or garbage in the bytes that were to
+    /// change. Bytes that no write changes stay as they are.
     /// </summary>
-    private static void DrawSector(Span<byte> target, ReadOnlySpan<byte> durable, List<byte[]> versions, ImageChooser chooser)
+    private static void DrawSector(
+        Span<byte> target, ReadOnlySpan<byte> durable, List<byte[]> versions, ImageChooser chooser)
     {
         var choice = chooser.PickSector(versions.Count);
         if (choice == 0)

@@ -2,7 +2,9 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Faults.CrashImages;
 
-/// <summary>One change that was asked of a <see cref="RecordingDisk"/>, with all that is needed to do it again.</summary>
+/// <summary>
+/// One change that was asked of a <see cref="RecordingDisk"/>, with all that is needed to do it again.
+/// </summary>
 /// <param name="Kind">What was asked.</param>
 /// <param name="File">Number of the file, which stays the same when it is renamed; 0 for a directory.</param>
 /// <param name="Path">Full path of the file or directory.</param>

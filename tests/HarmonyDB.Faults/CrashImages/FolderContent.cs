@@ -9,7 +9,8 @@ namespace HarmonyDB.Faults.CrashImages;
 /// <param name="Store">What its store held, if it has one.</param>
 internal sealed record FolderContent(LogContent? Log, StoreContent? Store)
 {
-    public static readonly LogOptions LogOptions = new() { OwnerId = 0x1234, SegmentBytes = 8 << 10, MaximumEntryBytes = 2 << 10 };
+    public static readonly LogOptions LogOptions =
+        new() { OwnerId = 0x1234, SegmentBytes = 8 << 10, MaximumEntryBytes = 2 << 10 };
 
     public static StoreOptions StoreOptions(Disk disk, long maximumUnwrittenBytes = 16 << 10) => new()
     {
@@ -21,17 +22,24 @@ internal sealed record FolderContent(LogContent? Log, StoreContent? Store)
     };
 
     /// <summary>Recovers a folder: opens what is in it and reads everything.</summary>
-    public static FolderContent Recover(CrashSubject subject, Disk disk) => Recover(subject, disk, goesOn: false).Before;
+    public static FolderContent Recover(CrashSubject subject, Disk disk) =>
+        Recover(subject, disk, goesOn: false).Before;
 
     /// <summary>Recovers a folder and goes on working with it: an entry, a commit, both flushed.</summary>
     /// <returns>What was found, and what is there when all of it is durable.</returns>
-    public static (FolderContent Before, FolderContent After) RecoverAndGoOn(CrashSubject subject, Disk disk) => Recover(subject, disk, goesOn: true);
+    public static (FolderContent Before, FolderContent After) RecoverAndGoOn(CrashSubject subject, Disk disk) =>
+        Recover(subject, disk, goesOn: true);
 
     private static (FolderContent Before, FolderContent After) Recover(CrashSubject subject, Disk disk, bool goesOn)
     {
-        using var log = subject == CrashSubject.Store ? null : SegmentedLog.Open(disk, CrashImage.LogFolder, LogOptions);
-        using var store = subject == CrashSubject.Log ? null : Storage.Tree.Store.Open(CrashImage.StorePath, StoreOptions(disk));
-        var before = new FolderContent(log is null ? null : LogContent.Read(log), store is null ? null : StoreContent.Read(store));
+        using var log = subject == CrashSubject.Store
+            ? null
+            : SegmentedLog.Open(disk, CrashImage.LogFolder, LogOptions);
+        using var store = subject == CrashSubject.Log
+            ? null
+            : Storage.Tree.Store.Open(CrashImage.StorePath, StoreOptions(disk));
+        var before = new FolderContent(
+            log is null ? null : LogContent.Read(log), store is null ? null : StoreContent.Read(store));
         if (!goesOn)
         {
             return (before, before);
@@ -40,7 +48,9 @@ internal sealed record FolderContent(LogContent? Log, StoreContent? Store)
         if (log is not null)
         {
             var term = log.HardState.Term + 1;
-            log.Append(log.HardState with { Term = term, Vote = 1 }, [new LogEntry(log.LastIndex + 1, term, 1, new byte[] { 1, 2, 3, (byte)term })]);
+            log.Append(
+                log.HardState with { Term = term, Vote = 1 },
+                [new LogEntry(log.LastIndex + 1, term, 1, new byte[] { 1, 2, 3, (byte)term })]);
             log.Flush();
         }
 
@@ -49,7 +59,8 @@ internal sealed record FolderContent(LogContent? Log, StoreContent? Store)
             GoOn(store, log);
         }
 
-        return (before, new FolderContent(log is null ? null : LogContent.Read(log), store is null ? null : StoreContent.Read(store)));
+        return (before, new FolderContent(
+            log is null ? null : LogContent.Read(log), store is null ? null : StoreContent.Read(store)));
     }
 
     private static void GoOn(Store store, SegmentedLog? log)

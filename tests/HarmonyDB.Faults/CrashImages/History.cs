@@ -2,7 +2,9 @@ using HarmonyDB.Storage.Log;
 
 namespace HarmonyDB.Faults.CrashImages;
 
-/// <summary>What was done to a folder, as its disk saw it, and what may be found in it after a crash at any moment.</summary>
+/// <summary>
+/// What was done to a folder, as its disk saw it, and what may be found in it after a crash at any moment.
+/// </summary>
 internal sealed class History
 {
     public required CrashSubject Subject { get; init; }
@@ -49,7 +51,8 @@ internal sealed class History
 
             if (state > expected.LogCeiling)
             {
-                throw new CrashCheckException($"the log holds [{log}], which is none of its states {expected.LogFloor} to {expected.LogCeiling}");
+                throw new CrashCheckException(
+                    $"the log holds [{log}], which is none of its states {expected.LogFloor} to {expected.LogCeiling}");
             }
 
             logState = LogStates[state];
@@ -69,7 +72,8 @@ internal sealed class History
             if (state > expected.StoreAttempt)
             {
                 throw new CrashCheckException(
-                    $"the store holds [{store}], and marks {StoreStates[expected.StoreFloor].Mark} to {StoreStates[expected.StoreAttempt].Mark} are possible");
+                    $"the store holds [{store}], and marks {StoreStates[expected.StoreFloor].Mark} to "
+                    + $"{StoreStates[expected.StoreAttempt].Mark} are possible");
             }
         }
 
@@ -96,7 +100,8 @@ internal sealed class History
 
         if (!store.Holds(values))
         {
-            throw new CrashCheckException($"the store [{store}] is not what the first {store.Mark} entries of the log give");
+            throw new CrashCheckException(
+                $"the store [{store}] is not what the first {store.Mark} entries of the log give");
         }
     }
 

@@ -9,10 +9,14 @@ internal sealed partial class HistoryRecorder
     private int _logFloor;
     private ulong _firstIndexMaximum = 1;
 
-    /// <summary>Entries up to here are never replaced; a log that is alone learns it with its hard state only.</summary>
+    /// <summary>
+    /// Entries up to here are never replaced; a log that is alone learns it with its hard state only.
+    /// </summary>
     private ulong _commit;
 
-    /// <summary>How far a quorum can have committed: nothing beyond what is flushed, or what was replaced since.</summary>
+    /// <summary>
+    /// How far a quorum can have committed: nothing beyond what is flushed, or what was replaced since.
+    /// </summary>
     private ulong CommittableIndex => _logFloor == _logStates.Count - 1 ? _logStates[^1].LastIndex : _commit;
 
     private void StepLog()
@@ -59,11 +63,19 @@ internal sealed partial class HistoryRecorder
             hardState = hardState with { Commit = Math.Max(hardState.Commit, _commit) };
         }
 
-        var first = replaces ? (ulong)_random.NextInt64((long)Math.Max(_commit, Log!.FirstIndex - 1) + 1, (long)state.LastIndex + 2) : state.LastIndex + 1;
+        var first = replaces
+            ? (ulong)_random.NextInt64((long)Math.Max(_commit, Log!.FirstIndex - 1) + 1, (long)state.LastIndex + 2)
+            : state.LastIndex + 1;
         var entries = new LogEntry[_random.Next(replaces ? 1 : 0, 4)];
         for (var i = 0; i < entries.Length; i++)
         {
-            var payload = new byte[_random.Next(6) switch { 0 => 0, 1 => _random.Next(1_000, 1_900), 2 => _random.Next(200, 700), _ => _random.Next(1, 90) }];
+            var payload = new byte[_random.Next(6) switch
+            {
+                0 => 0,
+                1 => _random.Next(1_000, 1_900),
+                2 => _random.Next(200, 700),
+                _ => _random.Next(1, 90),
+            }];
             _random.NextBytes(payload);
             entries[i] = new LogEntry(first + (ulong)i, hardState.Term, (byte)_random.Next(4), payload);
         }

@@ -85,7 +85,13 @@ internal sealed partial class HistoryRecorder
 
                 return tree => tree.DeleteRange(StoreState.KeyOf(key), StoreState.KeyOf(end));
             default:
-                var value = new byte[_random.Next(12) switch { 0 => _random.Next(1_400, 9_000), 1 => 0, < 6 => _random.Next(200, 900), _ => _random.Next(1, 90) }];
+                var value = new byte[_random.Next(12) switch
+                {
+                    0 => _random.Next(1_400, 9_000),
+                    1 => 0,
+                    < 6 => _random.Next(200, 900),
+                    _ => _random.Next(1, 90),
+                }];
                 _random.NextBytes(value);
                 _values[key] = value;
                 return tree => tree.Put(StoreState.KeyOf(key), value);

@@ -31,7 +31,9 @@ internal sealed partial class HistoryRecorder : IDisposable
         Note();
     }
 
-    /// <summary>Is told that the disk is full, and says whether to try again. The work is stopped unless this is set.</summary>
+    /// <summary>
+    /// Is told that the disk is full, and says whether to try again. The work is stopped unless this is set.
+    /// </summary>
     public Func<DiskFullException, bool> WhenFull { get; init; } = static _ => false;
 
     /// <summary>The open log, if there is one.</summary>
@@ -103,7 +105,8 @@ internal sealed partial class HistoryRecorder : IDisposable
 
         if (_subject != CrashSubject.Log)
         {
-            Retry(() => Store = Storage.Tree.Store.Open(CrashImage.StorePath, FolderContent.StoreOptions(_disk, _maximumUnwrittenBytes)));
+            Retry(() => Store = Storage.Tree.Store.Open(
+                CrashImage.StorePath, FolderContent.StoreOptions(_disk, _maximumUnwrittenBytes)));
         }
 
         Note();
@@ -130,7 +133,9 @@ internal sealed partial class HistoryRecorder : IDisposable
         Open();
     }
 
-    /// <summary>A log that finds no room for its last mark is closed nevertheless, and everything in it durable.</summary>
+    /// <summary>
+    /// A log that finds no room for its last mark is closed nevertheless, and everything in it durable.
+    /// </summary>
     private void CloseLog()
     {
         var log = Log;
@@ -170,7 +175,10 @@ internal sealed partial class HistoryRecorder : IDisposable
     private void Note() => _expectations.Add(
         new Expectation(_position(), _logFloor, _logStates.Count - 1, _firstIndexMaximum, _storeFloor, _storeAttempt));
 
-    /// <summary>As a node does: entries are flushed, then committed, then applied; now and then a checkpoint, behind which the log is shortened.</summary>
+    /// <summary>
+    /// As a node does: entries are flushed, then committed, then applied; now and then a checkpoint, behind which the
+    /// log is shortened.
+    /// </summary>
     private void StepNode()
     {
         switch (_random.Next(100))

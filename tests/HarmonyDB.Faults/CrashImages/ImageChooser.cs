@@ -8,7 +8,9 @@ internal abstract class ImageChooser
     /// <summary>Gives garbage; the same for the same image.</summary>
     public abstract Random Random { get; }
 
-    /// <summary>What a sector can hold that was written <paramref name="versions"/> times: before, each version, each damage.</summary>
+    /// <summary>
+    /// What a sector can hold that was written <paramref name="versions"/> times: before, each version, each damage.
+    /// </summary>
     public static int SectorOptions(int versions) => 1 + versions + DamageCount;
 
     /// <summary>Chooses a number from 0 to <paramref name="options"/> - 1.</summary>
@@ -56,8 +58,8 @@ internal abstract class ImageChooser
     }
 
     /// <summary>
-    /// Some image of too many. From nothing arrived to everything did, and with or without damage: fixed chances would hardly ever draw those where a
-    /// single sector differs.
+    /// Some image of too many. From nothing arrived to everything did, and with or without damage: fixed chances would
+    /// hardly ever draw those where a single sector differs.
     /// </summary>
     internal sealed class Drawing : ImageChooser
     {

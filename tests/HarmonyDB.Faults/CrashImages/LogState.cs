@@ -2,7 +2,9 @@ using HarmonyDB.Storage.Log;
 
 namespace HarmonyDB.Faults.CrashImages;
 
-/// <summary>What a log holds at one moment of its history, those entries included that were removed at its start.</summary>
+/// <summary>
+/// What a log holds at one moment of its history, those entries included that were removed at its start.
+/// </summary>
 /// <param name="HardState">Term, vote and commit index.</param>
 /// <param name="BaseIndex">Index before the first of <paramref name="Entries"/>: 0, or where the log was reset.</param>
 /// <param name="BaseTerm">Term of the entry there.</param>
@@ -16,7 +18,8 @@ internal sealed record LogState(LogHardState HardState, ulong BaseIndex, ulong B
     public LogEntry Entry(ulong index) => Entries[(int)(index - BaseIndex - 1)];
 
     /// <summary>The log with what follows an index removed and an entry added there.</summary>
-    public LogState With(LogEntry entry) => this with { Entries = [.. Entries[..(int)(entry.Index - BaseIndex - 1)], entry] };
+    public LogState With(LogEntry entry) =>
+        this with { Entries = [.. Entries[..(int)(entry.Index - BaseIndex - 1)], entry] };
 
     public LogState CutAfter(ulong index) => this with { Entries = Entries[..(int)(index - BaseIndex)] };
 }

@@ -2,7 +2,9 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Faults.CrashImages;
 
-/// <summary>Passes everything on to another disk and keeps what was changed, in order, contents included. For one thread.</summary>
+/// <summary>
+/// Passes everything on to another disk and keeps what was changed, in order, contents included. For one thread.
+/// </summary>
 internal sealed class RecordingDisk : Disk
 {
     private readonly Disk _inner;
@@ -95,7 +97,8 @@ internal sealed class RecordingDisk : Disk
         public void Write(long offset, ReadOnlySpan<byte> source)
         {
             inner.Write(offset, source);
-            disk._events.Add(new DiskEvent(DiskOperationKind.Write, number, Path) { Offset = offset, Bytes = source.ToArray() });
+            disk._events.Add(
+                new DiskEvent(DiskOperationKind.Write, number, Path) { Offset = offset, Bytes = source.ToArray() });
         }
 
         public void Allocate(long lengthBytes)
@@ -104,7 +107,8 @@ internal sealed class RecordingDisk : Disk
             inner.Allocate(lengthBytes);
             if (inner.LengthBytes != before)
             {
-                disk._events.Add(new DiskEvent(DiskOperationKind.Allocate, number, Path) { LengthBytes = inner.LengthBytes });
+                disk._events.Add(
+                    new DiskEvent(DiskOperationKind.Allocate, number, Path) { LengthBytes = inner.LengthBytes });
             }
         }
 

@@ -3,8 +3,9 @@ using System.Diagnostics;
 namespace HarmonyDB.Faults.CrashImages;
 
 /// <summary>
-/// Scripted work on a log, a store and a node's folder, done again and again with another of its calls to the disk failing each time. What throws is a failed
-/// case, printed with the options that repeat it alone. Scripts run side by side.
+/// Scripted work on a log, a store and a node's folder, done again and again with another of its calls to the disk
+/// failing each time. What throws is a failed case, printed with the options that repeat it alone. Scripts run side by
+/// side.
 /// </summary>
 internal abstract class ScriptedRun(CrashOptions options)
 {
@@ -24,7 +25,10 @@ internal abstract class ScriptedRun(CrashOptions options)
 
     protected int Failures => _failures;
 
-    /// <summary>Runs <see cref="CrashOptions.Count"/> scripts for each of log, store and folder, or the one that <see cref="CrashOptions.History"/> names, and reports.</summary>
+    /// <summary>
+    /// Runs <see cref="CrashOptions.Count"/> scripts for each of log, store and folder, or the one that
+    /// <see cref="CrashOptions.History"/> names, and reports.
+    /// </summary>
     /// <param name="stopping">Ends it.</param>
     /// <returns>0 when nothing went wrong, and something was proved.</returns>
     public int Run(CancellationToken stopping)
@@ -36,7 +40,9 @@ internal abstract class ScriptedRun(CrashOptions options)
         }
         else
         {
-            Parallel.For(0, options.Count * Subjects, new ParallelOptions { MaxDegreeOfParallelism = options.Jobs, CancellationToken = stopping }, Script);
+            Parallel.For(
+                0, options.Count * Subjects,
+                new ParallelOptions { MaxDegreeOfParallelism = options.Jobs, CancellationToken = stopping }, Script);
         }
 
         return Report(Stopwatch.GetElapsedTime(started)) && _failures == 0 ? 0 : 1;

@@ -3,7 +3,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Faults.CrashImages;
 
 /// <summary>What was found in a store when it was opened.</summary>
-internal sealed record StoreContent(ulong Mark, ulong DurableMark, ulong OlderDurableMark, List<(byte[] Key, byte[] Value)> Entries, bool HasDiscarded)
+internal sealed record StoreContent(
+    ulong Mark, ulong DurableMark, ulong OlderDurableMark, List<(byte[] Key, byte[] Value)> Entries, bool HasDiscarded)
 {
     /// <summary>Checks the store and reads all of it.</summary>
     public static StoreContent Read(Store store)
@@ -24,7 +25,8 @@ internal sealed record StoreContent(ulong Mark, ulong DurableMark, ulong OlderDu
             }
         }
 
-        return new StoreContent(reader.Mark, store.DurableMark, store.OlderDurableMark, entries, store.DiscardedTxId is not null);
+        return new StoreContent(
+            reader.Mark, store.DurableMark, store.OlderDurableMark, entries, store.DiscardedTxId is not null);
     }
 
     public bool Matches(StoreState state)
@@ -35,16 +37,17 @@ internal sealed record StoreContent(ulong Mark, ulong DurableMark, ulong OlderDu
     public bool Holds(SortedDictionary<int, byte[]> values)
     {
         return Entries.Count == values.Count
-            && Entries.Zip(values).All(pair =>
-                pair.First.Key.AsSpan().SequenceEqual(StoreState.KeyOf(pair.Second.Key)) && pair.First.Value.AsSpan().SequenceEqual(pair.Second.Value));
+            && Entries.Zip(values).All(pair => pair.First.Key.AsSpan().SequenceEqual(StoreState.KeyOf(pair.Second.Key))
+                && pair.First.Value.AsSpan().SequenceEqual(pair.Second.Value));
     }
 
     public bool IsSameAs(StoreContent other)
     {
         return Mark == other.Mark && Entries.Count == other.Entries.Count
-            && Entries.Zip(other.Entries).All(pair =>
-                pair.First.Key.AsSpan().SequenceEqual(pair.Second.Key) && pair.First.Value.AsSpan().SequenceEqual(pair.Second.Value));
+            && Entries.Zip(other.Entries).All(pair => pair.First.Key.AsSpan().SequenceEqual(pair.Second.Key)
+                && pair.First.Value.AsSpan().SequenceEqual(pair.Second.Value));
     }
 
-    public override string ToString() => $"mark {Mark}, durable {DurableMark} and {OlderDurableMark}, {Entries.Count} entries";
+    public override string ToString() =>
+        $"mark {Mark}, durable {DurableMark} and {OlderDurableMark}, {Entries.Count} entries";
 }

@@ -6,8 +6,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.DiskFull;
 
 /// <summary>
-/// <c>disk-full</c>: scripted work on log, store and a node's folder that finds the disk full at every write and allocation in turn. It is told so with an error, reads
-/// everything meanwhile, goes on when there is space again, and nothing is lost then or after a restart.
+/// <c>disk-full</c>: scripted work on log, store and a node's folder that finds the disk full at every write and
+/// allocation in turn. It is told so with an error, reads everything meanwhile, goes on when there is space again, and
+/// nothing is lost then or after a restart.
 /// </summary>
 internal sealed class DiskFullRun(CrashOptions options) : ScriptedRun(options)
 {
@@ -20,7 +21,8 @@ internal sealed class DiskFullRun(CrashOptions options) : ScriptedRun(options)
     private int _stopped;
 
     /// <inheritdoc/>
-    protected override int CountCalls(CrashSubject subject, int script) => Try(subject, script, 0, refusesOverwrites: false, CrashKind.ProcessKilled);
+    protected override int CountCalls(CrashSubject subject, int script) =>
+        Try(subject, script, 0, refusesOverwrites: false, CrashKind.ProcessKilled);
 
     /// <inheritdoc/>
     protected override void TryCall(CrashSubject subject, int script, int call)
@@ -29,7 +31,8 @@ internal sealed class DiskFullRun(CrashOptions options) : ScriptedRun(options)
         {
             var refusesOverwrites = variant == 1;
             var restart = (CrashKind)((call + variant) % 3);
-            Case(script, call, $"({subject}, {(refusesOverwrites ? "overwrites refused too, " : "")}{restart})", () => Try(subject, script, call, refusesOverwrites, restart));
+            Case(script, call, $"({subject}, {(refusesOverwrites ? "overwrites refused too, " : "")}{restart})", () =>
+                Try(subject, script, call, refusesOverwrites, restart));
         }
     }
 
@@ -81,7 +84,8 @@ internal sealed class DiskFullRun(CrashOptions options) : ScriptedRun(options)
             }
             catch (StoreFailedException) when (disk.HasRefusedOverwrite)
             {
-                // A meta page lies in allocated blocks. A system that finds no room for it leaves it open what it holds: the one case that takes a restart.
+                // A meta page lies in allocated blocks. A system that finds no room for it leaves it open what it
+                // holds: the one case that takes a restart.
                 Interlocked.Increment(ref _stopped);
                 AssertReadable(recorder);
             }
@@ -93,7 +97,9 @@ internal sealed class DiskFullRun(CrashOptions options) : ScriptedRun(options)
         return disk.Calls;
     }
 
-    /// <summary>What was written is there for readers, in the log to its last entry and in the store to its last commit.</summary>
+    /// <summary>
+    /// What was written is there for readers, in the log to its last entry and in the store to its last commit.
+    /// </summary>
     private static void AssertReadable(HistoryRecorder recorder)
     {
         if (recorder.Log is { } log)

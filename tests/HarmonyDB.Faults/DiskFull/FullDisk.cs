@@ -5,9 +5,12 @@ namespace HarmonyDB.Faults.DiskFull;
 
 /// <summary>A disk that is full from one write or allocation on, until space is freed.</summary>
 /// <param name="inner">The disk behind it.</param>
-/// <param name="fullFrom">Number of the write, allocation or new file that finds no space first, from 1; 0 for none.</param>
+/// <param name="fullFrom">
+/// Number of the write, allocation or new file that finds no space first, from 1; 0 for none.
+/// </param>
 /// <param name="refusesOverwrites">
-/// Whether that one call is refused even if it writes into allocated blocks, as file systems do that write elsewhere; those after it are refused only what is new.
+/// Whether that one call is refused even if it writes into allocated blocks, as file systems do that write elsewhere;
+/// those after it are refused only what is new.
 /// </param>
 internal sealed class FullDisk(SimulatedDisk inner, int fullFrom, bool refusesOverwrites) : InterceptingDisk(inner)
 {

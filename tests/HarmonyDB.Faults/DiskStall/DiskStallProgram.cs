@@ -7,12 +7,13 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.DiskStall;
 
 /// <summary>
-/// <c>disk-stall</c>: clients write as fast as they can while, again and again, the file system under a follower is frozen for three seconds.
-/// A follower that waits for its disk still hears heartbeats and answers them: nobody may stand for election, unless the machine made a node late.
+/// <c>disk-stall</c>: clients write as fast as they can while, again and again, the file system under a follower is
+/// frozen for three seconds. A follower that waits for its disk still hears heartbeats and answers them: nobody may
+/// stand for election, unless the machine made a node late.
 /// </summary>
 /// <remarks>
-/// Freezing is the kernel's own (FIFREEZE): who writes or flushes there waits, and nothing else is slower for it. Delaying the calls with strace slows
-/// the whole process, and so measured strace.
+/// Freezing is the kernel's own (FIFREEZE): who writes or flushes there waits, and nothing else is slower for it.
+/// Delaying the calls with strace slows the whole process, and so measured strace.
 /// </remarks>
 internal static class DiskStallProgram
 {
@@ -23,7 +24,8 @@ internal static class DiskStallProgram
     public static async Task<int> RunAsync(TimeSpan duration, int writerCount, CancellationToken cancellationToken)
     {
         Console.WriteLine(
-            $"disk-stall: {duration.TotalMinutes:F0} min, {writerCount} writers, {Environment.ProcessorCount} processors, the file system of a follower frozen "
+            $"disk-stall: {duration.TotalMinutes:F0} min, {writerCount} writers, "
+            + $"{Environment.ProcessorCount} processors, the file system of a follower frozen "
             + $"for {Stall.TotalSeconds:F0} s every {StallInterval.TotalSeconds:F0} s");
         if (NodeFileSystems.Obstacle is { } obstacle)
         {
@@ -52,8 +54,10 @@ internal static class DiskStallProgram
             var began = Stopwatch.StartNew();
             while (began.Elapsed < duration)
             {
-                // Half of the rest of the interval before the stall, half after it: also the shortest run has load on both sides.
-                var part = (TimeSpan.FromTicks(Math.Min(StallInterval.Ticks, (duration - began.Elapsed).Ticks)) - Stall) / 2;
+                // Half of the rest of the interval before the stall, half after it: also the shortest run has load on
+                // both sides.
+                var part = (TimeSpan.FromTicks(Math.Min(StallInterval.Ticks, (duration - began.Elapsed).Ticks)) - Stall)
+                    / 2;
                 await Task.Delay(part > TimeSpan.Zero ? part : TimeSpan.Zero, cancellationToken);
                 var (leader, term) = await LeaderAsync(cluster, cancellationToken);
                 List<NodeProcess> followers = [.. cluster.Nodes.Where(n => n != leader)];
@@ -62,7 +66,8 @@ internal static class DiskStallProgram
                 stalls++;
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"  {began.Elapsed.TotalSeconds,4:F0} s: {follower.Name} was frozen, {leader.Name} led in term {term}, "
+                    $"  {began.Elapsed.TotalSeconds,4:F0} s: {follower.Name} was frozen, "
+                    + $"{leader.Name} led in term {term}, "
                     + $"{history.AcknowledgedCount + writers.UnrecordedCount} acknowledged"));
                 await Task.Delay(part > TimeSpan.Zero ? part : TimeSpan.Zero, cancellationToken);
             }
@@ -73,11 +78,14 @@ internal static class DiskStallProgram
         }
 
         var lastTerm = (await LeaderAsync(cluster, cancellationToken)).Term;
-        var unexplained = ElectionCauses.CountUnexplained(cluster.Nodes.SelectMany(n => File.ReadLines(n.LogFile)), firstTerm, lastTerm, Stall);
+        var unexplained = ElectionCauses.CountUnexplained(
+            cluster.Nodes.SelectMany(n => File.ReadLines(n.LogFile)), firstTerm, lastTerm, Stall);
         var differences = await Comparison.RunAsync(cluster, cluster.Nodes, history, cancellationToken);
         var noticed = cluster.Nodes.SelectMany(n => StallNotices.Read(File.ReadLines(n.LogFile))).ToList();
         Explain(cluster.Nodes);
-        return Verdict(cluster.Nodes, (lastTerm - firstTerm, unexplained), cluster.Nodes.Sum(PreVotes) - preVotesAtStart, stalls, seconds, acknowledged, noticed, differences);
+        return Verdict(
+            cluster.Nodes, (lastTerm - firstTerm, unexplained), cluster.Nodes.Sum(PreVotes) - preVotesAtStart, stalls,
+            seconds, acknowledged, noticed, differences);
     }
 
     private static int Verdict(
@@ -112,7 +120,9 @@ internal static class DiskStallProgram
         }
 
         var isGood = elections.Unexplained == 0 && differences is { Lost: 0, Wrong: 0, DistinctChecksums: 1 };
-        Console.WriteLine(!isGood ? "FAILED" : elections.All == 0 ? "ok: nobody stood for election" : "ok: timers that rang late explain each election");
+        Console.WriteLine(!isGood ? "FAILED"
+            : elections.All == 0 ? "ok: nobody stood for election"
+            : "ok: timers that rang late explain each election");
         return isGood ? 0 : 1;
     }
 
@@ -121,7 +131,8 @@ internal static class DiskStallProgram
     {
         foreach (var node in nodes)
         {
-            foreach (var line in File.ReadLines(node.LogFile).Where(l => l.Contains("last heard", StringComparison.Ordinal) || LateTick.Read([l]).Any()))
+            foreach (var line in File.ReadLines(node.LogFile)
+                .Where(l => l.Contains("last heard", StringComparison.Ordinal) || LateTick.Read([l]).Any()))
             {
                 Console.WriteLine($"  {node.Name}: {line}");
             }
@@ -129,9 +140,11 @@ internal static class DiskStallProgram
     }
 
     // Each is a heartbeat that was late by an election timeout; the others' answer is no, and no election comes of it.
-    private static int PreVotes(NodeProcess node) => File.ReadLines(node.LogFile).Count(l => l.Contains("PreCandidate in term", StringComparison.Ordinal));
+    private static int PreVotes(NodeProcess node) =>
+        File.ReadLines(node.LogFile).Count(l => l.Contains("PreCandidate in term", StringComparison.Ordinal));
 
-    private static async Task<(NodeProcess Node, long Term)> LeaderAsync(ClusterProcesses cluster, CancellationToken cancellationToken)
+    private static async Task<(NodeProcess Node, long Term)> LeaderAsync(
+        ClusterProcesses cluster, CancellationToken cancellationToken)
     {
         while (true)
         {

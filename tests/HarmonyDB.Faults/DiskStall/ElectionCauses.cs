@@ -4,7 +4,10 @@ using HarmonyDB.Faults.LateTicks;
 
 namespace HarmonyDB.Faults.DiskStall;
 
-/// <summary>Tells the elections that the machine explains, by a timer that rang late on any node, from those that nothing explains.</summary>
+/// <summary>
+/// Tells the elections that the machine explains, by a timer that rang late on any node, from those that nothing
+/// explains.
+/// </summary>
 internal static partial class ElectionCauses
 {
     // Two of the longest election timeouts: one until a leader is missed, one for an election that nobody won.
@@ -15,7 +18,8 @@ internal static partial class ElectionCauses
     /// <param name="firstTerm">The term that elections are counted from.</param>
     /// <param name="lastTerm">The last term.</param>
     /// <param name="stall">
-    /// For how long a disk stood still. A timer that was late for half of that or more explains nothing, unless its thread waited for a processor: the actor waited for the disk.
+    /// For how long a disk stood still. A timer that was late for half of that or more explains nothing, unless its
+    /// thread waited for a processor: the actor waited for the disk.
     /// </param>
     public static int CountUnexplained(IEnumerable<string> lines, long firstTerm, long lastTerm, TimeSpan stall)
     {
@@ -34,14 +38,17 @@ internal static partial class ElectionCauses
                 terms.Add((at, long.Parse(term.Groups["term"].Value, CultureInfo.InvariantCulture)));
             }
 
-            pauses.AddRange(LateTick.Read([line]).Where(t => t.Late < stall / 2 || t.RunDelay >= t.Late / 2).Select(t => (at - t.Late, at)));
+            pauses.AddRange(LateTick.Read([line])
+                .Where(t => t.Late < stall / 2 || t.RunDelay >= t.Late / 2)
+                .Select(t => (at - t.Late, at)));
         }
 
         var unexplained = 0;
         for (var term = firstTerm + 1; term <= lastTerm; term++)
         {
             // A term that nobody told of was over before the next one that somebody did.
-            var stood = terms.Where(t => t.Term >= term).Select(t => t.At).DefaultIfEmpty(DateTimeOffset.MaxValue).Min();
+            var stood =
+                terms.Where(t => t.Term >= term).Select(t => t.At).DefaultIfEmpty(DateTimeOffset.MaxValue).Min();
             unexplained += pauses.Any(p => p.Begin <= stood && p.End >= stood - Before) ? 0 : 1;
         }
 

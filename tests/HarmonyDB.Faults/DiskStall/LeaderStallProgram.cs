@@ -7,8 +7,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.DiskStall;
 
 /// <summary>
-/// <c>leader-stall</c>: the file system under the leader is frozen for one second, five and half a minute in turn, under clients. A leader whose write is under way for
-/// two of the longest election timeouts hands over; another leads within two more; and what the old one answers after the thaw must be neither lost nor stale.
+/// <c>leader-stall</c>: the file system under the leader is frozen for one second, five and half a minute in turn,
+/// under clients. A leader whose write is under way for two of the longest election timeouts hands over; another leads
+/// within two more; and what the old one answers after the thaw must be neither lost nor stale.
 /// </summary>
 internal static class LeaderStallProgram
 {
@@ -23,10 +24,13 @@ internal static class LeaderStallProgram
     private static readonly TimeSpan WriterPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RegisterPause = TimeSpan.FromMilliseconds(10);
 
-    public static async Task<int> RunAsync(int rounds, int longestSeconds, int seed, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(
+        int rounds, int longestSeconds, int seed, CancellationToken cancellationToken)
     {
         TimeSpan[] stalls = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(longestSeconds)];
-        Console.WriteLine($"leader-stall: {rounds} rounds of {string.Join(", ", stalls.Select(s => $"{s.TotalSeconds:F0} s"))}, {WriterCount} writers, seed {seed}");
+        Console.WriteLine(
+            $"leader-stall: {rounds} rounds of {string.Join(", ", stalls.Select(s => $"{s.TotalSeconds:F0} s"))}, "
+            + $"{WriterCount} writers, seed {seed}");
         if (NodeFileSystems.Obstacle is { } obstacle)
         {
             return Skip.Because($"leader-stall needs a file system that can be frozen: {obstacle}");
@@ -41,7 +45,8 @@ internal static class LeaderStallProgram
         await using var cluster = new ClusterProcesses(new ClusterProcessesOptions { DataFolder = disks.DataFolder });
         await cluster.StartAsync(deadline.Token);
         await using (var writers = new Writers(history, cluster.Nodes, WriterCount, WriterPause))
-        await using (var clients = new RegisterClients(registers, cluster.Nodes, StayingWithEach, stalls[^1] + TimeSpan.FromSeconds(10), RegisterPause, seed))
+        await using (var clients = new RegisterClients(
+            registers, cluster.Nodes, StayingWithEach, stalls[^1] + TimeSpan.FromSeconds(10), RegisterPause, seed))
         {
             for (var round = 0; round < rounds; round++)
             {
@@ -81,7 +86,9 @@ internal static class LeaderStallProgram
         if (failovers.Milliseconds(1) > (ElectionTimeouts * ElectionTimeout).TotalMilliseconds)
         {
             var verdict = rounds < RoundsJudged ? "over the limit" : "FAILED";
-            Console.WriteLine($"{verdict}: no other led within {ElectionTimeouts} election timeouts, two until the stall is noticed and two for an election");
+            Console.WriteLine(
+                $"{verdict}: no other led within {ElectionTimeouts} election timeouts, "
+                + $"two until the stall is noticed and two for an election");
             return rounds < RoundsJudged ? exitCode : 1;
         }
 
@@ -90,16 +97,23 @@ internal static class LeaderStallProgram
 
     /// <returns>How long after the freeze another node led; null if none did while it lasted.</returns>
     private static async Task<TimeSpan?> StallAsync(
-        ClusterProcesses cluster, NodeFileSystems disks, NodeProcess leader, TimeSpan stall, CancellationToken cancellationToken)
+        ClusterProcesses cluster,
+        NodeFileSystems disks,
+        NodeProcess leader,
+        TimeSpan stall,
+        CancellationToken cancellationToken)
     {
         long frozenAt = 0;
-        var freezing = disks[leader.Name].FreezeAsync(stall, cancellationToken, () => Volatile.Write(ref frozenAt, Stopwatch.GetTimestamp()));
+        var freezing = disks[leader.Name].FreezeAsync(
+            stall, cancellationToken, () => Volatile.Write(ref frozenAt, Stopwatch.GetTimestamp()));
         TimeSpan? failover = null;
         while (!freezing.IsCompleted && failover is null)
         {
             // Not the one that stalls: it need not be asked whether it leads.
-            var statuses = await Task.WhenAll(cluster.Nodes.Where(n => n != leader).Select(n => cluster.TryStatusAsync(n, cancellationToken)));
-            if (Volatile.Read(ref frozenAt) != 0 && statuses.Any(s => s is not null && s.Leader != 0 && s.Leader == s.Header.MemberId))
+            var statuses = await Task.WhenAll(
+                cluster.Nodes.Where(n => n != leader).Select(n => cluster.TryStatusAsync(n, cancellationToken)));
+            if (Volatile.Read(ref frozenAt) != 0
+                && statuses.Any(s => s is not null && s.Leader != 0 && s.Leader == s.Header.MemberId))
             {
                 failover = Stopwatch.GetElapsedTime(Volatile.Read(ref frozenAt));
             }

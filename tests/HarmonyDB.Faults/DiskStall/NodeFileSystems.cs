@@ -2,7 +2,10 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.DiskStall;
 
-/// <summary>A file system of its own for the data folder of each node, which can be frozen. Needs root. Disposing it removes them; the nodes must have ended.</summary>
+/// <summary>
+/// A file system of its own for the data folder of each node, which can be frozen. Needs root. Disposing it removes
+/// them; the nodes must have ended.
+/// </summary>
 internal sealed class NodeFileSystems : IDisposable
 {
     private const long ImageBytes = 4L << 30;
@@ -19,7 +22,8 @@ internal sealed class NodeFileSystems : IDisposable
         {
             foreach (var name in names)
             {
-                _disks[name] = LoopFileSystem.Create(Path.Combine(_folder, $"{name}.img"), Path.Combine(_folder, name), ImageBytes, MakeFileSystem);
+                _disks[name] = LoopFileSystem.Create(
+                    Path.Combine(_folder, $"{name}.img"), Path.Combine(_folder, name), ImageBytes, MakeFileSystem);
             }
         }
         catch

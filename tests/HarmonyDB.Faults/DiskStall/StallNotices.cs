@@ -10,7 +10,8 @@ internal static partial class StallNotices
     public static IEnumerable<TimeSpan> Read(IEnumerable<string> lines) => lines
         .Select(line => Notice().Match(line))
         .Where(match => match.Success)
-        .Select(match => TimeSpan.FromSeconds(double.Parse(match.Groups["seconds"].Value, CultureInfo.InvariantCulture)));
+        .Select(
+            match => TimeSpan.FromSeconds(double.Parse(match.Groups["seconds"].Value, CultureInfo.InvariantCulture)));
 
     [GeneratedRegex(@"The disk stalled: a (flush of|write to) the log took (?<seconds>\d+\.\d+) s")]
     private static partial Regex Notice();

@@ -3,8 +3,9 @@ using System.Globalization;
 namespace HarmonyDB.Faults.FlushOrder;
 
 /// <summary>
-/// Proves from traces that no write was acknowledged before it was durable: for each acknowledged put, the log entry with its token must have been written and
-/// flushed on a majority of the nodes, and on the leader if it is the leader that answers, before the first byte of the answer was sent.
+/// Proves from traces that no write was acknowledged before it was durable: for each acknowledged put, the log entry
+/// with its token must have been written and flushed on a majority of the nodes, and on the leader if it is the leader
+/// that answers, before the first byte of the answer was sent.
 /// </summary>
 internal static class FlushOrderChecker
 {
@@ -14,7 +15,8 @@ internal static class FlushOrderChecker
     /// <param name="nodes">The traces of all nodes.</param>
     /// <param name="acknowledged">The puts that clients saw acknowledged.</param>
     /// <param name="leader">The leader during all of the run; null when it changed.</param>
-    public static FlushOrderReport Check(IReadOnlyList<NodeTrace> nodes, IReadOnlyList<AcknowledgedPut> acknowledged, string? leader)
+    public static FlushOrderReport Check(
+        IReadOnlyList<NodeTrace> nodes, IReadOnlyList<AcknowledgedPut> acknowledged, string? leader)
     {
         var majority = (nodes.Count / 2) + 1;
         var violations = new List<string>();
@@ -48,7 +50,8 @@ internal static class FlushOrderChecker
 
         if (answering is null)
         {
-            return $"{put.Token}: no node was seen to send the answer with revision {put.Revision.ToString(CultureInfo.InvariantCulture)}";
+            return $"{put.Token}: no node was seen to send the answer with revision "
+                + $"{put.Revision.ToString(CultureInfo.InvariantCulture)}";
         }
 
         var durable = nodes.Count(n => n.TryGetDurable(put.Token, out var flushed) && flushed <= answered);
@@ -57,7 +60,8 @@ internal static class FlushOrderChecker
             return $"{put.Token}: answered by {answering.Name} when {durable} of {nodes.Count} nodes had flushed it";
         }
 
-        // A majority without the leader commits an entry too, but the leader applies, and so answers, only what is durable in its own log.
+        // A majority without the leader commits an entry too, but the leader applies, and so answers, only what is
+        // durable in its own log.
         return answering.Name != leader || (answering.TryGetDurable(put.Token, out var own) && own <= answered)
             ? null
             : $"{put.Token}: {answering.Name} answered before its own flush";

@@ -15,9 +15,11 @@ public sealed class FlushOrderCheckerTests
     private const string Token = NodeTrace.TokenPrefix + "000000000001";
     private const long Revision = 12345;
 
-    private static readonly TracedCall Write = Call(100, 110, "pwrite64", Segment, Encoding.ASCII.GetBytes($"..{Token}.."));
+    private static readonly TracedCall Write = Call(
+        100, 110, "pwrite64", Segment, Encoding.ASCII.GetBytes($"..{Token}.."));
     private static readonly TracedCall Flush = Call(120, 200, "fdatasync", Segment);
-    private static readonly TracedCall Answer = Call(210, 220, "sendmsg", $"TCP:[127.0.0.1:{ClientPort}->127.0.0.1:40000]", AnswerBytes(Revision));
+    private static readonly TracedCall Answer = Call(
+        210, 220, "sendmsg", $"TCP:[127.0.0.1:{ClientPort}->127.0.0.1:40000]", AnswerBytes(Revision));
     private static readonly NodeTrace GoodFollower = Node("n2", Write, Flush);
     private static readonly NodeTrace EmptyFollower = Node("n3");
 
@@ -29,20 +31,26 @@ public sealed class FlushOrderCheckerTests
     }
 
     [Fact]
-    public void Check_FlushEndsAfterTheAnswer_IsAViolation() => AssertViolation(Node("n1", Write, Flush with { EndMicroseconds = 211 }, Answer));
+    public void Check_FlushEndsAfterTheAnswer_IsAViolation() =>
+        AssertViolation(Node("n1", Write, Flush with { EndMicroseconds = 211 }, Answer));
 
     [Fact]
-    public void Check_FlushBeganBeforeTheWriteEnded_IsAViolation() => AssertViolation(Node("n1", Write, Flush with { StartMicroseconds = 109 }, Answer));
+    public void Check_FlushBeganBeforeTheWriteEnded_IsAViolation() =>
+        AssertViolation(Node("n1", Write, Flush with { StartMicroseconds = 109 }, Answer));
 
     [Fact]
-    public void Check_FlushOfAnotherFile_IsAViolation() => AssertViolation(Node("n1", Write, Flush with { Descriptor = LogFolder + "/2.log" }, Answer));
+    public void Check_FlushOfAnotherFile_IsAViolation() =>
+        AssertViolation(Node("n1", Write, Flush with { Descriptor = LogFolder + "/2.log" }, Answer));
 
     [Fact]
-    public void Check_FlushFailed_IsAViolation() => AssertViolation(Node("n1", Write, Flush with { Result = -1 }, Answer));
+    public void Check_FlushFailed_IsAViolation() =>
+        AssertViolation(Node("n1", Write, Flush with { Result = -1 }, Answer));
 
     [Fact]
-    public void N1_Check_FailedFlushRetried_IsAViolation() => AssertViolation(
-        Node("n1", Write, Flush with { Result = -1 }, Flush with { StartMicroseconds = 201, EndMicroseconds = 205 }, Answer));
+    public void N1_Check_FailedFlushRetried_IsAViolation() =>
+        AssertViolation(Node(
+            "n1", Write, Flush with { Result = -1 }, Flush with { StartMicroseconds = 201, EndMicroseconds = 205 },
+            Answer));
 
     [Fact]
     public void Check_NeverWritten_IsAViolation() => AssertViolation(Node("n1", Flush, Answer));
@@ -54,13 +62,17 @@ public sealed class FlushOrderCheckerTests
     public void Check_MajorityWithoutTheLeader_IsAViolationOnlyOfTheLeader()
     {
         NodeTrace[] nodes = [Node("n1", Write, Answer), GoodFollower, Node("n3", Write, Flush)];
-        Assert.Equal(1, FlushOrderChecker.Check(nodes, [new AcknowledgedPut(Token, Revision)], leader: "n1").Violations);
-        Assert.Equal(0, FlushOrderChecker.Check(nodes, [new AcknowledgedPut(Token, Revision)], leader: null).Violations);
+        Assert.Equal(
+            1, FlushOrderChecker.Check(nodes, [new AcknowledgedPut(Token, Revision)], leader: "n1").Violations);
+        Assert.Equal(
+            0, FlushOrderChecker.Check(nodes, [new AcknowledgedPut(Token, Revision)], leader: null).Violations);
     }
 
     [Fact]
-    public void Check_OnlyTheLeaderFlushed_IsAViolation() =>
-        Assert.Equal(1, Check(Node("n1", Write, Flush, Answer), EmptyFollower, Node("n2", Write, Flush with { EndMicroseconds = 300 })).Violations);
+    public void Check_OnlyTheLeaderFlushed_IsAViolation() => Assert.Equal(
+        1,
+        Check(Node("n1", Write, Flush, Answer), EmptyFollower, Node("n2", Write, Flush with { EndMicroseconds = 300 }))
+            .Violations);
 
     [Fact]
     public void Check_GoodTraceWithoutItsFlushes_IsAViolation()
@@ -74,12 +86,17 @@ public sealed class FlushOrderCheckerTests
     public void NodeTrace_AnswerTornOverTwoSends_IsFoundAndOtherAnswersAreNot()
     {
         var bytes = AnswerBytes(Revision);
-        var status = Frame(0, 3, Message(new StatusResponse { Header = new ResponseHeader { Revision = 777 }, Leader = 1 }));
+        var status = Frame(
+            0, 3, Message(new StatusResponse { Header = new ResponseHeader { Revision = 777 }, Leader = 1 }));
         var node = Node(
             "n1",
             Answer with { Data = bytes[..25] },
             Answer with { Data = [.. bytes[25..], .. status], StartMicroseconds = 215 },
-            Answer with { Data = "HTTP/1.1 200 OK"u8.ToArray(), Descriptor = $"TCP:[127.0.0.1:{ClientPort}->127.0.0.1:40001]" });
+            Answer with
+            {
+                Data = "HTTP/1.1 200 OK"u8.ToArray(),
+                Descriptor = $"TCP:[127.0.0.1:{ClientPort}->127.0.0.1:40001]",
+            });
         Assert.True(node.TryGetAnswered(Revision, out var answered));
         Assert.Equal(215, answered);
         Assert.False(node.TryGetAnswered(777, out _));
@@ -92,7 +109,8 @@ public sealed class FlushOrderCheckerTests
         Assert.Contains(Token, Assert.Single(report.Examples), StringComparison.Ordinal);
     }
 
-    private static FlushOrderReport Check(params NodeTrace[] nodes) => FlushOrderChecker.Check(nodes, [new AcknowledgedPut(Token, Revision)], "n1");
+    private static FlushOrderReport Check(params NodeTrace[] nodes) =>
+        FlushOrderChecker.Check(nodes, [new AcknowledgedPut(Token, Revision)], "n1");
 
     private static NodeTrace Node(string name, params TracedCall[] calls) => new(name, calls, LogFolder, ClientPort);
 
@@ -103,7 +121,10 @@ public sealed class FlushOrderCheckerTests
     [
         .. Frame(4, 0, []),
         .. Frame(1, 1, [0x88]),
-        .. Frame(0, 1, Message(new PutResponse { Header = new ResponseHeader { ClusterId = 1, MemberId = 2, Revision = revision, RaftTerm = 3 } })),
+        .. Frame(0, 1, Message(new PutResponse
+        {
+            Header = new ResponseHeader { ClusterId = 1, MemberId = 2, Revision = revision, RaftTerm = 3 },
+        })),
     ];
 
     private static byte[] Message(IMessage message)

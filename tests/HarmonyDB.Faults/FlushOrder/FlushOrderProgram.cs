@@ -8,8 +8,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.FlushOrder;
 
 /// <summary>
-/// <c>flush-order</c>: runs a cluster with every node under strace, writes to it from many clients, and proves from the traces that every
-/// acknowledgement followed the flush of its log entry. At the end the same check is given the traces without their flushes, and must object to every write.
+/// <c>flush-order</c>: runs a cluster with every node under strace, writes to it from many clients, and proves from the
+/// traces that every acknowledgement followed the flush of its log entry. At the end the same check is given the traces
+/// without their flushes, and must object to every write.
 /// </summary>
 internal static class FlushOrderProgram
 {
@@ -53,7 +54,10 @@ internal static class FlushOrderProgram
         figures.Add("flush-order-failed-writes", failed, "writes");
         figures.Add("flush-order-leader-changes", isSameLeader ? 0 : 1, "changes");
         figures.Add("flush-order-leader-flushes", leaderTrace.FlushCount, "flushes");
-        figures.Add("flush-order-writes-per-flush", (double)leaderTrace.TokenCount / Math.Max(1, leaderTrace.FlushCount), "writes");
+        figures.Add(
+            "flush-order-writes-per-flush",
+            (double)leaderTrace.TokenCount / Math.Max(1, leaderTrace.FlushCount),
+            "writes");
         figures.Add("flush-order-self-check-violations", doctored.Violations, "writes");
         figures.Print(Console.Out);
         return Verdict(report, doctored);
@@ -63,12 +67,15 @@ internal static class FlushOrderProgram
     {
         if (report.Checked == 0 || doctored.Violations != report.Checked)
         {
-            Console.WriteLine("FAILED: the check proved nothing: it had no writes, or accepted a trace without flushes");
+            Console.WriteLine(
+                "FAILED: the check proved nothing: it had no writes, or accepted a trace without flushes");
             return 1;
         }
 
         var isGood = report.Violations == 0;
-        Console.WriteLine(isGood ? "ok: every acknowledged write was flushed first" : "FAILED: writes were acknowledged before they were flushed");
+        Console.WriteLine(isGood
+            ? "ok: every acknowledged write was flushed first"
+            : "FAILED: writes were acknowledged before they were flushed");
         return isGood ? 0 : 1;
     }
 
@@ -84,12 +91,18 @@ internal static class FlushOrderProgram
 
         async Task WriterAsync()
         {
-            for (var number = Interlocked.Increment(ref next); number < writes; number = Interlocked.Increment(ref next))
+            for (var number = Interlocked.Increment(ref next);
+                number < writes;
+                number = Interlocked.Increment(ref next))
             {
                 var token = NodeTrace.TokenPrefix + number.ToString("D12", CultureInfo.InvariantCulture);
                 try
                 {
-                    var request = new PutRequest { Key = ByteString.CopyFromUtf8($"k{number}"), Value = ByteString.CopyFromUtf8(token) };
+                    var request = new PutRequest
+                    {
+                        Key = ByteString.CopyFromUtf8($"k{number}"),
+                        Value = ByteString.CopyFromUtf8(token),
+                    };
                     var response = await client.PutAsync(request, cancellationToken);
                     acknowledged.Add(new AcknowledgedPut(token, response.Header.Revision));
                 }
@@ -102,12 +115,14 @@ internal static class FlushOrderProgram
         }
     }
 
-    private static async Task<List<NodeTrace>> StopAndReadAsync(ClusterProcesses cluster, CancellationToken cancellationToken)
+    private static async Task<List<NodeTrace>> StopAndReadAsync(
+        ClusterProcesses cluster, CancellationToken cancellationToken)
     {
         var traces = new List<NodeTrace>();
         foreach (var node in cluster.Nodes)
         {
-            var calls = await Tracer.StopAndReadAsync(node, await Tracer.FindAsync(node, cancellationToken), cancellationToken);
+            var calls = await Tracer.StopAndReadAsync(
+                node, await Tracer.FindAsync(node, cancellationToken), cancellationToken);
             traces.Add(new NodeTrace(node.Name, calls, Path.Combine(node.DataFolder, "log"), node.ClientPort));
         }
 

@@ -16,7 +16,9 @@ internal sealed class Http2Responses
     private bool _isStarted;
 
     /// <summary>Takes the next bytes that were sent.</summary>
-    /// <returns>The messages that they complete. None ever, if the connection does not begin as an HTTP/2 server does.</returns>
+    /// <returns>
+    /// The messages that they complete. None ever, if the connection does not begin as an HTTP/2 server does.
+    /// </returns>
     public IReadOnlyList<byte[]> Sent(ReadOnlySpan<byte> bytes)
     {
         var complete = new List<byte[]>();

@@ -4,10 +4,15 @@ using HarmonyDB.Server.Etcd;
 
 namespace HarmonyDB.Faults.FlushOrder;
 
-/// <summary>What one node did to its log and when it answered clients, read from the trace of its system calls.</summary>
+/// <summary>
+/// What one node did to its log and when it answered clients, read from the trace of its system calls.
+/// </summary>
 internal sealed class NodeTrace
 {
-    /// <summary>What every value of the workload begins with; <see cref="TokenBytes"/> in all, and nothing else in a log looks like it.</summary>
+    /// <summary>
+    /// What every value of the workload begins with; <see cref="TokenBytes"/> in all, and nothing else in a log looks
+    /// like it.
+    /// </summary>
     public const string TokenPrefix = "flush-order-token-";
 
     /// <summary>Length of a token in bytes: the prefix and twelve digits.</summary>
@@ -33,13 +38,15 @@ internal sealed class NodeTrace
         {
             switch (call.Name)
             {
-                case "pwrite64" or "pwritev" or "pwritev2" or "write" or "writev" when call.Descriptor.StartsWith(logFolder, StringComparison.Ordinal):
+                case "pwrite64" or "pwritev" or "pwritev2" or "write"
+                    or "writev" when call.Descriptor.StartsWith(logFolder, StringComparison.Ordinal):
                     Written(call);
                     break;
                 case "fdatasync" or "fsync" when call.Descriptor.StartsWith(logFolder, StringComparison.Ordinal):
                     Flushed(call);
                     break;
-                case "sendto" or "sendmsg" or "write" or "writev" when call.Descriptor.StartsWith(clientSocket, StringComparison.Ordinal):
+                case "sendto" or "sendmsg" or "write"
+                    or "writev" when call.Descriptor.StartsWith(clientSocket, StringComparison.Ordinal):
                     Sent(call, connections);
                     break;
             }
@@ -66,8 +73,9 @@ internal sealed class NodeTrace
     public NodeTrace WithoutFlushes() => new(Name, this);
 
     /// <summary>
-    /// When the log entry with a token was durable here: the end of the first flush of its file that began after its write had ended. If that one failed
-    /// it never was: what a failed flush dropped, a later one that succeeds has not written (N1).
+    /// When the log entry with a token was durable here: the end of the first flush of its file that began after its
+    /// write had ended. If that one failed it never was: what a failed flush dropped, a later one that succeeds has not
+    /// written (N1).
     /// </summary>
     public bool TryGetDurable(string token, out long microseconds)
     {
@@ -77,7 +85,8 @@ internal sealed class NodeTrace
             return false;
         }
 
-        // In order of their starts. The end of a later start may be the earlier one, but flushes of a file do not overlap here.
+        // In order of their starts. The end of a later start may be the earlier one, but flushes of a file do not
+        // overlap here.
         var low = 0;
         var high = flushes.Count;
         while (low < high)
@@ -98,15 +107,22 @@ internal sealed class NodeTrace
         return isDurable;
     }
 
-    /// <summary>When this node began to send the answer to the put that had this revision; false when another node answered it.</summary>
-    public bool TryGetAnswered(long revision, out long microseconds) => _answers.TryGetValue(revision, out microseconds);
+    /// <summary>
+    /// When this node began to send the answer to the put that had this revision; false when another node answered it.
+    /// </summary>
+    public bool TryGetAnswered(long revision, out long microseconds) =>
+        _answers.TryGetValue(revision, out microseconds);
 
     private void Written(TracedCall call)
     {
         var rest = call.Data.AsSpan();
-        for (var at = rest.IndexOf(TokenPrefixBytes); at >= 0 && rest.Length - at >= TokenBytes; at = rest.IndexOf(TokenPrefixBytes))
+        for (var at = rest.IndexOf(TokenPrefixBytes);
+            at >= 0 && rest.Length - at >= TokenBytes;
+            at = rest.IndexOf(TokenPrefixBytes))
         {
-            _firstWrites.TryAdd(Encoding.ASCII.GetString(rest.Slice(at, TokenBytes)), new LogWrite(call.Descriptor, call.EndMicroseconds));
+            _firstWrites.TryAdd(
+                Encoding.ASCII.GetString(rest.Slice(at, TokenBytes)),
+                new LogWrite(call.Descriptor, call.EndMicroseconds));
             rest = rest[(at + TokenBytes)..];
         }
     }
@@ -137,7 +153,9 @@ internal sealed class NodeTrace
         }
     }
 
-    /// <summary>The answer to a put (without the previous value) is a header and nothing else; a status or a range has more.</summary>
+    /// <summary>
+    /// The answer to a put (without the previous value) is a header and nothing else; a status or a range has more.
+    /// </summary>
     private static bool TryReadPutRevision(byte[] message, out long revision)
     {
         revision = 0;

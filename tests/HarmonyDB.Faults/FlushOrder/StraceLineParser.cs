@@ -5,15 +5,19 @@ using System.Text.RegularExpressions;
 namespace HarmonyDB.Faults.FlushOrder;
 
 /// <summary>
-/// Reads lines that <c>strace -ff -ttt -T -yy</c> wrote: <c>1700000000.123456 pwrite64(9&lt;/path&gt;, "data", 4, 0) = 4 &lt;0.000026&gt;</c>.
-/// With <c>-ff</c> each thread has its own file, so no call is torn into two lines.
+/// Reads lines that <c>strace -ff -ttt -T -yy</c> wrote: <c>1700000000.123456 pwrite64(9&lt;/path&gt;, "data", 4, 0) =
+/// 4 &lt;0.000026&gt;</c>. With <c>-ff</c> each thread has its own file, so no call is torn into two lines.
 /// </summary>
 internal static partial class StraceLineParser
 {
     private const string ResultMark = ") = ";
 
-    /// <summary>Reads the file of one thread. Its last line may be cut off anywhere, where the thread was killed.</summary>
-    /// <exception cref="FormatException">A line is none of strace, or its data were cut short by a limit of strace.</exception>
+    /// <summary>
+    /// Reads the file of one thread. Its last line may be cut off anywhere, where the thread was killed.
+    /// </summary>
+    /// <exception cref="FormatException">
+    /// A line is none of strace, or its data were cut short by a limit of strace.
+    /// </exception>
     public static IEnumerable<TracedCall> ParseFile(IEnumerable<string> lines)
     {
         string? previous = null;
@@ -35,9 +39,12 @@ internal static partial class StraceLineParser
 
     /// <summary>Reads a line.</summary>
     /// <returns>
-    /// The call; null for a line that is none (a signal, an exit), and for a call that the end of the process cut off. But what was being sent then may have arrived: that counts as sent when it began.
+    /// The call; null for a line that is none (a signal, an exit), and for a call that the end of the process cut off.
+    /// But what was being sent then may have arrived: that counts as sent when it began.
     /// </returns>
-    /// <exception cref="FormatException">The line is neither, or its data were cut short by a limit of strace.</exception>
+    /// <exception cref="FormatException">
+    /// The line is neither, or its data were cut short by a limit of strace.
+    /// </exception>
     public static TracedCall? Parse(string line)
     {
         var space = line.IndexOf(' ', StringComparison.Ordinal);
@@ -56,12 +63,14 @@ internal static partial class StraceLineParser
         var resultAt = call.LastIndexOf(ResultMark, StringComparison.Ordinal);
         if (resultAt < 0 || call[resultAt + ResultMark.Length] == '?')
         {
-            if (call.StartsWith("send", StringComparison.Ordinal) && (resultAt >= 0 || call.Contains("<unfinished ...>", StringComparison.Ordinal)))
+            if (call.StartsWith("send", StringComparison.Ordinal)
+                && (resultAt >= 0 || call.Contains("<unfinished ...>", StringComparison.Ordinal)))
             {
                 var began = Microseconds(line.AsSpan(0, space));
                 var arguments = call.IndexOf('(', StringComparison.Ordinal);
                 var sent = Data(call.AsSpan(arguments));
-                return new TracedCall(began, began, call[..arguments], Descriptor(call, arguments + 1), sent, sent.Length);
+                return new TracedCall(
+                    began, began, call[..arguments], Descriptor(call, arguments + 1), sent, sent.Length);
             }
 
             return call.Contains("<unfinished ...>", StringComparison.Ordinal) || resultAt >= 0
@@ -83,18 +92,22 @@ internal static partial class StraceLineParser
 
         var parenthesis = call.IndexOf('(', StringComparison.Ordinal);
         var data = Data(call.AsSpan(parenthesis, resultAt - parenthesis));
-        return new TracedCall(start, end, call[..parenthesis], Descriptor(call, parenthesis + 1), Taken(data, result), result);
+        return new TracedCall(
+            start, end, call[..parenthesis], Descriptor(call, parenthesis + 1), Taken(data, result), result);
     }
 
     /// <summary>How long it took: what strace writes last.</summary>
     [GeneratedRegex(@"<\d+\.\d{6}>$")]
     private static partial Regex EndOfCall();
 
-    /// <summary>The same, or what strace writes when the thread was killed in the call: no line comes after it.</summary>
+    /// <summary>
+    /// The same, or what strace writes when the thread was killed in the call: no line comes after it.
+    /// </summary>
     [GeneratedRegex(@"(<\d+\.\d{6}>|\) = \?( <unavailable>)?|<unfinished \.\.\.>)$")]
     private static partial Regex EndOfLine();
 
-    private static byte[] Taken(byte[] data, long result) => result >= data.Length ? data : data[..(int)Math.Max(0, result)];
+    private static byte[] Taken(byte[] data, long result) =>
+        result >= data.Length ? data : data[..(int)Math.Max(0, result)];
 
     private static long Microseconds(ReadOnlySpan<char> seconds) =>
         (long)(decimal.Parse(seconds, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture) * 1_000_000);
@@ -113,7 +126,9 @@ internal static partial class StraceLineParser
         }
 
         // A socket's own description has a '>' inside, so the end is one before a comma or a parenthesis.
-        for (var close = call.IndexOf('>', open); close >= 0 && close + 1 < call.Length; close = call.IndexOf('>', close + 1))
+        for (var close = call.IndexOf('>', open);
+            close >= 0 && close + 1 < call.Length;
+            close = call.IndexOf('>', close + 1))
         {
             if (call[close + 1] is ',' or ')')
             {
@@ -124,7 +139,10 @@ internal static partial class StraceLineParser
         return "";
     }
 
-    /// <summary>The bytes of all quoted strings in the arguments, one after the other: the pieces of a gathered write follow each other in it.</summary>
+    /// <summary>
+    /// The bytes of all quoted strings in the arguments, one after the other: the pieces of a gathered write follow
+    /// each other in it.
+    /// </summary>
     private static byte[] Data(ReadOnlySpan<char> arguments)
     {
         var data = new MemoryStream();

@@ -13,9 +13,11 @@ internal static class Tracer
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>
-    /// Settings for a node that is traced: everything is slower under strace, and with the usual ones the cluster would be busy electing.
+    /// Settings for a node that is traced: everything is slower under strace, and with the usual ones the cluster would
+    /// be busy electing.
     /// </summary>
-    public static string PatientElections => "harmony.raft { heartbeat-interval = 200ms, election-timeout-min = 2s, election-timeout-max = 4s }";
+    public static string PatientElections =>
+        "harmony.raft { heartbeat-interval = 200ms, election-timeout-min = 2s, election-timeout-max = 4s }";
 
     /// <summary>Whether strace is on the PATH.</summary>
     public static bool IsThere => SystemCommand.TryRun("strace", ["-V"], out _);
@@ -27,8 +29,10 @@ internal static class Tracer
     public static IReadOnlyList<string> Command(string folder, string calls = "", params ReadOnlySpan<string> more) =>
     [
         // -D: strace runs as the node's grandchild, so that the node is our child and a kill hits it.
-        "strace", "-D", "-ff", "--seccomp-bpf", "-ttt", "-T", "-yy", "-s", TracedDataBytesMax.ToString(CultureInfo.InvariantCulture),
-        "-e", $"trace=pwrite64,pwritev,pwritev2,write,writev,fdatasync,fsync,sendto,sendmsg{calls}", "-e", "signal=none",
+        "strace", "-D", "-ff", "--seccomp-bpf", "-ttt", "-T", "-yy", "-s",
+        TracedDataBytesMax.ToString(CultureInfo.InvariantCulture),
+        "-e", $"trace=pwrite64,pwritev,pwritev2,write,writev,fdatasync,fsync,sendto,sendmsg{calls}", "-e",
+        "signal=none",
         "-o", Path.Combine(folder, TraceFilePrefix), .. more,
     ];
 
@@ -36,11 +40,16 @@ internal static class Tracer
     /// <param name="node">The node.</param>
     /// <param name="tracer">The process that traces it.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
-    public static async Task<IReadOnlyList<TracedCall>> StopAndReadAsync(NodeProcess node, int tracer, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<TracedCall>> StopAndReadAsync(
+        NodeProcess node, int tracer, CancellationToken cancellationToken)
     {
         node.Kill();
         await EndedAsync(tracer, node, cancellationToken);
-        return [.. Directory.GetFiles(node.Folder, TraceFilePrefix + ".*").SelectMany(file => StraceLineParser.ParseFile(File.ReadLines(file)))];
+        return
+        [
+            .. Directory.GetFiles(node.Folder, TraceFilePrefix + ".*")
+                .SelectMany(file => StraceLineParser.ParseFile(File.ReadLines(file))),
+        ];
     }
 
     /// <summary>Waits until a node that was just started is traced.</summary>
@@ -51,7 +60,8 @@ internal static class Tracer
         const string Field = "TracerPid:";
         for (var waited = Stopwatch.StartNew(); waited.Elapsed < TraceTimeout && node.IsRunning;)
         {
-            var line = File.ReadLines($"/proc/{node.ProcessId}/status").Single(l => l.StartsWith(Field, StringComparison.Ordinal));
+            var line = File.ReadLines($"/proc/{node.ProcessId}/status")
+                .Single(l => l.StartsWith(Field, StringComparison.Ordinal));
             var tracer = int.Parse(line.AsSpan(Field.Length), CultureInfo.InvariantCulture);
             if (tracer != 0)
             {
@@ -64,7 +74,10 @@ internal static class Tracer
         throw new InvalidOperationException($"{node.Name} is not traced. Its last words:\n{node.LastOutput()}");
     }
 
-    /// <summary>Waits until strace has ended, and with it the writing of the trace. It may stay as a zombie that nobody waits for.</summary>
+    /// <summary>
+    /// Waits until strace has ended, and with it the writing of the trace. It may stay as a zombie that nobody waits
+    /// for.
+    /// </summary>
     private static async Task EndedAsync(int tracer, NodeProcess node, CancellationToken cancellationToken)
     {
         var waited = Stopwatch.StartNew();

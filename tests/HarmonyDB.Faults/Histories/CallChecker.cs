@@ -3,10 +3,11 @@ using System.Globalization;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// Holds what clients were told against what happened. Strict serializability: the revisions are one order of all writes, and every answer must be that of
-/// its place in this order, which must respect the times of the calls. As the servers name the places, nothing has to be searched for, and the whole key space
-/// is judged at once, transactions on several keys included. A history that has an order but not the one the servers named is a violation too: of what their
-/// revisions mean.
+/// Holds what clients were told against what happened. Strict serializability: the revisions are one order of all
+/// writes, and every answer must be that of its place in this order, which must respect the times of the calls. As the
+/// servers name the places, nothing has to be searched for, and the whole key space is judged at once, transactions on
+/// several keys included. A history that has an order but not the one the servers named is a violation too: of what
+/// their revisions mean.
 /// </summary>
 /// <param name="history">What happened.</param>
 /// <param name="calls">What clients asked and were told.</param>
@@ -28,7 +29,9 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
     /// <returns>What is wrong; empty if all is well.</returns>
     public IReadOnlyList<string> Check()
     {
-        var looks = calls.Where(c => c.Outcome == CallOutcome.Answered).GroupBy(PlaceOf).ToDictionary(g => g.Key, g => g.ToList());
+        var looks = calls.Where(c => c.Outcome == CallOutcome.Answered)
+            .GroupBy(PlaceOf)
+            .ToDictionary(g => g.Key, g => g.ToList());
         var state = new KeyState();
         Look(looks, RevisionHistory.Empty, state);
         for (var revision = RevisionHistory.Empty + 1; revision <= history.Last; revision++)
@@ -44,7 +47,8 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
 
         foreach (var (place, lost) in looks.Where(l => l.Key > history.Last || l.Key < RevisionHistory.Empty))
         {
-            _problems.AddRange(lost.Select(c => string.Create(CultureInfo.InvariantCulture, $"revision {place} never was: {c}")));
+            _problems.AddRange(
+                lost.Select(c => string.Create(CultureInfo.InvariantCulture, $"revision {place} never was: {c}")));
         }
 
         foreach (var call in calls.Where(c => c.Wrote && RevisionOf(c) != c.Revision))
@@ -58,9 +62,11 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
     }
 
     // The revision whose state a call was told of: one that wrote looked right before it.
-    private static long PlaceOf(RecordedCall call) => call.Wrote ? call.Revision - 1 : call.AsOf != RecordedCall.Newest ? call.AsOf : call.Revision;
+    private static long PlaceOf(RecordedCall call) =>
+        call.Wrote ? call.Revision - 1 : call.AsOf != RecordedCall.Newest ? call.AsOf : call.Revision;
 
-    private static bool Hold(RecordedCall call, KeyState state) => call.Conditions.All(c => (state.Find(c.Key)?.ModRevision ?? 0) == c.ModRevision);
+    private static bool Hold(RecordedCall call, KeyState state) =>
+        call.Conditions.All(c => (state.Find(c.Key)?.ModRevision ?? 0) == c.ModRevision);
 
     private void Look(Dictionary<long, List<RecordedCall>> looks, long revision, KeyState state)
     {
@@ -68,7 +74,9 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
         {
             if (Hold(call, state) != call.Succeeded)
             {
-                _problems.Add(string.Create(CultureInfo.InvariantCulture, $"at revision {revision} the comparisons are not as it says: {call}"));
+                _problems.Add(string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"at revision {revision} the comparisons are not as it says: {call}"));
             }
 
             if (call.Reads is { } range)
@@ -77,7 +85,9 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
                 if (!state.In(range).SequenceEqual(call.Seen))
                 {
                     _problems.Add(string.Create(
-                        CultureInfo.InvariantCulture, $"at revision {revision} there was [{string.Join(", ", state.In(range))}], not what was seen: {call}"));
+                        CultureInfo.InvariantCulture,
+                        $"at revision {revision} there was [{string.Join(", ", state.In(range))}], "
+                            + $"not what was seen: {call}"));
                 }
             }
         }
@@ -96,51 +106,69 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
 
         if (authors.Count > 1 || authors[0] < 1 || authors[0] > calls.Count)
         {
-            _problems.Add(string.Create(CultureInfo.InvariantCulture, $"revision {revision} has no call that made it: {string.Join(", ", events)}"));
+            _problems.Add(string.Create(
+                CultureInfo.InvariantCulture,
+                $"revision {revision} has no call that made it: {string.Join(", ", events)}"));
             return;
         }
 
         var call = calls[(int)authors[0] - 1];
         if (!_revisionOf.TryAdd(call.Id, revision))
         {
-            _problems.Add(string.Create(CultureInfo.InvariantCulture, $"happened twice, at revisions {RevisionOf(call)} and {revision}: {call}"));
+            _problems.Add(string.Create(
+                CultureInfo.InvariantCulture,
+                $"happened twice, at revisions {RevisionOf(call)} and {revision}: {call}"));
         }
 
         var expected = call.Puts.Select(p => (p.Key, p.Value, p.Lease))
-            .Concat(call.Deletes.Where(d => before.Find(d) is not null).Select(d => (Key: d, Value: "", Lease: 0L))).Order();
+            .Concat(call.Deletes.Where(d => before.Find(d) is not null).Select(d => (Key: d, Value: "", Lease: 0L)))
+            .Order();
         if (!events.Select(e => (e.Key, e.Current.Value, e.Current.Lease)).Order().SequenceEqual(expected))
         {
-            _problems.Add(string.Create(CultureInfo.InvariantCulture, $"revision {revision} has other effects, {string.Join(", ", events)}: {call}"));
+            _problems.Add(string.Create(
+                CultureInfo.InvariantCulture,
+                $"revision {revision} has other effects, {string.Join(", ", events)}: {call}"));
         }
 
         if (call.Puts.Any(p => LeaseEnds.ContainsKey(p.Lease)))
         {
-            _problems.Add(string.Create(CultureInfo.InvariantCulture, $"revision {revision} has keys of a lease that had ended: {call}"));
+            _problems.Add(string.Create(
+                CultureInfo.InvariantCulture, $"revision {revision} has keys of a lease that had ended: {call}"));
         }
 
-        if (!Hold(call, before) || call.Outcome == CallOutcome.Refused || (call.Outcome == CallOutcome.Answered && !call.Wrote))
+        if (!Hold(call, before) || call.Outcome == CallOutcome.Refused
+            || (call.Outcome == CallOutcome.Answered && !call.Wrote))
         {
-            _problems.Add(string.Create(CultureInfo.InvariantCulture, $"happened at revision {revision} and must not have: {call}"));
+            _problems.Add(string.Create(
+                CultureInfo.InvariantCulture, $"happened at revision {revision} and must not have: {call}"));
         }
     }
 
     private void ExplainByLease(long revision, IReadOnlyList<KeyEvent> events, KeyState before)
     {
         var lease = events[0].Previous?.Lease ?? 0;
-        if (lease == 0 || !before.OfLease(lease).Order(StringComparer.Ordinal).SequenceEqual(events.Select(e => e.Key).Order(StringComparer.Ordinal)))
+        if (lease == 0
+            || !before.OfLease(lease)
+                .Order(StringComparer.Ordinal)
+                .SequenceEqual(events.Select(e => e.Key).Order(StringComparer.Ordinal)))
         {
             _problems.Add(string.Create(
-                CultureInfo.InvariantCulture, $"revision {revision} is not all keys of a lease, and no call made it: {string.Join(", ", events)}"));
+                CultureInfo.InvariantCulture,
+                $"revision {revision} is not all keys of a lease, and no call made it: {string.Join(", ", events)}"));
         }
 
         LeaseEnds[lease] = revision;
     }
 
-    // Whatever ended before a call began comes before it in the order. Two writes never share a place; reads may share that of a write before them.
+    // Whatever ended before a call began comes before it in the order. Two writes never share a place; reads may share
+    // that of a write before them.
     private void CheckTimes()
     {
-        var placed = calls.Select(c => (Call: c, Revision: c.IsLinearizable ? c.Revision : RevisionOf(c))).Where(c => c.Revision > 0).ToList();
-        var ended = new Queue<(RecordedCall Call, long Revision)>(placed.Where(c => c.Call.IsLinearizable).OrderBy(c => c.Call.End));
+        var placed = calls.Select(c => (Call: c, Revision: c.IsLinearizable ? c.Revision : RevisionOf(c)))
+            .Where(c => c.Revision > 0)
+            .ToList();
+        var ended = new Queue<(RecordedCall Call, long Revision)>(
+            placed.Where(c => c.Call.IsLinearizable).OrderBy(c => c.Call.End));
         (RecordedCall? Call, long Revision) latest = default;
         foreach (var (call, revision) in placed.OrderBy(c => c.Call.Begin))
         {
@@ -152,7 +180,8 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
 
             if (revision < latest.Revision || (revision == latest.Revision && RevisionOf(call) == revision))
             {
-                _problems.Add($"before it began there was an answer from a later place: {call}; that answer: {latest.Call}");
+                _problems.Add(
+                    $"before it began there was an answer from a later place: {call}; that answer: {latest.Call}");
             }
         }
     }

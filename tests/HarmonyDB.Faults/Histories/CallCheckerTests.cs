@@ -181,7 +181,8 @@ public sealed class CallCheckerTests
 
     [Fact]
     public void Of_RevisionMissing_IsAProblem() =>
-        Assert.Single(RevisionHistory.Of([new KeyEvent(false, Version("a", "1:0", 2, 2, 1), null), Delete("a", 4)]).Problems);
+        Assert.Single(
+            RevisionHistory.Of([new KeyEvent(false, Version("a", "1:0", 2, 2, 1), null), Delete("a", 4)]).Problems);
 
     [Fact]
     public void Of_VersionThatDoesNotFollow_IsAProblem() =>
@@ -222,9 +223,11 @@ public sealed class CallCheckerTests
         Assert.Single(RegisterProjection.Judge(_calls, ["a"], _ => 0));
     }
 
-    private static KeyVersion Version(string key, string value, long created, long modified, long version) => new(key, value, created, modified, version, 0);
+    private static KeyVersion Version(string key, string value, long created, long modified, long version) =>
+        new(key, value, created, modified, version, 0);
 
-    private static KeyEvent Delete(string key, long revision) => new(true, new KeyVersion(key, "", 0, revision, 0, 0), null);
+    private static KeyEvent Delete(string key, long revision) =>
+        new(true, new KeyVersion(key, "", 0, revision, 0, 0), null);
 
     private IReadOnlyList<string> Check() => new CallChecker(RevisionHistory.Of(_events), _calls).Check();
 
@@ -237,7 +240,12 @@ public sealed class CallCheckerTests
     private RecordedCall Call(long begin, string[] puts, KeyCondition[]? conditions = null, KeyRange? reads = null)
     {
         var id = _calls.Count + 1;
-        _calls.Add(new RecordedCall(id, begin) { Puts = [.. puts.Select(p => (p, CallValue.Of(id, 0), 0L))], Conditions = conditions ?? [], Reads = reads });
+        _calls.Add(new RecordedCall(id, begin)
+        {
+            Puts = [.. puts.Select(p => (p, CallValue.Of(id, 0), 0L))],
+            Conditions = conditions ?? [],
+            Reads = reads,
+        });
         return _calls[^1];
     }
 
@@ -248,9 +256,12 @@ public sealed class CallCheckerTests
         Happen(revision, Version(key, CallValue.Of(call.Id, 0), created ?? revision, revision, version));
     }
 
-    private void Read(long begin, long end, long revision, KeyVersion[] seen, long asOf = 0, bool isSerializable = false)
+    private void Read(
+        long begin, long end, long revision, KeyVersion[] seen, long asOf = 0, bool isSerializable = false)
     {
-        _calls.Add(new RecordedCall(_calls.Count + 1, begin) { Reads = new KeyRange("a", "c"), AsOf = asOf, IsSerializable = isSerializable });
+        _calls.Add(new RecordedCall(
+            _calls.Count + 1, begin)
+        { Reads = new KeyRange("a", "c"), AsOf = asOf, IsSerializable = isSerializable });
         _calls[^1].Answer(true, revision, seen, end);
     }
 

@@ -14,7 +14,9 @@ internal sealed class CallHistory
     public long AnsweredWrites => Interlocked.Read(ref _answered);
 
     /// <summary>Begins a call.</summary>
-    /// <param name="make">Makes it of its number; under a lock, so that the list is in the order of the numbers.</param>
+    /// <param name="make">
+    /// Makes it of its number; under a lock, so that the list is in the order of the numbers.
+    /// </param>
     public RecordedCall Begin(Func<long, RecordedCall> make)
     {
         lock (_gate)

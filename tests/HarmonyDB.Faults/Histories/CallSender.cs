@@ -19,7 +19,9 @@ internal sealed class CallSender(CallHistory history)
             if (!call.MayWrite)
             {
                 var read = await client.RangeAsync(Range(call));
-                call.Answer(succeeded: true, read.Header.Revision, [.. read.Kvs.Select(KeyVersion.From)], Stopwatch.GetTimestamp());
+                call.Answer(
+                    succeeded: true, read.Header.Revision, [.. read.Kvs.Select(KeyVersion.From)],
+                    Stopwatch.GetTimestamp());
                 return call;
             }
 
@@ -86,7 +88,8 @@ internal sealed class CallSender(CallHistory history)
         }
 
         request.Success.AddRange(call.Puts.Select(p => new RequestOp { RequestPut = Put(p, withPrevious: false) }));
-        request.Success.AddRange(call.Deletes.Select(d => new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = ClusterClient.Bytes(d) } }));
+        request.Success.AddRange(call.Deletes.Select(
+            d => new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = ClusterClient.Bytes(d) } }));
         return request;
     }
 }

@@ -25,7 +25,8 @@ internal sealed class ClusterClient(MemberList members, int position, bool stays
                 _client?.Dispose();
                 _nodes = nodes;
                 var first = position % nodes.Count;
-                _client = ClusterProcesses.Client(timeout, stays ? [nodes[first]] : [.. nodes.Skip(first), .. nodes.Take(first)]);
+                _client = ClusterProcesses.Client(
+                    timeout, stays ? [nodes[first]] : [.. nodes.Skip(first), .. nodes.Take(first)]);
             }
 
             return _client;

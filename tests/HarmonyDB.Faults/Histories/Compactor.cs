@@ -5,8 +5,9 @@ using HarmonyDB.Server.Etcd;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// Lets the history go now and then while clients are at work: every other time all of it but the newest revision, which must cost nobody who keeps up with it. It
-/// watches everything itself from the beginning, so that the judges have what was let go of.
+/// Lets the history go now and then while clients are at work: every other time all of it but the newest revision,
+/// which must cost nobody who keeps up with it. It watches everything itself from the beginning, so that the judges
+/// have what was let go of.
 /// </summary>
 internal sealed class Compactor : IAsyncDisposable
 {
@@ -30,7 +31,9 @@ internal sealed class Compactor : IAsyncDisposable
         _task = Task.Run(RunAsync);
     }
 
-    /// <summary>The newest revision that it asked to compact to; 0 for none. Events from there on are still with the members.</summary>
+    /// <summary>
+    /// The newest revision that it asked to compact to; 0 for none. Events from there on are still with the members.
+    /// </summary>
     public long Revision { get; private set; }
 
     /// <summary>How many compactions were answered.</summary>
@@ -87,7 +90,8 @@ internal sealed class Compactor : IAsyncDisposable
         };
         var due = Due();
 
-        // One client for as long as it watches: asking for it again after the members changed disposes the one that the watch goes through.
+        // One client for as long as it watches: asking for it again after the members changed disposes the one that the
+        // watch goes through.
         var nodes = _members.Nodes;
         var current = client.Current;
         await foreach (var response in current.WatchAsync(request, _stopping.Token))
@@ -95,7 +99,9 @@ internal sealed class Compactor : IAsyncDisposable
             if (response.Canceled)
             {
                 // Only this compacts, and never what it has not been told.
-                Complaint = $"the watch of who compacts was canceled at revision {_next}, compacted {response.CompactRevision}: {response.CancelReason}";
+                Complaint =
+                    $"the watch of who compacts was canceled at revision {_next}, "
+                    + $"compacted {response.CompactRevision}: {response.CancelReason}";
                 return;
             }
 
@@ -115,7 +121,8 @@ internal sealed class Compactor : IAsyncDisposable
         }
     }
 
-    private long Due() => Stopwatch.GetTimestamp() + (long)(IntervalMaximum.TotalSeconds * _random.NextDouble() * Stopwatch.Frequency);
+    private long Due() =>
+        Stopwatch.GetTimestamp() + (long)(IntervalMaximum.TotalSeconds * _random.NextDouble() * Stopwatch.Frequency);
 
     private async Task CompactAsync(EtcdClient client, long revision)
     {

@@ -1,6 +1,8 @@
 namespace HarmonyDB.Faults.Histories;
 
-/// <summary>Clients that read and write registers, move money between accounts and read what was, until they are stopped.</summary>
+/// <summary>
+/// Clients that read and write registers, move money between accounts and read what was, until they are stopped.
+/// </summary>
 internal sealed class DataClients : IAsyncDisposable
 {
     private const int WithEachNode = 2;
@@ -76,16 +78,17 @@ internal sealed class DataClients : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private void Start(int number, bool stays, int seed, Func<ClusterClient, int, Random, Task> work) => _tasks.Add(Task.Run(async () =>
-    {
-        using var client = new ClusterClient(_members, number, stays, stays ? StayingTimeout : RoamingTimeout);
-        var random = new Random(seed);
-        while (!_stopping.IsCancellationRequested)
+    private void Start(int number, bool stays, int seed, Func<ClusterClient, int, Random, Task> work) =>
+        _tasks.Add(Task.Run(async () =>
         {
-            await work(client, number, random);
-            await Task.Delay(PauseMaximum * random.NextDouble());
-        }
-    }));
+            using var client = new ClusterClient(_members, number, stays, stays ? StayingTimeout : RoamingTimeout);
+            var random = new Random(seed);
+            while (!_stopping.IsCancellationRequested)
+            {
+                await work(client, number, random);
+                await Task.Delay(PauseMaximum * random.NextDouble());
+            }
+        }));
 
     private async Task RegisterAsync(ClusterClient client, int number, Random random)
     {
@@ -95,9 +98,17 @@ internal sealed class DataClients : IAsyncDisposable
         var read = await CallAsync(client, dice switch
         {
             < 12 => (id, now) => new RecordedCall(id, now) { Reads = TestKeys.AllRegisters },
-            < 25 => (id, now) => new RecordedCall(id, now) { Puts = [(key, CallValue.Of(id, 0), 0)], Reads = TestKeys.RegisterRange(register) },
+            < 25 => (id, now) => new RecordedCall(id, now)
+            {
+                Puts = [(key, CallValue.Of(id, 0), 0)],
+                Reads = TestKeys.RegisterRange(register),
+            },
             < 35 => (id, now) => new RecordedCall(id, now) { Puts = [(key, CallValue.Of(id, 0), 0)] },
-            < 42 => (id, now) => new RecordedCall(id, now) { Puts = [(TestKeys.Deleter(number), CallValue.Of(id, 0), 0)], Deletes = [key] },
+            < 42 => (id, now) => new RecordedCall(id, now)
+            {
+                Puts = [(TestKeys.Deleter(number), CallValue.Of(id, 0), 0)],
+                Deletes = [key],
+            },
             _ => (id, now) => new RecordedCall(id, now) { Reads = TestKeys.RegisterRange(register) },
         });
         if (dice >= 70 && read.Outcome == CallOutcome.Answered)
@@ -150,9 +161,13 @@ internal sealed class DataClients : IAsyncDisposable
             _ => TestKeys.AllLeases,
         };
         var last = LastRevision;
-        var asOf = random.Next(3) == 0 ? RecordedCall.Newest : random.NextInt64(Math.Max(RevisionHistory.Empty, last - OldRevisions), last + 1);
+        var asOf = random.Next(3) == 0
+            ? RecordedCall.Newest
+            : random.NextInt64(Math.Max(RevisionHistory.Empty, last - OldRevisions), last + 1);
         var isSerializable = asOf == RecordedCall.Newest || random.Next(2) == 0;
-        return CallAsync(client, (id, now) => new RecordedCall(id, now) { Reads = range, AsOf = asOf, IsSerializable = isSerializable });
+        return CallAsync(
+            client,
+            (id, now) => new RecordedCall(id, now) { Reads = range, AsOf = asOf, IsSerializable = isSerializable });
     }
 
     private async Task<RecordedCall> CallAsync(ClusterClient client, Func<long, long, RecordedCall> make)

@@ -12,7 +12,8 @@ namespace HarmonyDB.Faults.Histories;
 /// <param name="members">Its members, kept up to date here.</param>
 /// <param name="network">Its network; null if that cannot be cut.</param>
 /// <param name="random">Decides.</param>
-internal sealed class FaultInjector(ClusterProcesses cluster, MemberList members, NetworkNamespaces? network, Random random)
+internal sealed class FaultInjector(
+    ClusterProcesses cluster, MemberList members, NetworkNamespaces? network, Random random)
 {
     private const double PauseShortestSeconds = 0.1;
     private const double PauseLongestSeconds = 6;
@@ -57,7 +58,8 @@ internal sealed class FaultInjector(ClusterProcesses cluster, MemberList members
 
     private async Task<NodeProcess?> TryFindLeaderAsync(CancellationToken cancellationToken)
     {
-        var statuses = await Task.WhenAll(members.Nodes.Select(async node => (Node: node, Status: await cluster.TryStatusAsync(node, cancellationToken))));
+        var statuses = await Task.WhenAll(members.Nodes.Select(
+            async node => (Node: node, Status: await cluster.TryStatusAsync(node, cancellationToken))));
         return statuses.Where(s => s.Status is { Leader: not 0 } status && status.Leader == status.Header.MemberId)
             .OrderByDescending(s => s.Status!.RaftTerm).FirstOrDefault().Node;
     }
@@ -100,15 +102,21 @@ internal sealed class FaultInjector(ClusterProcesses cluster, MemberList members
     {
         var sleepers = Victims(leader, twoPercent: 15, allPercent: 5);
 
-        // As many short as long ones, in the sense of a logarithm: around an election timeout the interesting ones are short.
-        var duration = TimeSpan.FromSeconds(PauseShortestSeconds * Math.Pow(PauseLongestSeconds / PauseShortestSeconds, random.NextDouble()));
+        // As many short as long ones, in the sense of a logarithm: around an election timeout the interesting ones are
+        // short.
+        var duration = TimeSpan.FromSeconds(
+            PauseShortestSeconds * Math.Pow(PauseLongestSeconds / PauseShortestSeconds, random.NextDouble()));
         await Task.WhenAll(sleepers.Select(s => s.PauseAsync(duration, cancellationToken)));
-        return string.Create(CultureInfo.InvariantCulture, $"{Names(sleepers, leader)} stood still for {duration.TotalSeconds:F2} s");
+        return string.Create(
+            CultureInfo.InvariantCulture, $"{Names(sleepers, leader)} stood still for {duration.TotalSeconds:F2} s");
     }
 
     private async Task<string> CutAsync(NodeProcess? leader, CancellationToken cancellationToken)
     {
-        var cut = Cut.Draw(random, [.. members.Nodes.Select(ClusterProcesses.PositionOf)], leader is null ? null : ClusterProcesses.PositionOf(leader));
+        var cut = Cut.Draw(
+            random,
+            [.. members.Nodes.Select(ClusterProcesses.PositionOf)],
+            leader is null ? null : ClusterProcesses.PositionOf(leader));
         var killed = "";
         cut.Make(network!);
         try
@@ -130,7 +138,8 @@ internal sealed class FaultInjector(ClusterProcesses cluster, MemberList members
         return $"cut: {cut.Name}{(leader is not null && cut.Lonely.Contains(ClusterProcesses.PositionOf(leader)) ? " (with the leader)" : "")}{killed}";
     }
 
-    private async Task<string> MoveLeaderAsync(NodeProcess? leader, NodeProcess target, CancellationToken cancellationToken)
+    private async Task<string> MoveLeaderAsync(
+        NodeProcess? leader, NodeProcess target, CancellationToken cancellationToken)
     {
         if (leader is null || await cluster.TryStatusAsync(target, cancellationToken) is not { } status)
         {
@@ -140,7 +149,8 @@ internal sealed class FaultInjector(ClusterProcesses cluster, MemberList members
         using var client = ClusterProcesses.Client(RequestTimeout, leader);
         try
         {
-            await client.MoveLeaderAsync(leader.Endpoint, new MoveLeaderRequest { TargetID = status.Header.MemberId }, cancellationToken);
+            await client.MoveLeaderAsync(
+                leader.Endpoint, new MoveLeaderRequest { TargetID = status.Header.MemberId }, cancellationToken);
             return $"{leader.Name} handed over to {target.Name}";
         }
         catch (EtcdException exception)
@@ -156,13 +166,15 @@ internal sealed class FaultInjector(ClusterProcesses cluster, MemberList members
         var address = $"tcp://{cluster.RaftAddress(node)}";
         using var client = ClusterProcesses.Client(RequestTimeout, [.. members.Nodes]);
         async Task<Member?> FindAsync() =>
-            (await client.MemberListAsync(new MemberListRequest(), cancellationToken)).Members.SingleOrDefault(m => m.PeerURLs.Contains(address));
+            (await client.MemberListAsync(new MemberListRequest(), cancellationToken))
+                .Members.SingleOrDefault(m => m.PeerURLs.Contains(address));
 
         await UntilAsync($"{node.Name} is a learner", async () =>
         {
             if (await FindAsync() is null)
             {
-                await client.MemberAddAsync(new MemberAddRequest { PeerURLs = { address }, IsLearner = true }, cancellationToken);
+                await client.MemberAddAsync(
+                    new MemberAddRequest { PeerURLs = { address }, IsLearner = true }, cancellationToken);
             }
 
             return true;
@@ -195,11 +207,13 @@ internal sealed class FaultInjector(ClusterProcesses cluster, MemberList members
 
             return true;
         }, cancellationToken);
-        await UntilAsync($"{old.Name} stops after it was removed", () => Task.FromResult(!old.IsRunning), cancellationToken);
+        await UntilAsync(
+            $"{old.Name} stops after it was removed", () => Task.FromResult(!old.IsRunning), cancellationToken);
         return $"{node.Name} took the place of {Names([old], leader)}{moved}";
     }
 
-    // What is refused because somebody is busy, or lost on the way, is tried again: each step looks first whether it is done already.
+    // What is refused because somebody is busy, or lost on the way, is tried again: each step looks first whether it is
+    // done already.
     private async Task UntilAsync(string what, Func<Task<bool>> condition, CancellationToken cancellationToken)
     {
         var waited = Stopwatch.StartNew();
@@ -222,6 +236,8 @@ internal sealed class FaultInjector(ClusterProcesses cluster, MemberList members
         }
 
         var outputs = cluster.Prepared.Where(n => n.IsRunning).Select(n => $"--- {n.Name}\n{n.LastOutput()}");
-        throw new TimeoutException($"Waited {StepTimeout.TotalSeconds:F0} s in vain until {what}: {last?.Message}\n{string.Join('\n', outputs)}");
+        throw new TimeoutException(
+            $"Waited {StepTimeout.TotalSeconds:F0} s in vain until {what}: {last?.Message}\n"
+            + $"{string.Join('\n', outputs)}");
     }
 }

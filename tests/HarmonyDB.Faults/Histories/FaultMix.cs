@@ -4,7 +4,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.Histories;
 
-/// <summary>One fault after the other, of all kinds, with work and now and then a longer calm between them, for a given time.</summary>
+/// <summary>
+/// One fault after the other, of all kinds, with work and now and then a longer calm between them, for a given time.
+/// </summary>
 /// <param name="injector">Does them.</param>
 /// <param name="calls">To see that the cluster works again.</param>
 /// <param name="writers">How many calls can be on their way at once.</param>
@@ -20,7 +22,8 @@ internal sealed class FaultMix(FaultInjector injector, CallHistory calls, int wr
     // What is dealt before it is shuffled again: each kind comes in proportion.
     private static readonly FaultKind[] Deck =
     [
-        FaultKind.Kill, FaultKind.Kill, FaultKind.Kill, FaultKind.Pause, FaultKind.Pause, FaultKind.Pause, FaultKind.Partition, FaultKind.Partition,
+        FaultKind.Kill, FaultKind.Kill, FaultKind.Kill, FaultKind.Pause, FaultKind.Pause, FaultKind.Pause,
+        FaultKind.Partition, FaultKind.Partition,
         FaultKind.Partition, FaultKind.LeaderMove, FaultKind.LeaderMove, FaultKind.Replacement,
     ];
 
@@ -49,7 +52,8 @@ internal sealed class FaultMix(FaultInjector injector, CallHistory calls, int wr
         while (began.Elapsed < duration)
         {
             var kind = Next();
-            if ((kind == FaultKind.Partition && !mayCut) || (kind == FaultKind.Replacement && Counts[kind] == replacements))
+            if ((kind == FaultKind.Partition && !mayCut)
+                || (kind == FaultKind.Replacement && Counts[kind] == replacements))
             {
                 continue;
             }
@@ -61,10 +65,12 @@ internal sealed class FaultMix(FaultInjector injector, CallHistory calls, int wr
             Recoveries.Add(recovering.Elapsed);
             Log.Add(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{began.Elapsed.TotalSeconds,5:F0} s: {what}; at work again after {recovering.Elapsed.TotalSeconds:F1} s, {calls.AnsweredWrites} writes answered"));
+                $"{began.Elapsed.TotalSeconds,5:F0} s: {what}; at work again after "
+                    + $"{recovering.Elapsed.TotalSeconds:F1} s, {calls.AnsweredWrites} writes answered"));
             Console.WriteLine($"  {Log[^1]}");
             var calm = Stopwatch.GetTimestamp();
-            await Task.Delay(Log.Count % LongCalmEach == 0 ? LongCalm : ShortCalm * random.NextDouble(), cancellationToken);
+            await Task.Delay(
+                Log.Count % LongCalmEach == 0 ? LongCalm : ShortCalm * random.NextDouble(), cancellationToken);
             var end = Stopwatch.GetTimestamp();
             if (await injector.AgreedTermAsync(cancellationToken) == term)
             {
@@ -73,7 +79,9 @@ internal sealed class FaultMix(FaultInjector injector, CallHistory calls, int wr
         }
     }
 
-    /// <summary>Waits until all follow one leader and more writes were answered than can have been on their way.</summary>
+    /// <summary>
+    /// Waits until all follow one leader and more writes were answered than can have been on their way.
+    /// </summary>
     /// <returns>The term of the leader.</returns>
     public async Task<ulong> WorksAgainAsync(CancellationToken cancellationToken)
     {

@@ -6,8 +6,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// <c>histories</c>: faults of all kinds, mixed, under clients that use everything that the database promises something about. At the end the history is read
-/// from every member, revision by revision, and everything that clients were told must follow from it.
+/// <c>histories</c>: faults of all kinds, mixed, under clients that use everything that the database promises something
+/// about. At the end the history is read from every member, revision by revision, and everything that clients were told
+/// must follow from it.
 /// </summary>
 internal static class HistoriesProgram
 {
@@ -31,7 +32,9 @@ internal static class HistoriesProgram
     /// <param name="cancellationToken">Ends it.</param>
     public static async Task<int> RunAsync(TimeSpan duration, int nodes, int seed, CancellationToken cancellationToken)
     {
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"histories: {nodes} members, {duration.TotalMinutes:F0} minutes of faults, seed {seed}"));
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"histories: {nodes} members, {duration.TotalMinutes:F0} minutes of faults, seed {seed}"));
         var obstacle = NetworkNamespaces.Obstacle();
         if (obstacle is not null)
         {
@@ -42,8 +45,13 @@ internal static class HistoriesProgram
         deadline.CancelAfter((duration * 1.5) + TimeSpan.FromMinutes(6));
         var joining = Math.Min(JoiningMaximum, NetworkNamespaces.NodesMaximum - nodes);
         using var network = obstacle is null ? NetworkNamespaces.Create(nodes + joining) : null;
-        await using var cluster = new ClusterProcesses(
-            new ClusterProcessesOptions { Nodes = nodes, JoiningNodes = joining, Network = network, ExtraConfiguration = Configuration });
+        await using var cluster = new ClusterProcesses(new ClusterProcessesOptions
+        {
+            Nodes = nodes,
+            JoiningNodes = joining,
+            Network = network,
+            ExtraConfiguration = Configuration,
+        });
         await cluster.StartAsync(deadline.Token);
         var members = new MemberList(cluster.Nodes);
         var calls = new CallHistory();
@@ -79,19 +87,25 @@ internal static class HistoriesProgram
             verdict.Add(complaint);
         }
 
-        return Conclude(verdict, faults, compactor, duration, network is not null, () => verdict.Save(seed, faults.Log, watches.Watches, leases.Leases));
+        return Conclude(verdict, faults, compactor, duration, network is not null, () =>
+            verdict.Save(seed, faults.Log, watches.Watches, leases.Leases));
     }
 
-    // Every member is asked for everything, as it stands and linearizably, and then for its history up to the last revision that anybody was told of. What is compacted is
-    // what the one who did it was told.
+    // Every member is asked for everything, as it stands and linearizably, and then for its history up to the last
+    // revision that anybody was told of. What is compacted is what the one who did it was told.
     private static async Task<(RevisionHistory History, List<string> Differences)> ReadAsync(
-        CallSender sender, MemberList members, CallHistory calls, Compactor compactor, CancellationToken cancellationToken)
+        CallSender sender,
+        MemberList members,
+        CallHistory calls,
+        Compactor compactor,
+        CancellationToken cancellationToken)
     {
         foreach (var node in members.Nodes)
         {
             using var client = ClusterProcesses.Client(ReadTimeout, node);
             await sender.SendAsync(client, (id, now) => new RecordedCall(id, now) { Reads = TestKeys.All });
-            await sender.SendAsync(client, (id, now) => new RecordedCall(id, now) { Reads = TestKeys.All, IsSerializable = true });
+            await sender.SendAsync(
+                client, (id, now) => new RecordedCall(id, now) { Reads = TestKeys.All, IsSerializable = true });
         }
 
         var last = calls.Calls.Max(c => c.Revision);
@@ -99,13 +113,22 @@ internal static class HistoriesProgram
         foreach (var node in members.Nodes)
         {
             using var client = ClusterProcesses.Client(ReadTimeout, node);
-            histories.Add(RevisionHistory.Of([.. compactor.Compacted, .. await EventsAsync(client, Math.Max(RevisionHistory.Empty + 1, compactor.Revision), last, cancellationToken)]));
+            histories.Add(RevisionHistory.Of(
+            [
+                .. compactor.Compacted,
+                .. await EventsAsync(
+                    client, Math.Max(RevisionHistory.Empty + 1, compactor.Revision), last, cancellationToken),
+            ]));
         }
 
-        return (histories[0], [.. histories.Skip(1).Select(histories[0].DifferenceTo).OfType<string>().Select(d => $"members differ: {d}")]);
+        return (histories[0],
+        [
+            .. histories.Skip(1).Select(histories[0].DifferenceTo).OfType<string>().Select(d => $"members differ: {d}"),
+        ]);
     }
 
-    private static async Task<List<KeyEvent>> EventsAsync(Server.Client.EtcdClient client, long first, long last, CancellationToken cancellationToken)
+    private static async Task<List<KeyEvent>> EventsAsync(
+        Server.Client.EtcdClient client, long first, long last, CancellationToken cancellationToken)
     {
         var events = new List<KeyEvent>();
         var request = new WatchCreateRequest
@@ -128,7 +151,8 @@ internal static class HistoriesProgram
         return events;
     }
 
-    private static int Conclude(Verdict verdict, FaultMix faults, Compactor compactor, TimeSpan duration, bool mayCut, Func<string> save)
+    private static int Conclude(
+        Verdict verdict, FaultMix faults, Compactor compactor, TimeSpan duration, bool mayCut, Func<string> save)
     {
         foreach (var problem in verdict.Problems.Take(ProblemsShown))
         {
@@ -138,7 +162,8 @@ internal static class HistoriesProgram
         var figures = new Figures();
         foreach (var (kind, name) in new[]
         {
-            (FaultKind.Kill, "kills"), (FaultKind.Pause, "pauses"), (FaultKind.Partition, "partitions"), (FaultKind.LeaderMove, "leader-moves"),
+            (FaultKind.Kill, "kills"), (FaultKind.Pause, "pauses"), (FaultKind.Partition, "partitions"),
+            (FaultKind.LeaderMove, "leader-moves"),
             (FaultKind.Replacement, "replacements"),
         })
         {
@@ -158,8 +183,9 @@ internal static class HistoriesProgram
         }
 
         var minutes = duration.TotalMinutes;
-        if (verdict.ReadsCompared < AnsweredPerMinute * minutes || verdict.WatchEvents < EventsPerMinute * minutes || verdict.Bookmarks == 0 || compactor.Count == 0
-            || verdict.LeasesExpired < LeasesPerMinute * minutes || faults.Counts.Any(c => c.Value == 0 && (mayCut || c.Key != FaultKind.Partition)))
+        if (verdict.ReadsCompared < AnsweredPerMinute * minutes || verdict.WatchEvents < EventsPerMinute * minutes
+            || verdict.Bookmarks == 0 || compactor.Count == 0 || verdict.LeasesExpired < LeasesPerMinute * minutes
+            || faults.Counts.Any(c => c.Value == 0 && (mayCut || c.Key != FaultKind.Partition)))
         {
             Console.WriteLine("FAILED: it proved nothing: too little was done, or to the cluster");
             return 1;

@@ -15,8 +15,11 @@ internal sealed record KeyEvent(bool IsDelete, KeyVersion Current, KeyVersion? P
     public long Revision => Current.ModRevision;
 
     /// <summary>As a watch has it.</summary>
-    public static KeyEvent From(Event told) => new(
-        told.Type == Event.Types.EventType.Delete, KeyVersion.From(told.Kv), told.PrevKv is { } previous ? KeyVersion.From(previous) : null);
+    public static KeyEvent From(Event told) =>
+        new(
+            told.Type == Event.Types.EventType.Delete,
+            KeyVersion.From(told.Kv),
+            told.PrevKv is { } previous ? KeyVersion.From(previous) : null);
 
     /// <inheritdoc/>
     public override string ToString() => IsDelete ? $"delete of {Key} at {Revision}" : $"put {Current}";

@@ -75,5 +75,6 @@ public sealed class LeaseCheckerTests
         Assert.Null(Checker((0, 30)).Check(_lease));
     }
 
-    private static LeaseChecker Checker(params (long Begin, long End)[] calm) => new([.. calm.Select(c => (c.Begin * Second, c.End * Second))]);
+    private static LeaseChecker Checker(params (long Begin, long End)[] calm) =>
+        new([.. calm.Select(c => (c.Begin * Second, c.End * Second))]);
 }

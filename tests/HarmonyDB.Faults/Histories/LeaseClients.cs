@@ -5,7 +5,9 @@ using HarmonyDB.Server.Etcd;
 
 namespace HarmonyDB.Faults.Histories;
 
-/// <summary>Clients that take leases, keep them alive for a while, let them go, and watch them end, until they are stopped.</summary>
+/// <summary>
+/// Clients that take leases, keep them alive for a while, let them go, and watch them end, until they are stopped.
+/// </summary>
 internal sealed class LeaseClients : IAsyncDisposable
 {
     private const int Clients = 4;
@@ -15,7 +17,8 @@ internal sealed class LeaseClients : IAsyncDisposable
     private const int RevokePercent = 15;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan WaitAtEnd = TimeSpan.FromSeconds(TimeToLiveMaximum) + LeaseChecker.LateMaximum + TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitAtEnd =
+        TimeSpan.FromSeconds(TimeToLiveMaximum) + LeaseChecker.LateMaximum + TimeSpan.FromSeconds(5);
 
     private readonly CallSender _sender;
     private readonly MemberList _members;
@@ -99,7 +102,8 @@ internal sealed class LeaseClients : IAsyncDisposable
         var begin = Stopwatch.GetTimestamp();
         try
         {
-            var granted = await client.Current.LeaseGrantAsync(new LeaseGrantRequest { TTL = random.Next(TimeToLiveMinimum, TimeToLiveMaximum + 1) });
+            var granted = await client.Current.LeaseGrantAsync(
+                new LeaseGrantRequest { TTL = random.Next(TimeToLiveMinimum, TimeToLiveMaximum + 1) });
             var lease = new LeaseRecord(granted.ID, TimeSpan.FromSeconds(granted.TTL), begin, Stopwatch.GetTimestamp());
             _leases[lease.Id] = lease;
             return lease;

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Faults.Histories;
 
-/// <summary>A lease that a client held and then let go. Times are those of <see cref="System.Diagnostics.Stopwatch"/>. For the one client that holds it, and a watcher of its keys.</summary>
+/// <summary>
+/// A lease that a client held and then let go. Times are those of <see cref="System.Diagnostics.Stopwatch"/>. For the
+/// one client that holds it, and a watcher of its keys.
+/// </summary>
 /// <param name="id">The lease.</param>
 /// <param name="timeToLive">What was granted.</param>
 /// <param name="granted">When the granting began.</param>
@@ -15,7 +18,9 @@ internal sealed class LeaseRecord(long id, TimeSpan timeToLive, long granted, lo
     /// <summary>What was granted.</summary>
     public TimeSpan TimeToLive { get; } = timeToLive;
 
-    /// <summary>When the last renewal that was answered began: until one time to live after it, the lease must be there.</summary>
+    /// <summary>
+    /// When the last renewal that was answered began: until one time to live after it, the lease must be there.
+    /// </summary>
     public long Renewed { get; private set; } = granted;
 
     /// <summary>When the last renewal ended, answered or not: from then on nobody gave it more time.</summary>

@@ -1,10 +1,12 @@
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// A call of a client: a read, or a transaction of comparisons, and of reads, puts and deletes for when they hold. A plain put is a transaction without
-/// comparisons. For the one client that makes it.
+/// A call of a client: a read, or a transaction of comparisons, and of reads, puts and deletes for when they hold. A
+/// plain put is a transaction without comparisons. For the one client that makes it.
 /// </summary>
-/// <param name="id">Its number. Every value that it puts begins with it, so that a revision tells which call made it.</param>
+/// <param name="id">
+/// Its number. Every value that it puts begins with it, so that a revision tells which call made it.
+/// </param>
 /// <param name="begin">When it began.</param>
 internal sealed class RecordedCall(long id, long begin)
 {
@@ -26,7 +28,9 @@ internal sealed class RecordedCall(long id, long begin)
     /// <summary>What it deletes then.</summary>
     public IReadOnlyList<string> Deletes { get; init; } = [];
 
-    /// <summary>What it reads: a transaction before it writes, or when a comparison does not hold; null for nothing.</summary>
+    /// <summary>
+    /// What it reads: a transaction before it writes, or when a comparison does not hold; null for nothing.
+    /// </summary>
     public KeyRange? Reads { get; init; }
 
     /// <summary>The revision that it asks for, or <see cref="Newest"/>.</summary>
@@ -70,7 +74,9 @@ internal sealed class RecordedCall(long id, long begin)
 
     /// <inheritdoc/>
     public override string ToString() =>
-        $"call {Id} from {Begin} to {(End == long.MaxValue ? "?" : End)}, {Outcome}, {(Succeeded ? "succeeded" : "did not")}, revision {Revision}: "
-        + $"if [{string.Join(", ", Conditions)}] put [{string.Join(", ", Puts)}] delete [{string.Join(", ", Deletes)}] read {Reads} as of {AsOf}"
+        $"call {Id} from {Begin} to {(End == long.MaxValue ? "?" : End)}, {Outcome}, "
+        + $"{(Succeeded ? "succeeded" : "did not")}, revision {Revision}: "
+        + $"if [{string.Join(", ", Conditions)}] put [{string.Join(", ", Puts)}] delete [{string.Join(", ", Deletes)}] "
+        + $"read {Reads} as of {AsOf}"
         + $"{(IsSerializable ? " serializable" : "")}, saw [{string.Join(", ", Seen)}]";
 }

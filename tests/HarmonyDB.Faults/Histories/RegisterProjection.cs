@@ -4,17 +4,21 @@ using HarmonyDB.Simulation;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// The calls on single keys as operations on registers, for the search of <see cref="LinearizabilityChecker"/>, which knows nothing of revisions: a
-/// second opinion, that does not take the servers' word for the order. A transaction that compares is a write that saw what it compares with; one whose
-/// comparison does not hold is a read. Comparisons name revisions; the value that goes with one is what a client was told of it.
+/// The calls on single keys as operations on registers, for the search of <see cref="LinearizabilityChecker"/>, which
+/// knows nothing of revisions: a second opinion, that does not take the servers' word for the order. A transaction that
+/// compares is a write that saw what it compares with; one whose comparison does not hold is a read. Comparisons name
+/// revisions; the value that goes with one is what a client was told of it.
 /// </summary>
 internal static class RegisterProjection
 {
     /// <summary>Judges each register.</summary>
     /// <param name="calls">All calls.</param>
     /// <param name="keys">The registers.</param>
-    /// <param name="hint">Which revision a call made, 0 if it is not known; decides how long the search takes, never what it finds.</param>
-    public static IReadOnlyList<string> Judge(IReadOnlyList<RecordedCall> calls, IEnumerable<string> keys, Func<RecordedCall, long> hint)
+    /// <param name="hint">
+    /// Which revision a call made, 0 if it is not known; decides how long the search takes, never what it finds.
+    /// </param>
+    public static IReadOnlyList<string> Judge(
+        IReadOnlyList<RecordedCall> calls, IEnumerable<string> keys, Func<RecordedCall, long> hint)
     {
         var problems = new List<string>();
         foreach (var key in keys)
@@ -23,14 +27,16 @@ internal static class RegisterProjection
             var result = LinearizabilityChecker.Check(operations);
             if (result != LinearizabilityResult.Linearizable)
             {
-                problems.Add(string.Create(CultureInfo.InvariantCulture, $"register {key}, {operations.Count} operations: {result}"));
+                problems.Add(string.Create(
+                    CultureInfo.InvariantCulture, $"register {key}, {operations.Count} operations: {result}"));
             }
         }
 
         return problems;
     }
 
-    private static List<RegisterOperation> Operations(IReadOnlyList<RecordedCall> calls, string key, Func<RecordedCall, long> hint)
+    private static List<RegisterOperation> Operations(
+        IReadOnlyList<RecordedCall> calls, string key, Func<RecordedCall, long> hint)
     {
         var valueAt = new Dictionary<long, long> { [0] = 0 };
         foreach (var seen in calls.SelectMany(c => c.Seen).Where(s => s.Key == key))
@@ -39,14 +45,18 @@ internal static class RegisterProjection
         }
 
         var operations = new List<RegisterOperation>();
-        foreach (var call in calls.Where(c => c.Outcome != CallOutcome.Refused && c.AsOf == RecordedCall.Newest && !c.IsSerializable))
+        foreach (var call in calls.Where(
+            c => c.Outcome != CallOutcome.Refused && c.AsOf == RecordedCall.Newest && !c.IsSerializable))
         {
             var puts = call.Puts.Any(p => p.Key == key);
             var isAnswered = call.Outcome == CallOutcome.Answered;
             if ((puts || call.Deletes.Contains(key)) && (!isAnswered || call.Succeeded))
             {
-                var condition = call.Conditions.Where(c => c.Key == key).Select(c => (long?)valueAt[c.ModRevision]).SingleOrDefault();
-                operations.Add(Operation(call, writes: true, puts ? call.Id : 0, condition ?? ClientOperation.SawNothing, 2 * hint(call)));
+                var condition = call.Conditions.Where(c => c.Key == key)
+                    .Select(c => (long?)valueAt[c.ModRevision])
+                    .SingleOrDefault();
+                operations.Add(Operation(
+                    call, writes: true, puts ? call.Id : 0, condition ?? ClientOperation.SawNothing, 2 * hint(call)));
             }
             else if (isAnswered && call.Reads?.Contains(key) == true)
             {

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// What really happened, revision by revision, as a member tells it at the end to a watch of all keys from the first revision on. Everything that clients were
-/// told meanwhile is held against it.
+/// What really happened, revision by revision, as a member tells it at the end to a watch of all keys from the first
+/// revision on. Everything that clients were told meanwhile is held against it.
 /// </summary>
 internal sealed class RevisionHistory
 {
@@ -20,7 +20,10 @@ internal sealed class RevisionHistory
     /// <summary>The last revision.</summary>
     public long Last => Empty + _revisions.Count;
 
-    /// <summary>What is wrong with the history itself: revisions that are missing or out of order, versions that do not follow from what was before.</summary>
+    /// <summary>
+    /// What is wrong with the history itself: revisions that are missing or out of order, versions that do not follow
+    /// from what was before.
+    /// </summary>
     public List<string> Problems { get; } = [];
 
     /// <summary>The events of a revision; each with what was there before, as the history has it.</summary>
@@ -38,7 +41,8 @@ internal sealed class RevisionHistory
             if (revision[0].Revision != expected)
             {
                 // Whatever comes after a gap could only be misjudged.
-                history.Problems.Add(string.Create(CultureInfo.InvariantCulture, $"after revision {history.Last} comes {revision[0].Revision}"));
+                history.Problems.Add(string.Create(
+                    CultureInfo.InvariantCulture, $"after revision {history.Last} comes {revision[0].Revision}"));
                 break;
             }
 
@@ -60,11 +64,16 @@ internal sealed class RevisionHistory
             if (!At(revision).SequenceEqual(other.At(revision)))
             {
                 return string.Create(
-                    CultureInfo.InvariantCulture, $"revision {revision} is {string.Join(", ", At(revision))}, and {string.Join(", ", other.At(revision))}");
+                    CultureInfo.InvariantCulture,
+                    $"revision {revision} is {string.Join(", ", At(revision))}, "
+                        + $"and {string.Join(", ", other.At(revision))}");
             }
         }
 
-        return Last == other.Last ? null : string.Create(CultureInfo.InvariantCulture, $"one ends with revision {Last}, the other with {other.Last}");
+        return Last == other.Last
+            ? null
+            : string.Create(
+                CultureInfo.InvariantCulture, $"one ends with revision {Last}, the other with {other.Last}");
     }
 
     private static IEnumerable<List<KeyEvent>> Revisions(IEnumerable<KeyEvent> events)
@@ -92,7 +101,8 @@ internal sealed class RevisionHistory
         var before = state.Find(told.Key);
         var isRight = told.IsDelete
             ? before is not null
-            : told.Current.Version == (before?.Version ?? 0) + 1 && told.Current.CreateRevision == (before?.CreateRevision ?? told.Revision);
+            : told.Current.Version == (before?.Version ?? 0) + 1
+                && told.Current.CreateRevision == (before?.CreateRevision ?? told.Revision);
         if (!isRight)
         {
             Problems.Add($"{told}, and before it was {before?.ToString() ?? "nothing"}");

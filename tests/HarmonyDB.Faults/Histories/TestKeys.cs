@@ -35,12 +35,16 @@ internal static class TestKeys
     /// <summary>An account.</summary>
     public static string Account(int number) => string.Create(CultureInfo.InvariantCulture, $"h/account/{number}");
 
-    /// <summary>A key that whoever deletes puts in the same transaction, so that its revision tells who made it.</summary>
+    /// <summary>
+    /// A key that whoever deletes puts in the same transaction, so that its revision tells who made it.
+    /// </summary>
     public static string Deleter(int client) => string.Create(CultureInfo.InvariantCulture, $"h/deleter/{client}");
 
     /// <summary>A key of a lease.</summary>
-    public static string Lease(long lease, char part) => string.Create(CultureInfo.InvariantCulture, $"h/lease/{lease:D20}/{part}");
+    public static string Lease(long lease, char part) =>
+        string.Create(CultureInfo.InvariantCulture, $"h/lease/{lease:D20}/{part}");
 
     /// <summary>The lease that a key belongs to by its name.</summary>
-    public static long LeaseOf(string key) => long.Parse(key.AsSpan("h/lease/".Length, 20), NumberStyles.None, CultureInfo.InvariantCulture);
+    public static long LeaseOf(string key) =>
+        long.Parse(key.AsSpan("h/lease/".Length, 20), NumberStyles.None, CultureInfo.InvariantCulture);
 }

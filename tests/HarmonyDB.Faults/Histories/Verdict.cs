@@ -40,10 +40,12 @@ internal sealed class Verdict(RevisionHistory history, CallHistory calls)
     {
         _problems.AddRange(history.Problems);
         _problems.AddRange(_calls.Check());
-        _problems.AddRange(RegisterProjection.Judge(calls.Calls, Enumerable.Range(0, TestKeys.Registers).Select(TestKeys.Register), _calls.RevisionOf));
+        _problems.AddRange(RegisterProjection.Judge(
+            calls.Calls, Enumerable.Range(0, TestKeys.Registers).Select(TestKeys.Register), _calls.RevisionOf));
         _problems.AddRange(calls.Calls
             .Where(c => c.Reads == TestKeys.AllAccounts && c.Seen.Count > 0
-                && (c.Seen.Count != TestKeys.Accounts || c.Seen.Sum(s => CallValue.ContentOf(s.Value)) != TestKeys.Accounts * TestKeys.FirstBalance))
+                && (c.Seen.Count != TestKeys.Accounts
+                    || c.Seen.Sum(s => CallValue.ContentOf(s.Value)) != TestKeys.Accounts * TestKeys.FirstBalance))
             .Select(c => $"money was lost or made: {c}"));
     }
 
@@ -51,7 +53,10 @@ internal sealed class Verdict(RevisionHistory history, CallHistory calls)
     /// <param name="watches">All of them.</param>
     /// <param name="running">Those that must have been told everything.</param>
     /// <param name="calm">When nothing was done to the cluster.</param>
-    public void JudgeWatches(IReadOnlyList<WatchRecord> watches, IReadOnlySet<WatchRecord> running, IReadOnlyList<(long Begin, long End)> calm)
+    public void JudgeWatches(
+        IReadOnlyList<WatchRecord> watches,
+        IReadOnlySet<WatchRecord> running,
+        IReadOnlyList<(long Begin, long End)> calm)
     {
         foreach (var watch in watches)
         {
@@ -91,15 +96,18 @@ internal sealed class Verdict(RevisionHistory history, CallHistory calls)
 
     /// <summary>Writes all that is known into a file, for whoever must find out.</summary>
     /// <returns>Its name.</returns>
-    public string Save(int seed, IEnumerable<string> faults, IEnumerable<WatchRecord> watches, IEnumerable<LeaseRecord> leases)
+    public string Save(
+        int seed, IEnumerable<string> faults, IEnumerable<WatchRecord> watches, IEnumerable<LeaseRecord> leases)
     {
         var path = Path.Combine(Path.GetTempPath(), $"harmony-histories-{seed}.txt");
         using var file = new StreamWriter(path);
         foreach (var line in _problems.Select(p => $"PROBLEM {p}")
             .Concat(faults.Select(f => $"FAULT {f}"))
-            .Concat(Enumerable.Range(2, (int)history.Last - 1).Select(r => $"REVISION {r}: {string.Join(", ", history.At(r))}"))
+            .Concat(Enumerable.Range(2, (int)history.Last - 1)
+                .Select(r => $"REVISION {r}: {string.Join(", ", history.At(r))}"))
             .Concat(calls.Calls.Select(c => $"CALL {c}"))
-            .Concat(leases.Select(l => $"LEASE {l.Id}: {l.TimeToLive.TotalSeconds} s, renewed {l.Renewed}, let go {l.LetGo}, gone {l.Gone}, revoked {l.WasRevoked}"))
+            .Concat(leases.Select(
+                l => $"LEASE {l.Id}: {l.TimeToLive.TotalSeconds} s, renewed {l.Renewed}, let go {l.LetGo}, gone {l.Gone}, revoked {l.WasRevoked}"))
             .Concat(watches.SelectMany(w => w.Deliveries.Select(d =>
                 $"WATCH {w.Name} of {w.Range} from {w.StartRevision}, connection {d.Connection}: at {d.Revision}{(d.IsProgress ? " progress" : "")} {string.Join(", ", d.Events)}"))))
         {
@@ -115,10 +123,17 @@ internal sealed class Verdict(RevisionHistory history, CallHistory calls)
     {
         figures.Add("histories-calls", calls.Calls.Count, "calls");
         figures.Add("histories-answered", calls.Calls.Count(c => c.Outcome == CallOutcome.Answered), "calls");
-        figures.Add("histories-unknown", calls.Calls.Count(c => c.Outcome == CallOutcome.Unknown && c.MayWrite), "calls");
-        figures.Add("histories-transactions", calls.Calls.Count(c => c.Outcome == CallOutcome.Answered && c.Conditions.Count > 0), "calls");
+        figures.Add(
+            "histories-unknown", calls.Calls.Count(c => c.Outcome == CallOutcome.Unknown && c.MayWrite), "calls");
+        figures.Add(
+            "histories-transactions",
+            calls.Calls.Count(c => c.Outcome == CallOutcome.Answered && c.Conditions.Count > 0),
+            "calls");
         figures.Add("histories-reads-compared", ReadsCompared, "reads");
-        figures.Add("histories-old-reads", calls.Calls.Count(c => c.Outcome == CallOutcome.Answered && c.AsOf != RecordedCall.Newest), "reads");
+        figures.Add(
+            "histories-old-reads",
+            calls.Calls.Count(c => c.Outcome == CallOutcome.Answered && c.AsOf != RecordedCall.Newest),
+            "reads");
         figures.Add("histories-revisions", history.Last - RevisionHistory.Empty, "revisions");
         figures.Add("watch-events-checked", WatchEvents, "events");
         figures.Add("watch-bookmarks-checked", Bookmarks, "notices");

@@ -3,9 +3,11 @@ using System.Globalization;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// Holds what a watcher was told against what happened. The six guarantees of etcd's watches: <em>ordered</em>, by revision; <em>unique</em>, no event twice;
-/// <em>reliable</em>, none left out; <em>atomic</em>, a revision comes whole; <em>resumable</em>, a watch that begins after the last revision of another goes on
-/// where it ended; <em>bookmarkable</em>, when told that it is at a revision nothing up to it is still to come. And each event is as it was.
+/// Holds what a watcher was told against what happened. The six guarantees of etcd's watches: <em>ordered</em>, by
+/// revision; <em>unique</em>, no event twice; <em>reliable</em>, none left out; <em>atomic</em>, a revision comes
+/// whole; <em>resumable</em>, a watch that begins after the last revision of another goes on where it ended;
+/// <em>bookmarkable</em>, when told that it is at a revision nothing up to it is still to come. And each event is as it
+/// was.
 /// </summary>
 internal static class WatchChecker
 {
@@ -13,11 +15,14 @@ internal static class WatchChecker
     /// <param name="history">What happened.</param>
     /// <param name="watch">What it was told.</param>
     /// <param name="until">The revision up to which it must have been told everything by now.</param>
-    /// <returns>What is wrong, each with the guarantee that is broken; at most one of each, as one fault may show many times.</returns>
+    /// <returns>
+    /// What is wrong, each with the guarantee that is broken; at most one of each, as one fault may show many times.
+    /// </returns>
     public static IReadOnlyList<string> Check(RevisionHistory history, WatchRecord watch, long until)
     {
         var problems = new Dictionary<string, string>();
-        void Report(string guarantee, string what) => problems.TryAdd(guarantee, $"watch {watch.Name} of {watch.Range}: not {guarantee}: {what}");
+        void Report(string guarantee, string what) =>
+            problems.TryAdd(guarantee, $"watch {watch.Name} of {watch.Range}: not {guarantee}: {what}");
 
         if (watch.Complaint is { } complaint)
         {
@@ -35,8 +40,9 @@ internal static class WatchChecker
     }
 
     /// <summary>
-    /// Checks how a watcher lost its place to a compaction. Who comes from the past, or was cut off, may; but not who was being told of what happens while nothing was done to the
-    /// cluster, however near to the newest revision the history was compacted.
+    /// Checks how a watcher lost its place to a compaction. Who comes from the past, or was cut off, may; but not who
+    /// was being told of what happens while nothing was done to the cluster, however near to the newest revision the
+    /// history was compacted.
     /// </summary>
     /// <param name="watch">What it was told.</param>
     /// <param name="calm">When nothing was done to the cluster.</param>
@@ -44,9 +50,13 @@ internal static class WatchChecker
     public static string? CheckLoss(WatchRecord watch, IReadOnlyList<(long Begin, long End)> calm) =>
         watch.Lost is not { } lost ? null
         : watch.NextRevision >= lost.Oldest ? string.Create(
-            CultureInfo.InvariantCulture, $"watch {watch.Name} of {watch.Range}: it was canceled as compacted to {lost.Oldest}, and wants revision {watch.NextRevision}")
+            CultureInfo.InvariantCulture,
+            $"watch {watch.Name} of {watch.Range}: it was canceled as compacted to {lost.Oldest}, "
+                + $"and wants revision {watch.NextRevision}")
         : calm.Any(c => c.Begin <= lost.ToldAt && lost.At <= c.End) ? string.Create(
-            CultureInfo.InvariantCulture, $"watch {watch.Name} of {watch.Range}: it kept up to revision {watch.NextRevision - 1}, and lost its place to a compaction to {lost.Oldest}")
+            CultureInfo.InvariantCulture,
+            $"watch {watch.Name} of {watch.Range}: it kept up to revision {watch.NextRevision - 1}, "
+                + $"and lost its place to a compaction to {lost.Oldest}")
         : null;
 
     private static void CheckOrder(WatchRecord watch, Action<string, string> report)
@@ -63,11 +73,15 @@ internal static class WatchChecker
                 var isNew = told.Add((happened.Key, happened.Revision));
                 if (!isNew)
                 {
-                    report(delivery.Connection == connection || connection == 0 ? "unique" : "resumable", $"{happened} came twice");
+                    report(
+                        delivery.Connection == connection || connection == 0 ? "unique" : "resumable",
+                        $"{happened} came twice");
                 }
                 else if (happened.Revision < last)
                 {
-                    report("ordered", string.Create(CultureInfo.InvariantCulture, $"{happened} came after revision {last}"));
+                    report(
+                        "ordered",
+                        string.Create(CultureInfo.InvariantCulture, $"{happened} came after revision {last}"));
                 }
                 else if (happened.Revision == lastBefore)
                 {
@@ -76,7 +90,9 @@ internal static class WatchChecker
 
                 if (isNew && happened.Revision <= bookmark)
                 {
-                    report("bookmarkable", string.Create(CultureInfo.InvariantCulture, $"{happened} came after it was said to be at revision {bookmark}"));
+                    report("bookmarkable", string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{happened} came after it was said to be at revision {bookmark}"));
                 }
 
                 last = Math.Max(last, happened.Revision);
@@ -96,7 +112,10 @@ internal static class WatchChecker
                 : null;
             if (real is null || told != (watch.WithPrevious ? real : real with { Previous = null }))
             {
-                report("true", $"{told} (before it {told.Previous?.ToString() ?? "nothing"}) was {real?.ToString() ?? "never"} (before it {real?.Previous?.ToString() ?? "nothing"})");
+                report(
+                    "true",
+                    $"{told} (before it {told.Previous?.ToString() ?? "nothing"}) was {real?.ToString() ?? "never"} "
+                        + $"(before it {real?.Previous?.ToString() ?? "nothing"})");
             }
             else if (!watch.Range.Contains(told.Key))
             {
@@ -105,8 +124,10 @@ internal static class WatchChecker
         }
     }
 
-    // What is left out is laid at the door of whoever went past it: a progress notice, another connection, or the same one.
-    private static void CheckMissing(RevisionHistory history, WatchRecord watch, long until, Action<string, string> report)
+    // What is left out is laid at the door of whoever went past it: a progress notice, another connection, or the same
+    // one.
+    private static void CheckMissing(
+        RevisionHistory history, WatchRecord watch, long until, Action<string, string> report)
     {
         var next = watch.StartRevision;
         var connection = 1;
@@ -116,12 +137,18 @@ internal static class WatchChecker
             var reached = delivery.IsProgress ? delivery.Revision : delivery.Events[^1].Revision;
             for (; next <= Math.Min(reached, history.Last); next++)
             {
-                if (history.At(next).FirstOrDefault(e => watch.Range.Contains(e.Key) && !told.Contains((e.Key, e.Revision))) is { } missing)
+                if (history.At(next).FirstOrDefault(
+                    e => watch.Range.Contains(e.Key) && !told.Contains((e.Key, e.Revision))) is { } missing)
                 {
                     var isPart = told.Any(t => t.Revision == missing.Revision);
                     report(
-                        isPart ? "atomic" : delivery.IsProgress ? "bookmarkable" : delivery.Connection != connection ? "resumable" : "reliable",
-                        string.Create(CultureInfo.InvariantCulture, $"{missing} was left out, and it went on to revision {reached}"));
+                        isPart ? "atomic"
+                            : delivery.IsProgress ? "bookmarkable"
+                            : delivery.Connection != connection ? "resumable"
+                            : "reliable",
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"{missing} was left out, and it went on to revision {reached}"));
                 }
             }
 

@@ -8,10 +8,12 @@ public sealed class WatchCheckerTests
     // Revision 2 puts a, 3 puts a and b, 4 puts c, 5 deletes a.
     private static readonly RevisionHistory Happened = RevisionHistory.Of(
     [
-        Put("a", 2, 2, 1), Put("a", 2, 3, 2), Put("b", 3, 3, 1), Put("c", 4, 4, 1), new KeyEvent(true, new KeyVersion("a", "", 0, 5, 0, 0), null),
+        Put("a", 2, 2, 1), Put("a", 2, 3, 2), Put("b", 3, 3, 1), Put("c", 4, 4, 1),
+        new KeyEvent(true, new KeyVersion("a", "", 0, 5, 0, 0), null),
     ]);
 
-    private readonly WatchRecord _watch = new("w", KeyRange.Prefix("a") with { End = "z" }, startRevision: 2, withPrevious: false);
+    private readonly WatchRecord _watch = new(
+        "w", KeyRange.Prefix("a") with { End = "z" }, startRevision: 2, withPrevious: false);
 
     public WatchCheckerTests() => _watch.Connected(2);
 
@@ -185,7 +187,8 @@ public sealed class WatchCheckerTests
         Assert.Empty(WatchChecker.Check(Happened, watch, until: 4));
 
         watch.Add(5, isProgress: false, [Of(5)[0]]);
-        Assert.Contains("not true", Assert.Single(WatchChecker.Check(Happened, watch, until: 5)), StringComparison.Ordinal);
+        Assert.Contains(
+            "not true", Assert.Single(WatchChecker.Check(Happened, watch, until: 5)), StringComparison.Ordinal);
     }
 
     private static KeyEvent Put(string key, long created, long revision, long version) =>

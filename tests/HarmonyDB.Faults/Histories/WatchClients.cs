@@ -6,9 +6,10 @@ using HarmonyDB.Server.Etcd;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// Watchers. Some watch everything from the beginning of the run to its end; others watch this or that, from now or from the past, and make way for another
-/// after a while. Each breaks its connection now and then and goes on at another member, after all that it was told. Between that, the client itself goes on
-/// elsewhere when a connection is lost.
+/// Watchers. Some watch everything from the beginning of the run to its end; others watch this or that, from now or
+/// from the past, and make way for another after a while. Each breaks its connection now and then and goes on at
+/// another member, after all that it was told. Between that, the client itself goes on elsewhere when a connection is
+/// lost.
 /// </summary>
 internal sealed class WatchClients : IAsyncDisposable
 {
@@ -104,17 +105,22 @@ internal sealed class WatchClients : IAsyncDisposable
         for (var life = 0; !_stopping.IsCancellationRequested; life++)
         {
             var lasts = number < Lasting;
-            var watch = Draw(string.Create(CultureInfo.InvariantCulture, $"{number}.{life}"), lasts ? first : null, random);
+            var watch = Draw(
+                string.Create(CultureInfo.InvariantCulture, $"{number}.{life}"), lasts ? first : null, random);
             lock (_gate)
             {
                 _watches.Add(watch);
                 _running.Add(watch);
             }
 
-            var ends = lasts ? long.MaxValue : Stopwatch.GetTimestamp() + (long)(LifeMaximum.TotalSeconds * random.NextDouble() * Stopwatch.Frequency);
+            var ends = lasts
+                ? long.MaxValue
+                : Stopwatch.GetTimestamp()
+                    + (long)(LifeMaximum.TotalSeconds * random.NextDouble() * Stopwatch.Frequency);
 
             // Once the run ends, whoever watches then goes on until it has seen everything.
-            while (!_stopping.IsCancellationRequested && watch.Lost is null && (_lastLives.IsCancellationRequested || Stopwatch.GetTimestamp() < ends))
+            while (!_stopping.IsCancellationRequested && watch.Lost is null
+                && (_lastLives.IsCancellationRequested || Stopwatch.GetTimestamp() < ends))
             {
                 await ConnectAsync(watch, random);
             }
@@ -135,7 +141,10 @@ internal sealed class WatchClients : IAsyncDisposable
     // One that lasts watches everything from a given revision on.
     private WatchRecord Draw(string name, long? first, Random random)
     {
-        var start = random.Next(2) == 0 ? 0 : random.NextInt64(Math.Max(RevisionHistory.Empty + 1, _data.LastRevision - PastRevisions), _data.LastRevision + 2);
+        var start = random.Next(2) == 0
+            ? 0
+            : random.NextInt64(
+                Math.Max(RevisionHistory.Empty + 1, _data.LastRevision - PastRevisions), _data.LastRevision + 2);
         var range = random.Next(5) switch
         {
             _ when first is not null => TestKeys.All,
@@ -150,7 +159,8 @@ internal sealed class WatchClients : IAsyncDisposable
 
     private async Task ConnectAsync(WatchRecord watch, Random random)
     {
-        using var client = new ClusterClient(_members, random.Next(_members.Nodes.Count), stays: random.Next(2) == 0, Timeout);
+        using var client = new ClusterClient(
+            _members, random.Next(_members.Nodes.Count), stays: random.Next(2) == 0, Timeout);
         using var breaking = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         breaking.CancelAfter(ConnectionMaximum * random.NextDouble());
         var request = new WatchCreateRequest

@@ -1,6 +1,9 @@
 namespace HarmonyDB.Faults.Histories;
 
-/// <summary>All that one watcher was told, over all its connections. For the one task that watches; the end it has reached may be read by others.</summary>
+/// <summary>
+/// All that one watcher was told, over all its connections. For the one task that watches; the end it has reached may
+/// be read by others.
+/// </summary>
 /// <param name="name">Its name.</param>
 /// <param name="range">What it watches.</param>
 /// <param name="startRevision">The first revision that it asked for; 0 for whatever comes next.</param>
@@ -21,7 +24,9 @@ internal sealed class WatchRecord(string name, KeyRange range, long startRevisio
     /// <summary>Whether it asked for what was there before each event.</summary>
     public bool WithPrevious { get; } = withPrevious;
 
-    /// <summary>The first revision whose events belong to it; 0 until the first connection is there, if it did not ask for one.</summary>
+    /// <summary>
+    /// The first revision whose events belong to it; 0 until the first connection is there, if it did not ask for one.
+    /// </summary>
     public long StartRevision { get; private set; } = startRevision;
 
     /// <summary>The responses, in order.</summary>
@@ -34,8 +39,9 @@ internal sealed class WatchRecord(string name, KeyRange range, long startRevisio
     public long NextRevision => Interlocked.Read(ref _next);
 
     /// <summary>
-    /// How it ended with a compaction: when; when it had last been told something that happened after its connection was there, 0 if it was still reading what came before;
-    /// and the oldest revision that was left. Null if it did not.
+    /// How it ended with a compaction: when; when it had last been told something that happened after its connection
+    /// was there, 0 if it was still reading what came before; and the oldest revision that was left. Null if it did
+    /// not.
     /// </summary>
     public (long At, long ToldAt, long Oldest)? Lost { get; private set; }
 
@@ -43,7 +49,9 @@ internal sealed class WatchRecord(string name, KeyRange range, long startRevisio
     public string? Complaint { get; set; }
 
     /// <summary>A connection is there.</summary>
-    /// <param name="revision">The newest revision of the member then: it began after that, if it did not ask for one.</param>
+    /// <param name="revision">
+    /// The newest revision of the member then: it began after that, if it did not ask for one.
+    /// </param>
     public void Connected(long revision)
     {
         Connections++;

@@ -7,4 +7,5 @@ namespace HarmonyDB.Faults.InjectedErrors;
 /// <param name="Lost">Number of those that are not there, or otherwise, after a restart without errors.</param>
 /// <param name="Stopped">Whether the node stopped by itself.</param>
 /// <param name="Problem">What was not as promised; null if all was.</param>
-internal sealed record ErrorOutcome(int Injected, int Acknowledged, int TooEarly, int Lost, bool Stopped, string? Problem);
+internal sealed record ErrorOutcome(
+    int Injected, int Acknowledged, int TooEarly, int Lost, bool Stopped, string? Problem);

@@ -60,8 +60,8 @@ internal sealed class ErrorRun
         var report = FlushOrderChecker.Check([trace], [.. _acknowledged], _node.Name);
         var output = _node.LastOutput();
         var lost = await LostAsync(cancellationToken);
-        return new ErrorOutcome(
-            injected, _acknowledged.Count, report.Violations, lost, stopped, Problem(injected, report, lost, stopped, output));
+        return new ErrorOutcome(injected, _acknowledged.Count, report.Violations, lost, stopped, Problem(
+            injected, report, lost, stopped, output));
     }
 
     private bool IsOfNode(TracedCall call) => call.Descriptor.StartsWith(_node.Folder, StringComparison.Ordinal);
@@ -89,7 +89,9 @@ internal sealed class ErrorRun
         }
 
         // Whoever finds it stopped must find the reason, too: the file at least.
-        return output.Contains(_node.Folder, StringComparison.Ordinal) ? null : $"STOPPED without naming the file: {output}";
+        return output.Contains(_node.Folder, StringComparison.Ordinal)
+            ? null
+            : $"STOPPED without naming the file: {output}";
     }
 
     private async Task<bool> IsReadyAsync(CancellationToken cancellationToken)
@@ -114,12 +116,18 @@ internal sealed class ErrorRun
 
         async Task WriterAsync()
         {
-            for (var number = Interlocked.Increment(ref next); number < Writes && _node.IsRunning; number = Interlocked.Increment(ref next))
+            for (var number = Interlocked.Increment(ref next);
+                number < Writes && _node.IsRunning;
+                number = Interlocked.Increment(ref next))
             {
                 var token = NodeTrace.TokenPrefix + number.ToString("D12", CultureInfo.InvariantCulture);
                 try
                 {
-                    var request = new PutRequest { Key = ByteString.CopyFromUtf8(KeyOf(token)), Value = ByteString.CopyFromUtf8(token) };
+                    var request = new PutRequest
+                    {
+                        Key = ByteString.CopyFromUtf8(KeyOf(token)),
+                        Value = ByteString.CopyFromUtf8(token),
+                    };
                     var response = await client.PutAsync(request, cancellationToken);
                     _acknowledged.Add(new AcknowledgedPut(token, response.Header.Revision));
                 }

@@ -9,9 +9,13 @@ namespace HarmonyDB.Faults.InjectedErrors;
 internal sealed record InjectedError(string Call, string Error, int Index)
 {
     /// <summary>What strace calls it.</summary>
-    public string Expression => string.Create(CultureInfo.InvariantCulture, $"inject={Call}:error={Error}:when={Index}");
+    public string Expression =>
+        string.Create(CultureInfo.InvariantCulture, $"inject={Call}:error={Error}:when={Index}");
 
-    /// <summary>Whether a node must stop because of it: whatever is no lack of space, and any failed flush. A lack of space may be waited for.</summary>
+    /// <summary>
+    /// Whether a node must stop because of it: whatever is no lack of space, and any failed flush. A lack of space may
+    /// be waited for.
+    /// </summary>
     public bool MustStop => Error != "EINTR" && (Error is not ("ENOSPC" or "EDQUOT") || Call is "fdatasync" or "fsync");
 
     /// <inheritdoc/>

@@ -5,8 +5,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.InjectedErrors;
 
 /// <summary>
-/// <c>injected-errors</c>: the disk of a node of one fails at some system call, by strace's hand, while clients write. Nothing may be acknowledged that was
-/// not flushed; a node that cannot flush must stop and say why; started again without errors it must have all that it acknowledged.
+/// <c>injected-errors</c>: the disk of a node of one fails at some system call, by strace's hand, while clients write.
+/// Nothing may be acknowledged that was not flushed; a node that cannot flush must stop and say why; started again
+/// without errors it must have all that it acknowledged.
 /// </summary>
 internal static class InjectedErrorsProgram
 {
@@ -16,7 +17,8 @@ internal static class InjectedErrorsProgram
     private static readonly (string Call, string Error)[] Errors =
     [
         ("fdatasync", "EIO"), ("pwrite64", "EIO"), ("fsync", "EIO"), ("pwrite64", "ENOSPC"), ("fallocate", "ENOSPC"),
-        ("fdatasync", "ENOSPC"), ("pwrite64", "EDQUOT"), ("pwrite64", "EROFS"), ("fdatasync", "EDQUOT"), ("pwrite64", "EINTR"),
+        ("fdatasync", "ENOSPC"), ("pwrite64", "EDQUOT"), ("pwrite64", "EROFS"), ("fdatasync", "EDQUOT"),
+        ("pwrite64", "EINTR"),
 
         // A checkpoint writes its pages so, and takes their errors away from the flush. A bad medium is not EIO.
         ("sync_file_range", "ENODATA"),
@@ -36,14 +38,16 @@ internal static class InjectedErrorsProgram
         {
             foreach (var (call, error) in Errors)
             {
-                // Few calls are made by more than one flush or write of the log in its thread; those of the others are among the first.
+                // Few calls are made by more than one flush or write of the log in its thread; those of the others are
+                // among the first.
                 var highest = call is "sync_file_range" ? 1 : call is "fsync" or "fallocate" ? 4 : IndexMaximum;
                 var injected = new InjectedError(call, error, (int)Math.Pow(highest + 1, random.NextDouble()));
                 var outcome = await ErrorRun.RunAsync(injected, cancellationToken);
                 outcomes.Add(outcome);
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"  {injected,-26} hit {outcome.Injected}, {outcome.Acknowledged,5} acknowledged, {(outcome.Stopped ? "stopped" : "went on"),-8}"
+                    $"  {injected,-26} hit {outcome.Injected}, {outcome.Acknowledged,5} acknowledged, "
+                    + $"{(outcome.Stopped ? "stopped" : "went on"),-8}"
                     + $" {outcome.Problem ?? "as promised"}"));
             }
         }
@@ -71,7 +75,9 @@ internal static class InjectedErrorsProgram
             return 1;
         }
 
-        Console.WriteLine(problems == 0 ? "ok: nothing was acknowledged that was not flushed, and nothing acknowledged was lost" : "FAILED");
+        Console.WriteLine(problems == 0
+            ? "ok: nothing was acknowledged that was not flushed, and nothing acknowledged was lost"
+            : "FAILED");
         return problems == 0 ? 0 : 1;
     }
 }

@@ -3,8 +3,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Faults.IoErrors;
 
 /// <summary>
-/// A disk of which one call fails, with what <see cref="SystemDisk"/> makes of the error: lack of space is told and can pass; whatever else a write or flush answers latches
-/// the disk; signals and short counts are dealt with by going on, except in a flush, of which nobody can say what it did.
+/// A disk of which one call fails, with what <see cref="SystemDisk"/> makes of the error: lack of space is told and can
+/// pass; whatever else a write or flush answers latches the disk; signals and short counts are dealt with by going on,
+/// except in a flush, of which nobody can say what it did.
 /// </summary>
 /// <param name="inner">The disk behind it.</param>
 /// <param name="failingCall">Number of the call that fails, from 1; 0 for none.</param>
@@ -34,7 +35,8 @@ internal sealed class ErrorDisk(SimulatedDisk inner, int failingCall, InjectedEr
                 DropUnflushed(change);
             }
 
-            if (kind is DiskOperationKind.Flush or DiskOperationKind.FlushDirectory || error is InjectedError.InputOutput or InjectedError.ReadOnly)
+            if (kind is DiskOperationKind.Flush or DiskOperationKind.FlushDirectory
+                || error is InjectedError.InputOutput or InjectedError.ReadOnly)
             {
                 Fail(kind, path);
             }
@@ -83,7 +85,9 @@ internal sealed class ErrorDisk(SimulatedDisk inner, int failingCall, InjectedEr
         return true;
     }
 
-    /// <summary>What a kernel does with the data when a flush fails: it counts as clean and never reaches the device (W8).</summary>
+    /// <summary>
+    /// What a kernel does with the data when a flush fails: it counts as clean and never reaches the device (W8).
+    /// </summary>
     private void DropUnflushed(Action flush)
     {
         Inner.InjectFault(DiskOperationKind.Flush, 1, DiskFault.DeviceError);

@@ -42,9 +42,11 @@ internal abstract class InterceptingDisk(SimulatedDisk inner) : Disk
         }
     }
 
-    public override void Rename(string from, string to) => Change(DiskOperationKind.Rename, to, () => inner.Rename(from, to));
+    public override void Rename(string from, string to) =>
+        Change(DiskOperationKind.Rename, to, () => inner.Rename(from, to));
 
-    public override void FlushDirectory(string directory) => Change(DiskOperationKind.FlushDirectory, directory, () => inner.FlushDirectory(directory));
+    public override void FlushDirectory(string directory) =>
+        Change(DiskOperationKind.FlushDirectory, directory, () => inner.FlushDirectory(directory));
 
     public override IDisposable Lock(string path) => inner.Lock(path);
 
@@ -77,7 +79,8 @@ internal abstract class InterceptingDisk(SimulatedDisk inner) : Disk
             }
         }
 
-        public void SetLength(long lengthBytes) => disk.Change(DiskOperationKind.SetLength, Path, () => inner.SetLength(lengthBytes));
+        public void SetLength(long lengthBytes) =>
+            disk.Change(DiskOperationKind.SetLength, Path, () => inner.SetLength(lengthBytes));
 
         public void Flush() => disk.Change(DiskOperationKind.Flush, Path, inner.Flush);
 

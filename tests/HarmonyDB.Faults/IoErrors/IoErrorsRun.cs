@@ -7,8 +7,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.IoErrors;
 
 /// <summary>
-/// <c>io-errors</c>: scripted work on log, store and a node's folder, of which every system call fails in turn in six ways. After a failed flush nothing is acknowledged,
-/// reads go on, and a restart of the process or of the machine finds all that was acknowledged.
+/// <c>io-errors</c>: scripted work on log, store and a node's folder, of which every system call fails in turn in six
+/// ways. After a failed flush nothing is acknowledged, reads go on, and a restart of the process or of the machine
+/// finds all that was acknowledged.
 /// </summary>
 internal sealed class IoErrorsRun(CrashOptions options) : ScriptedRun(options)
 {
@@ -31,7 +32,8 @@ internal sealed class IoErrorsRun(CrashOptions options) : ScriptedRun(options)
         {
             foreach (var restart in Restarts)
             {
-                Case(script, call, $"--image {(int)error} ({subject}, {error}, {restart})", () => Try(subject, script, call, error, restart));
+                Case(script, call, $"--image {(int)error} ({subject}, {error}, {restart})", () =>
+                    Try(subject, script, call, error, restart));
             }
         }
     }
@@ -50,7 +52,8 @@ internal sealed class IoErrorsRun(CrashOptions options) : ScriptedRun(options)
 
         figures.Add("io-errors-time", elapsed.TotalSeconds, "s");
         figures.Print(Console.Out);
-        var isTelling = Options.History is not null || new[] { "flush-stopped", "write-stopped", "allocate-full", "write-full" }.All(_counts.ContainsKey);
+        var isTelling = Options.History is not null
+            || new[] { "flush-stopped", "write-stopped", "allocate-full", "write-full" }.All(_counts.ContainsKey);
         if (!isTelling)
         {
             Console.WriteLine("FAILED: too few kinds of error to prove anything");
@@ -65,7 +68,9 @@ internal sealed class IoErrorsRun(CrashOptions options) : ScriptedRun(options)
     {
         using var simulated = CrashImage.Empty.ToDisk((ulong)call);
         var disk = new ErrorDisk(simulated, call, error);
-        using var recorder = new HistoryRecorder(subject, CrashRunner.Seed(Options.Seed, number), disk, () => 0) { WhenFull = _ => true };
+        using var recorder = new HistoryRecorder(
+            subject, CrashRunner.Seed(Options.Seed, number), disk, () => 0)
+        { WhenFull = _ => true };
         IOException? stopped = null;
         try
         {
@@ -87,7 +92,8 @@ internal sealed class IoErrorsRun(CrashOptions options) : ScriptedRun(options)
         return disk.Calls;
     }
 
-    private void Judge(CrashSubject subject, ErrorDisk disk, HistoryRecorder recorder, IOException? stopped, InjectedError error)
+    private void Judge(
+        CrashSubject subject, ErrorDisk disk, HistoryRecorder recorder, IOException? stopped, InjectedError error)
     {
         var kind = disk.FailedKind ?? throw new CrashCheckException("the call never came");
         var isFlush = kind is DiskOperationKind.Flush or DiskOperationKind.FlushDirectory;

@@ -18,9 +18,14 @@ internal static class Comparison
     /// <param name="cancellationToken">Ends the reading.</param>
     /// <param name="isQuiet">Whether to print only what is not as it should be.</param>
     public static async Task<(int Lost, int Wrong, int DistinctChecksums)> RunAsync(
-        ClusterProcesses cluster, IReadOnlyList<NodeProcess> nodes, WriteHistory history, CancellationToken cancellationToken, bool isQuiet = false)
+        ClusterProcesses cluster,
+        IReadOnlyList<NodeProcess> nodes,
+        WriteHistory history,
+        CancellationToken cancellationToken,
+        bool isQuiet = false)
     {
-        var revision = await CommittedRevisionAsync(await cluster.LeaderAsync(nodes, cancellationToken), cancellationToken);
+        var revision = await CommittedRevisionAsync(
+            await cluster.LeaderAsync(nodes, cancellationToken), cancellationToken);
         var lost = new HashSet<string>();
         var wrong = new HashSet<string>();
         var checksums = new HashSet<string>();
@@ -42,15 +47,20 @@ internal static class Comparison
                 }
 
                 Console.WriteLine(
-                    $"  {node.Name} {(isSerializable ? "serializable" : "linearizable")}: {content.Keys.Count} keys, sha256 {content.Checksum}, "
-                    + $"{verdict.Lost.Count} lost {Examples(verdict.Lost)}, {verdict.Wrong.Count} wrong {Examples(verdict.Wrong)}");
+                    $"  {node.Name} {(isSerializable ? "serializable" : "linearizable")}: {content.Keys.Count} keys, "
+                    + $"sha256 {content.Checksum}, "
+                    + $"{verdict.Lost.Count} lost {Examples(verdict.Lost)}, "
+                    + $"{verdict.Wrong.Count} wrong {Examples(verdict.Wrong)}");
             }
         }
 
         return (lost.Count, wrong.Count, checksums.Count);
     }
 
-    /// <summary>How far writes are acknowledged. A leader that was just elected may not have applied all that yet: only a linearizable read knows.</summary>
+    /// <summary>
+    /// How far writes are acknowledged. A leader that was just elected may not have applied all that yet: only a
+    /// linearizable read knows.
+    /// </summary>
     public static async Task<long> CommittedRevisionAsync(NodeProcess leader, CancellationToken cancellationToken)
     {
         using var client = ClusterProcesses.Client(ReadTimeout, leader);
@@ -60,7 +70,12 @@ internal static class Comparison
 
     // A node that does not answer is to say how it stands before its folder is gone.
     private static async Task<KeySpaceContent> ReadAsync(
-        EtcdClient client, NodeProcess node, IReadOnlyList<NodeProcess> nodes, bool isSerializable, long revision, CancellationToken cancellationToken)
+        EtcdClient client,
+        NodeProcess node,
+        IReadOnlyList<NodeProcess> nodes,
+        bool isSerializable,
+        long revision,
+        CancellationToken cancellationToken)
     {
         try
         {
@@ -68,7 +83,9 @@ internal static class Comparison
         }
         catch (EtcdException)
         {
-            Console.WriteLine($"  {node.Name} did not answer a {(isSerializable ? "serializable" : "linearizable")} read at revision {revision}. How the nodes stand:");
+            Console.WriteLine(
+                $"  {node.Name} did not answer a {(isSerializable ? "serializable" : "linearizable")} read at revision "
+                + $"{revision}. How the nodes stand:");
             foreach (var each in nodes)
             {
                 Console.WriteLine($"  {each.Name}: {await StatusAsync(each, cancellationToken)}\n{each.LastOutput()}");
@@ -91,5 +108,6 @@ internal static class Comparison
         }
     }
 
-    private static string Examples(IReadOnlyList<string> keys) => keys.Count == 0 ? "" : $"({string.Join(", ", keys.Take(5))})";
+    private static string Examples(IReadOnlyList<string> keys) =>
+        keys.Count == 0 ? "" : $"({string.Join(", ", keys.Take(5))})";
 }

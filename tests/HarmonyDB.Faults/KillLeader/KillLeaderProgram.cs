@@ -6,9 +6,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.KillLeader;
 
 /// <summary>
-/// <c>kill-leader</c>: clients write new keys all the time while the leader is killed with SIGKILL, again and again; each time another one must take
-/// over and the killed one come back. At the end every node must have every acknowledged write, nothing that was refused, nothing twice,
-/// and the same as the others.
+/// <c>kill-leader</c>: clients write new keys all the time while the leader is killed with SIGKILL, again and again;
+/// each time another one must take over and the killed one come back. At the end every node must have every
+/// acknowledged write, nothing that was refused, nothing twice, and the same as the others.
 /// </summary>
 internal static class KillLeaderProgram
 {
@@ -19,13 +19,16 @@ internal static class KillLeaderProgram
     // What the limits are for; fewer rounds tell little where others use the machine too.
     private const int RoundsJudged = 30;
 
-    // With default settings: half a second without a leader's heartbeat at most, then an election, or two if the votes were split.
+    // With default settings: half a second without a leader's heartbeat at most, then an election, or two if the votes
+    // were split.
     private static readonly TimeSpan MedianMaximum = TimeSpan.FromSeconds(0.6);
     private static readonly TimeSpan WorstMaximum = TimeSpan.FromSeconds(1.5);
 
     public static async Task<int> RunAsync(KillLeaderOptions options, CancellationToken cancellationToken)
     {
-        Console.WriteLine($"kill-leader: {options.Rounds} rounds, {options.Nodes} nodes, {options.Writers} writers, seed {options.Seed}");
+        Console.WriteLine(
+            $"kill-leader: {options.Rounds} rounds, {options.Nodes} nodes, {options.Writers} writers, "
+            + $"seed {options.Seed}");
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(TimeSpan.FromMinutes(3) + (options.Rounds * TimeSpan.FromSeconds(30)));
         var history = new WriteHistory();
@@ -57,9 +60,12 @@ internal static class KillLeaderProgram
         LateTick.AddTo(figures, cluster.Nodes);
         figures.Print(Console.Out);
 
-        var isFast = IsWithin("median", leaderless.Milliseconds(0.5), MedianMaximum) & IsWithin("worst", leaderless.Milliseconds(1), WorstMaximum);
+        var isFast = IsWithin("median", leaderless.Milliseconds(0.5), MedianMaximum)
+            & IsWithin("worst", leaderless.Milliseconds(1), WorstMaximum);
         var isSafe = differences is { Lost: 0, Wrong: 0, DistinctChecksums: 1 } && history.AcknowledgedCount > 0;
-        Console.WriteLine(isSafe ? "ok: nothing acknowledged was lost, and all nodes have the same" : "FAILED: acknowledged writes are not as acknowledged");
+        Console.WriteLine(isSafe
+            ? "ok: nothing acknowledged was lost, and all nodes have the same"
+            : "FAILED: acknowledged writes are not as acknowledged");
         return isSafe && (isFast || options.Rounds < RoundsJudged) ? 0 : 1;
     }
 
@@ -68,11 +74,13 @@ internal static class KillLeaderProgram
         var isWithin = milliseconds <= maximum.TotalMilliseconds;
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{(isWithin ? "ok" : "over the limit")}: failover, {name}: {milliseconds:F0} ms of at most {maximum.TotalMilliseconds:F0} ms"));
+            $"{(isWithin ? "ok" : "over the limit")}: failover, {name}: "
+                + $"{milliseconds:F0} ms of at most {maximum.TotalMilliseconds:F0} ms"));
         return isWithin;
     }
 
-    private static async Task<TimeSpan> RoundAsync(ClusterProcesses cluster, WriteHistory history, int round, CancellationToken cancellationToken)
+    private static async Task<TimeSpan> RoundAsync(
+        ClusterProcesses cluster, WriteHistory history, int round, CancellationToken cancellationToken)
     {
         var killed = await cluster.LeaderAsync(cluster.Nodes, cancellationToken);
         List<NodeProcess> survivors = [.. cluster.Nodes.Where(n => n != killed)];
@@ -90,18 +98,25 @@ internal static class KillLeaderProgram
         await cluster.RevisionAppliedAsync(killed, revision, cancellationToken);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"  round {round,3}: {killed.Name} killed, first write after {leaderless.TotalMilliseconds,6:F0} ms by {leader.Name} "
+            $"  round {round,3}: {killed.Name} killed, first write after {leaderless.TotalMilliseconds,6:F0} ms "
+            + $"by {leader.Name} "
             + $"after {(status?.RaftTerm ?? 0) - term} terms, "
-            + $"{killed.Name} back after {sinceKill.Elapsed.TotalMilliseconds,6:F0} ms, {history.AcknowledgedCount} acknowledged"));
+            + $"{killed.Name} back after {sinceKill.Elapsed.TotalMilliseconds,6:F0} ms, "
+            + $"{history.AcknowledgedCount} acknowledged"));
         return leaderless;
     }
 
     /// <summary>
-    /// Begins a new write every few milliseconds, now through one survivor and now through another, until one of them is acknowledged. They all begin after the
-    /// kill, so it is the new leader's; and none has to wait for the time-out of one that was on its way to the old one.
+    /// Begins a new write every few milliseconds, now through one survivor and now through another, until one of them
+    /// is acknowledged. They all begin after the kill, so it is the new leader's; and none has to wait for the time-out
+    /// of one that was on its way to the old one.
     /// </summary>
     private static async Task FirstAcknowledgedAsync(
-        List<NodeProcess> survivors, WriteHistory history, int round, Stopwatch sinceKill, CancellationToken cancellationToken)
+        List<NodeProcess> survivors,
+        WriteHistory history,
+        int round,
+        Stopwatch sinceKill,
+        CancellationToken cancellationToken)
     {
         var clients = survivors.Select(n => ClusterProcesses.Client(ProbeTimeout, n)).ToList();
         var acknowledged = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -111,7 +126,9 @@ internal static class KillLeaderProgram
             if (sinceKill.Elapsed > LeaderlessTimeout)
             {
                 var outputs = survivors.Select(n => $"--- {n.Name}\n{n.LastOutput()}");
-                throw new TimeoutException($"Round {round}: no write was acknowledged for {LeaderlessTimeout.TotalSeconds} s.\n{string.Join('\n', outputs)}");
+                throw new TimeoutException(
+                    $"Round {round}: no write was acknowledged for {LeaderlessTimeout.TotalSeconds} s.\n"
+                    + $"{string.Join('\n', outputs)}");
             }
 
             var key = string.Create(CultureInfo.InvariantCulture, $"probe/{round:D5}/{i:D6}");

@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 
 namespace HarmonyDB.Faults.KillLeader;
 
-/// <summary>What clients wrote, each key once, and what they were told about it. Safe for use from several threads.</summary>
+/// <summary>
+/// What clients wrote, each key once, and what they were told about it. Safe for use from several threads.
+/// </summary>
 internal sealed class WriteHistory
 {
     /// <summary>What the keys begin with that others write, again and again: nothing is said about them here.</summary>
@@ -17,7 +19,8 @@ internal sealed class WriteHistory
     public int AcknowledgedCount => Volatile.Read(ref _acknowledged);
 
     /// <summary>Number of writes that may or may not have happened, those under way among them.</summary>
-    public int UnknownCount => Volatile.Read(ref _begun) - Volatile.Read(ref _refused) - Volatile.Read(ref _acknowledged);
+    public int UnknownCount =>
+        Volatile.Read(ref _begun) - Volatile.Read(ref _refused) - Volatile.Read(ref _acknowledged);
 
     /// <summary>Records a write before it is sent: unknown until the answer is there.</summary>
     public void Begin(string key, string value)
@@ -49,8 +52,8 @@ internal sealed class WriteHistory
         _writes.Where(w => w.Value.Outcome == WriteOutcome.Acknowledged).Select(w => w.Key).ToHashSet();
 
     /// <summary>
-    /// The power went after these were acknowledged: any other acknowledgement came after it, from nodes that no longer are, and promises nothing of those
-    /// that started from the disk as it was. Nothing may be written meanwhile.
+    /// The power went after these were acknowledged: any other acknowledgement came after it, from nodes that no longer
+    /// are, and promises nothing of those that started from the disk as it was. Nothing may be written meanwhile.
     /// </summary>
     public void PowerWent(IReadOnlySet<string> acknowledgedBefore)
     {
@@ -67,9 +70,12 @@ internal sealed class WriteHistory
     /// <summary>Compares what a node has with what clients were told.</summary>
     public Verdict Judge(IReadOnlyDictionary<string, StoredKey> stored)
     {
-        var lost = _writes.Where(w => w.Value.Outcome == WriteOutcome.Acknowledged && !IsThere(stored, w.Key, w.Value)).Select(w => w.Key);
-        var wrong = stored.Where(s => !IsUnrecorded(s.Key)).Where(s => !_writes.TryGetValue(s.Key, out var write) || write.Outcome == WriteOutcome.Refused
-            || write.Value != s.Value.Value || s.Value.Version != 1).Select(s => s.Key);
+        var lost = _writes.Where(w => w.Value.Outcome == WriteOutcome.Acknowledged && !IsThere(stored, w.Key, w.Value))
+            .Select(w => w.Key);
+        var wrong = stored.Where(s => !IsUnrecorded(s.Key))
+            .Where(s => !_writes.TryGetValue(s.Key, out var write) || write.Outcome == WriteOutcome.Refused
+                || write.Value != s.Value.Value || s.Value.Version != 1)
+            .Select(s => s.Key);
         return new Verdict([.. lost], [.. wrong]);
     }
 

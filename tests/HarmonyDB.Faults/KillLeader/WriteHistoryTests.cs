@@ -44,7 +44,9 @@ public sealed class WriteHistoryTests
 
     [Fact]
     public void Judge_KeyOfOthers_IsNotLookedAt() =>
-        AssertVerdict([], [], ("acknowledged", new StoredKey("v", 5, 1)), ($"{WriteHistory.UnrecordedPrefix}1", new StoredKey("w", 6, 9)));
+        AssertVerdict(
+            [], [], ("acknowledged", new StoredKey("v", 5, 1)),
+            ($"{WriteHistory.UnrecordedPrefix}1", new StoredKey("w", 6, 9)));
 
     [Fact]
     public void PowerWent_AcknowledgedBefore_MustBeThere_Later_NeedNot()
@@ -61,7 +63,8 @@ public sealed class WriteHistoryTests
     }
 
     [Fact]
-    public void Begin_SameKeyTwice_Throws() => Assert.Throws<InvalidOperationException>(() => _history.Begin("refused", "v"));
+    public void Begin_SameKeyTwice_Throws() =>
+        Assert.Throws<InvalidOperationException>(() => _history.Begin("refused", "v"));
 
     private void AssertVerdict(string[] lost, string[] wrong, params (string Key, StoredKey Stored)[] stored)
     {

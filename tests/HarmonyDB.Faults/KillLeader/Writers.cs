@@ -6,7 +6,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.KillLeader;
 
-/// <summary>Clients that write new keys, one after the other, to whichever node answers, until they are stopped.</summary>
+/// <summary>
+/// Clients that write new keys, one after the other, to whichever node answers, until they are stopped.
+/// </summary>
 internal sealed class Writers : IAsyncDisposable
 {
     private const int WritesMax = 2_000_000;
@@ -29,11 +31,17 @@ internal sealed class Writers : IAsyncDisposable
     /// <param name="count">How many.</param>
     /// <param name="pause">How long each waits after a write; not at all by default.</param>
     /// <param name="recordedOneIn">
-    /// Of so many writes one is of a new key and recorded, the others are of a few keys again and again: for full load over a long time.
+    /// Of so many writes one is of a new key and recorded, the others are of a few keys again and again: for full load
+    /// over a long time.
     /// </param>
     /// <param name="prefix">What their keys begin with, if there were writers on the same history before.</param>
     public Writers(
-        WriteHistory history, IReadOnlyList<NodeProcess> nodes, int count, TimeSpan pause = default, int recordedOneIn = 1, string prefix = "")
+        WriteHistory history,
+        IReadOnlyList<NodeProcess> nodes,
+        int count,
+        TimeSpan pause = default,
+        int recordedOneIn = 1,
+        string prefix = "")
     {
         _history = history;
         _pause = pause;
@@ -53,7 +61,8 @@ internal sealed class Writers : IAsyncDisposable
 
     /// <summary>Sends one write and records what came of it.</summary>
     /// <returns>Whether it was acknowledged.</returns>
-    public static async Task<bool> WriteAsync(EtcdClient client, WriteHistory history, string key, CancellationToken cancellationToken)
+    public static async Task<bool> WriteAsync(
+        EtcdClient client, WriteHistory history, string key, CancellationToken cancellationToken)
     {
         var value = $"value of {key}";
         history.Begin(key, value);

@@ -7,9 +7,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Kills;
 
 /// <summary>
-/// <c>kills</c>: SIGKILL to the leader, to followers, to two at once or to all, again and again, under clients. A killed node is started again at once,
-/// and may be killed again while it recovers. Now and then all must catch up. At the end every acknowledged write must be there, and all that clients were told about registers must
-/// be linearizable.
+/// <c>kills</c>: SIGKILL to the leader, to followers, to two at once or to all, again and again, under clients. A
+/// killed node is started again at once, and may be killed again while it recovers. Now and then all must catch up. At
+/// the end every acknowledged write must be there, and all that clients were told about registers must be linearizable.
 /// </summary>
 internal static class KillsProgram
 {
@@ -32,7 +32,8 @@ internal static class KillsProgram
         await cluster.StartAsync(deadline.Token);
         var began = Stopwatch.StartNew();
         await using (var writers = new Writers(history, cluster.Nodes, WriterCount, WriterPause))
-        await using (var clients = new RegisterClients(registers, cluster.Nodes, stayingWithEach: 1, StayingTimeout, RegisterPause, seed))
+        await using (var clients = new RegisterClients(
+            registers, cluster.Nodes, stayingWithEach: 1, StayingTimeout, RegisterPause, seed))
         {
             var random = new Random(seed);
             while (killed < kills)
@@ -46,7 +47,8 @@ internal static class KillsProgram
                 leaders += leader is not null && victims.Contains(leader) ? 1 : 0;
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"  {began.Elapsed.TotalSeconds,5:F0} s: {string.Join(", ", victims.Select(v => v == leader ? $"{v.Name} (leader)" : v.Name)),-24} "
+                    $"  {began.Elapsed.TotalSeconds,5:F0} s: "
+                    + $"{string.Join(", ", victims.Select(v => v == leader ? $"{v.Name} (leader)" : v.Name)),-24} "
                     + $"{killed,4} killed, {history.AcknowledgedCount} acknowledged"));
                 if (random.Next(CaughtUpOneIn) == 0)
                 {
@@ -86,7 +88,11 @@ internal static class KillsProgram
     }
 
     private static async Task KillAsync(
-        IReadOnlyList<NodeProcess> nodes, List<NodeProcess> victims, WriteHistory history, Durations stopped, CancellationToken cancellationToken)
+        IReadOnlyList<NodeProcess> nodes,
+        List<NodeProcess> victims,
+        WriteHistory history,
+        Durations stopped,
+        CancellationToken cancellationToken)
     {
         var since = Stopwatch.StartNew();
         foreach (var victim in victims)

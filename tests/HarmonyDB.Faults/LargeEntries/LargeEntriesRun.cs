@@ -39,8 +39,11 @@ internal sealed class LargeEntriesRun(
         });
         await cluster.StartAsync(deadline.Token);
         NodeProcess node = cluster.Nodes[0];
-        using var client = new HarmonyDbClient(
-            new EtcdClientOptions { Endpoints = [node.Endpoint.ToString()], RequestTimeout = TimeSpan.FromMinutes(10) });
+        using var client = new HarmonyDbClient(new EtcdClientOptions
+        {
+            Endpoints = [node.Endpoint.ToString()],
+            RequestTimeout = TimeSpan.FromMinutes(10),
+        });
         await new LargeEntriesRun(keys, node, client, deadline.Token).RunAsync();
         Console.WriteLine("ok: every command was applied atomically, within the limit");
         return 0;

@@ -4,7 +4,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.LateTicks;
 
-/// <summary>A timer that rang late, as a node told it: what to look at first when an election was held that nobody needed.</summary>
+/// <summary>
+/// A timer that rang late, as a node told it: what to look at first when an election was held that nobody needed.
+/// </summary>
 /// <param name="Late">By how much.</param>
 /// <param name="CollectorPauses">For how long the collector had paused the process since the timer rang before.</param>
 /// <param name="RunDelay">For how long the thread had waited for a processor since then.</param>
@@ -14,7 +16,8 @@ internal sealed partial record LateTick(TimeSpan Late, TimeSpan CollectorPauses,
     public static IEnumerable<LateTick> Read(IEnumerable<string> lines) => lines
         .Select(line => Notice().Match(line))
         .Where(match => match.Success)
-        .Select(match => new LateTick(Milliseconds(match, "late"), Milliseconds(match, "paused"), Milliseconds(match, "waited")));
+        .Select(match =>
+            new LateTick(Milliseconds(match, "late"), Milliseconds(match, "paused"), Milliseconds(match, "waited")));
 
     /// <summary>Adds what the nodes told to the figures.</summary>
     public static void AddTo(Figures figures, IEnumerable<NodeProcess> nodes)
@@ -26,7 +29,8 @@ internal sealed partial record LateTick(TimeSpan Late, TimeSpan CollectorPauses,
         figures.Add("late-tick-run-delay-longest-ms", Longest(ticks, t => t.RunDelay), "ms");
     }
 
-    private static double Longest(List<LateTick> ticks, Func<LateTick, TimeSpan> of) => ticks.Select(t => of(t).TotalMilliseconds).DefaultIfEmpty().Max();
+    private static double Longest(List<LateTick> ticks, Func<LateTick, TimeSpan> of) =>
+        ticks.Select(t => of(t).TotalMilliseconds).DefaultIfEmpty().Max();
 
     private static TimeSpan Milliseconds(Match match, string group) =>
         TimeSpan.FromMilliseconds(double.Parse(match.Groups[group].Value, CultureInfo.InvariantCulture));

@@ -14,7 +14,8 @@ public sealed class LateTickTests
             + "ms, and the thread waited 230 ms for a CPU.",
         ];
 
-        var expected = new LateTick(TimeSpan.FromMilliseconds(251), TimeSpan.FromMilliseconds(12), TimeSpan.FromMilliseconds(230));
+        var expected = new LateTick(
+            TimeSpan.FromMilliseconds(251), TimeSpan.FromMilliseconds(12), TimeSpan.FromMilliseconds(230));
         Assert.Equal([expected], LateTick.Read(lines));
     }
 }

@@ -7,8 +7,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Membership;
 
 /// <summary>
-/// <c>membership</c>: members come and go while clients write. Each round a node joins, gets its vote, leads, and is removed while it leads; the last round
-/// replaces a member for good. No acknowledged write may be lost, and all members have the same at the end.
+/// <c>membership</c>: members come and go while clients write. Each round a node joins, gets its vote, leads, and is
+/// removed while it leads; the last round replaces a member for good. No acknowledged write may be lost, and all
+/// members have the same at the end.
 /// </summary>
 internal static class MembershipProgram
 {
@@ -34,11 +35,14 @@ internal static class MembershipProgram
                 var (node, id) = await JoinAsync(cluster, client, deadline.Token);
                 await MoveLeaderAsync(cluster, client, members, node, id, deadline.Token);
                 await RemoveAsync(client, id, deadline.Token);
-                await UntilAsync($"{node.Name} stops after it was removed", () => Task.FromResult(!node.IsRunning), deadline.Token);
+                await UntilAsync(
+                    $"{node.Name} stops after it was removed", () => Task.FromResult(!node.IsRunning), deadline.Token);
                 await cluster.LeaderAsync(members, deadline.Token);
                 changes += 4;
                 Console.WriteLine(string.Create(
-                    CultureInfo.InvariantCulture, $"  round {round,3}: {node.Name} joined, voted, led and left, {history.AcknowledgedCount} acknowledged"));
+                    CultureInfo.InvariantCulture,
+                    $"  round {round,3}: {node.Name} joined, voted, led and left, "
+                        + $"{history.AcknowledgedCount} acknowledged"));
             }
 
             changes += await ReplaceAsync(cluster, client, members, deadline.Token);
@@ -59,16 +63,19 @@ internal static class MembershipProgram
         return isGood ? 0 : 1;
     }
 
-    private static async Task<(NodeProcess Node, ulong Id)> JoinAsync(ClusterProcesses cluster, EtcdClient client, CancellationToken cancellationToken)
+    private static async Task<(NodeProcess Node, ulong Id)> JoinAsync(
+        ClusterProcesses cluster, EtcdClient client, CancellationToken cancellationToken)
     {
         var node = cluster.PrepareJoining(cluster.Nodes);
-        var added = await client.MemberAddAsync(new MemberAddRequest { PeerURLs = { $"tcp://{cluster.RaftAddress(node)}" } }, cancellationToken);
+        var added = await client.MemberAddAsync(
+            new MemberAddRequest { PeerURLs = { $"tcp://{cluster.RaftAddress(node)}" } }, cancellationToken);
         node.Start();
         await UntilAsync($"{node.Name} has caught up and votes", async () =>
         {
             if (node.HasEnded)
             {
-                throw new InvalidOperationException($"{node.Name} ended by itself. Its last words:\n{node.LastOutput()}");
+                throw new InvalidOperationException(
+                    $"{node.Name} ended by itself. Its last words:\n{node.LastOutput()}");
             }
 
             var list = await client.MemberListAsync(new MemberListRequest(), cancellationToken);
@@ -77,23 +84,30 @@ internal static class MembershipProgram
         return (node, added.Member.ID);
     }
 
-    // The leader that is removed falls with its own removal: whoever asked may be told that it is not known what became of it, and looks.
-    private static Task RemoveAsync(EtcdClient client, ulong id, CancellationToken cancellationToken) => UntilAsync($"member {id} is removed", async () =>
-    {
-        try
+    // The leader that is removed falls with its own removal: whoever asked may be told that it is not known what became
+    // of it, and looks.
+    private static Task RemoveAsync(EtcdClient client, ulong id, CancellationToken cancellationToken) =>
+        UntilAsync($"member {id} is removed", async () =>
         {
-            await client.MemberRemoveAsync(new MemberRemoveRequest { ID = id }, cancellationToken);
-            return true;
-        }
-        catch (EtcdException)
-        {
-            var list = await client.MemberListAsync(new MemberListRequest(), cancellationToken);
-            return list.Members.All(m => m.ID != id);
-        }
-    }, cancellationToken);
+            try
+            {
+                await client.MemberRemoveAsync(new MemberRemoveRequest { ID = id }, cancellationToken);
+                return true;
+            }
+            catch (EtcdException)
+            {
+                var list = await client.MemberListAsync(new MemberListRequest(), cancellationToken);
+                return list.Members.All(m => m.ID != id);
+            }
+        }, cancellationToken);
 
     private static async Task MoveLeaderAsync(
-        ClusterProcesses cluster, EtcdClient client, List<NodeProcess> members, NodeProcess target, ulong id, CancellationToken cancellationToken)
+        ClusterProcesses cluster,
+        EtcdClient client,
+        List<NodeProcess> members,
+        NodeProcess target,
+        ulong id,
+        CancellationToken cancellationToken)
     {
         NodeProcess[] all = [.. members, target];
         await UntilAsync($"{target.Name} leads", async () =>
@@ -106,7 +120,8 @@ internal static class MembershipProgram
 
             try
             {
-                await client.MoveLeaderAsync(leader.Endpoint, new MoveLeaderRequest { TargetID = id }, cancellationToken);
+                await client.MoveLeaderAsync(
+                    leader.Endpoint, new MoveLeaderRequest { TargetID = id }, cancellationToken);
             }
             catch (EtcdException)
             {
@@ -117,15 +132,20 @@ internal static class MembershipProgram
         }, cancellationToken);
     }
 
-    private static async Task<int> ReplaceAsync(ClusterProcesses cluster, EtcdClient client, List<NodeProcess> members, CancellationToken cancellationToken)
+    private static async Task<int> ReplaceAsync(
+        ClusterProcesses cluster, EtcdClient client, List<NodeProcess> members, CancellationToken cancellationToken)
     {
         var old = members[^1];
         var oldId = 0UL;
-        await UntilAsync($"{old.Name} answers", async () => (oldId = (await cluster.TryStatusAsync(old, cancellationToken))?.Header.MemberId ?? 0) != 0, cancellationToken);
+        await UntilAsync(
+            $"{old.Name} answers",
+            async () => (oldId = (await cluster.TryStatusAsync(old, cancellationToken))?.Header.MemberId ?? 0) != 0,
+            cancellationToken);
         var (node, _) = await JoinAsync(cluster, client, cancellationToken);
         cluster.MayEnd(old);
         await RemoveAsync(client, oldId, cancellationToken);
-        await UntilAsync($"{old.Name} stops after it was replaced", () => Task.FromResult(!old.IsRunning), cancellationToken);
+        await UntilAsync(
+            $"{old.Name} stops after it was replaced", () => Task.FromResult(!old.IsRunning), cancellationToken);
         members.Remove(old);
         members.Add(node);
         Console.WriteLine($"  {old.Name} replaced by {node.Name}");

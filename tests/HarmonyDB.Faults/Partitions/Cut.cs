@@ -15,7 +15,9 @@ internal sealed record Cut(string Name, IReadOnlyList<int> Lonely, Action<Networ
     /// <summary>Draws one.</summary>
     /// <param name="random">Decides.</param>
     /// <param name="members">The positions of the nodes that are members.</param>
-    /// <param name="leader">The position of the leader, which is cut off more often than not; null when nobody leads.</param>
+    /// <param name="leader">
+    /// The position of the leader, which is cut off more often than not; null when nobody leads.
+    /// </param>
     public static Cut Draw(Random random, IReadOnlyList<int> members, int? leader)
     {
         int[] order = [.. members];
@@ -35,12 +37,13 @@ internal sealed record Cut(string Name, IReadOnlyList<int> Lonely, Action<Networ
                 return new Cut($"the link of n{victim + 1} is down", [victim], network => network.TakeLinkDown(victim));
             case < AllAlonePercent + LinkDownPercent + OneWayPercent:
                 var speaks = random.Next(2) == 0;
-                return new Cut($"n{victim + 1} is {(speaks ? "not heard" : "deaf")}", [victim], network => CutOneWay(network, victim, speaks));
+                return new Cut($"n{victim + 1} is {(speaks ? "not heard" : "deaf")}", [victim], network =>
+                    CutOneWay(network, victim, speaks));
             default:
                 // As many as there can be without a majority, or fewer.
                 int[] lonely = [.. order.Take(random.Next(1, ((order.Length - 1) / 2) + 1))];
-                return new Cut(
-                    $"{string.Join(", ", lonely.Select(n => $"n{n + 1}"))} on one side", lonely, network => network.Partition(lonely, [.. order.Except(lonely)]));
+                return new Cut($"{string.Join(", ", lonely.Select(n => $"n{n + 1}"))} on one side", lonely, network =>
+                    network.Partition(lonely, [.. order.Except(lonely)]));
         }
     }
 

@@ -10,15 +10,18 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Partitions;
 
 /// <summary>
-/// Asks a node that reaches no majority what it must refuse, and what it need not. Whatever it is asked begins and ends while the network is cut, so that
-/// no answer can owe anything to a quorum.
+/// Asks a node that reaches no majority what it must refuse, and what it need not. Whatever it is asked begins and ends
+/// while the network is cut, so that no answer can owe anything to a quorum.
 /// </summary>
 internal sealed class LonelyNode
 {
-    /// <summary>How long a node waits for a leader and a quorum in this test (<c>harmony.limits.request-timeout</c>).</summary>
+    /// <summary>
+    /// How long a node waits for a leader and a quorum in this test (<c>harmony.limits.request-timeout</c>).
+    /// </summary>
     public static readonly TimeSpan NodeDeadline = TimeSpan.FromSeconds(2);
 
-    // A busy machine with two cores; without a deadline of its own the node would be silent until the client's. The client waits for a leader until shortly before its own.
+    // A busy machine with two cores; without a deadline of its own the node would be silent until the client's. The
+    // client waits for a leader until shortly before its own.
     private static readonly TimeSpan Slack = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ClientDeadline = NodeDeadline + Slack;
     private static readonly TimeSpan StepDownLimit = TimeSpan.FromSeconds(20);
@@ -49,14 +52,17 @@ internal sealed class LonelyNode
     public TimeSpan SteppedDownAfter { get; private set; }
 
     /// <summary>Asks it.</summary>
-    /// <param name="history">Where the write that it must not acknowledge is noted: it may come through after all, once the network is whole.</param>
+    /// <param name="history">
+    /// Where the write that it must not acknowledge is noted: it may come through after all, once the network is whole.
+    /// </param>
     /// <param name="key">A key that nobody else writes.</param>
     /// <param name="cancellationToken">Ends it.</param>
     public async Task AskAsync(WriteHistory history, string key, CancellationToken cancellationToken)
     {
         using var client = ClusterProcesses.Client(ClientDeadline, Node);
         await Task.WhenAll(
-            MustRefuseAsync("a linearizable read", _ => client.RangeAsync(Read(isSerializable: false), cancellationToken)),
+            MustRefuseAsync(
+                "a linearizable read", _ => client.RangeAsync(Read(isSerializable: false), cancellationToken)),
             MustRefuseAsync("a write", attempt => WriteAsync(client, history, $"{key}/{attempt}", cancellationToken)),
             StepDownAsync(cancellationToken));
         try
@@ -69,9 +75,11 @@ internal sealed class LonelyNode
         }
     }
 
-    private static RangeRequest Read(bool isSerializable) => new() { Key = ByteString.CopyFromUtf8("lonely"), Serializable = isSerializable };
+    private static RangeRequest Read(bool isSerializable) =>
+        new() { Key = ByteString.CopyFromUtf8("lonely"), Serializable = isSerializable };
 
-    private static async Task WriteAsync(EtcdClient client, WriteHistory history, string key, CancellationToken cancellationToken)
+    private static async Task WriteAsync(
+        EtcdClient client, WriteHistory history, string key, CancellationToken cancellationToken)
     {
         var value = $"value of {key}";
         history.Begin(key, value);
@@ -98,7 +106,8 @@ internal sealed class LonelyNode
         catch (EtcdException exception)
         {
             SlowestRefusal = waited.Elapsed > SlowestRefusal ? waited.Elapsed : SlowestRefusal;
-            var isLate = exception.StatusCode == GrpcStatusCode.DeadlineExceeded || waited.Elapsed > NodeDeadline + Slack;
+            var isLate = exception.StatusCode == GrpcStatusCode.DeadlineExceeded
+                || waited.Elapsed > NodeDeadline + Slack;
             if (isLate && attempt < Attempts)
             {
                 await MustRefuseAsync(what, ask, attempt + 1);
@@ -107,7 +116,8 @@ internal sealed class LonelyNode
             {
                 _problems.Add(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{Node.Name} refused {what} only after {waited.Elapsed.TotalSeconds:F1} s, its deadline is {NodeDeadline.TotalSeconds} s: {exception.Message}"));
+                    $"{Node.Name} refused {what} only after {waited.Elapsed.TotalSeconds:F1} s, "
+                        + $"its deadline is {NodeDeadline.TotalSeconds} s: {exception.Message}"));
             }
         }
     }
@@ -115,11 +125,14 @@ internal sealed class LonelyNode
     private async Task StepDownAsync(CancellationToken cancellationToken)
     {
         var waited = Stopwatch.StartNew();
-        while (await _cluster.TryStatusAsync(Node, cancellationToken) is not { } status || status.Leader == status.Header.MemberId)
+        while (await _cluster.TryStatusAsync(Node, cancellationToken) is not { } status
+            || status.Leader == status.Header.MemberId)
         {
             if (waited.Elapsed > StepDownLimit)
             {
-                _problems.Add($"{Node.Name} still says that it leads, or nothing at all, {waited.Elapsed.TotalSeconds:F0} s after it was cut off");
+                _problems.Add(
+                    $"{Node.Name} still says that it leads, or nothing at all, {waited.Elapsed.TotalSeconds:F0} s "
+                    + $"after it was cut off");
                 break;
             }
 

@@ -7,9 +7,11 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Partitions;
 
 /// <summary>
-/// <c>partitions</c>: each node in a network namespace of its own; the network between them is cut and made whole again, under clients that reach every node
-/// all the time. A side without a majority must refuse what needs one, within its deadline, and its leader must step down; a side with one must go on. No side founds
-/// another cluster or changes the members, also when these follow Akka.Cluster. At the end every acknowledged write is there, once, and what clients were told about registers is linearizable: there were never two that led.
+/// <c>partitions</c>: each node in a network namespace of its own; the network between them is cut and made whole
+/// again, under clients that reach every node all the time. A side without a majority must refuse what needs one,
+/// within its deadline, and its leader must step down; a side with one must go on. No side founds another cluster or
+/// changes the members, also when these follow Akka.Cluster. At the end every acknowledged write is there, once, and
+/// what clients were told about registers is linearizable: there were never two that led.
 /// </summary>
 internal static class PartitionsProgram
 {
@@ -21,17 +23,22 @@ internal static class PartitionsProgram
     /// <summary>Runs it.</summary>
     /// <param name="rounds">How often the network is cut.</param>
     /// <param name="nodes">How many nodes.</param>
-    /// <param name="members">How they know of each other: <c>listed</c>, or <c>akka-cluster</c>, which each side of a cut sees differently.</param>
+    /// <param name="members">
+    /// How they know of each other: <c>listed</c>, or <c>akka-cluster</c>, which each side of a cut sees differently.
+    /// </param>
     /// <param name="seed">Decides where.</param>
     /// <param name="cancellationToken">Ends it.</param>
-    public static async Task<int> RunAsync(int rounds, int nodes, string members, int seed, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(
+        int rounds, int nodes, string members, int seed, CancellationToken cancellationToken)
     {
         if (members is not ("listed" or "akka-cluster"))
         {
             throw new FormatException($"'--members {members}': listed or akka-cluster is needed.");
         }
 
-        Console.WriteLine($"partitions: {rounds}, of {nodes} nodes in network namespaces, members {members}, {WriterCount} writers, seed {seed}");
+        Console.WriteLine(
+            $"partitions: {rounds}, of {nodes} nodes in network namespaces, members {members}, "
+            + $"{WriterCount} writers, seed {seed}");
         if (NetworkNamespaces.Obstacle() is { } obstacle)
         {
             return Skip.Because($"partitions needs network namespaces: {obstacle}");
@@ -43,7 +50,9 @@ internal static class PartitionsProgram
         var history = new WriteHistory();
         var registers = new RegisterHistory();
         var run = new PartitionsRun(network, history);
-        var requestTimeout = $"harmony.limits.request-timeout = {LonelyNode.NodeDeadline.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)}ms";
+        var requestTimeout =
+            $"harmony.limits.request-timeout = "
+            + $"{LonelyNode.NodeDeadline.TotalMilliseconds.ToString(CultureInfo.InvariantCulture)}ms";
         await using var cluster = new ClusterProcesses(new ClusterProcessesOptions
         {
             Nodes = nodes,
@@ -55,7 +64,8 @@ internal static class PartitionsProgram
         await run.BeginAsync(cluster, deadline.Token);
         var began = Stopwatch.StartNew();
         await using (var writers = new Writers(history, cluster.Nodes, WriterCount, WriterPause))
-        await using (var clients = new RegisterClients(registers, cluster.Nodes, stayingWithEach: 1, StayingTimeout, RegisterPause, seed))
+        await using (var clients = new RegisterClients(
+            registers, cluster.Nodes, stayingWithEach: 1, StayingTimeout, RegisterPause, seed))
         {
             var random = new Random(seed);
             for (var round = 1; round <= rounds; round++)
@@ -67,7 +77,9 @@ internal static class PartitionsProgram
                 await run.RoundAsync(cluster, cut, position, round, WriterCount, deadline.Token);
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"  {began.Elapsed.TotalSeconds,5:F0} s: {cut.Name}{(position is { } p && cut.Lonely.Contains(p) ? " (with the leader)" : "")}: {run.LastRound}, "
+                    $"  {began.Elapsed.TotalSeconds,5:F0} s: "
+                    + $"{cut.Name}{(position is { } p && cut.Lonely.Contains(p) ? " (with the leader)" : "")}: "
+                    + $"{run.LastRound}, "
                     + $"{history.AcknowledgedCount} acknowledged"));
             }
 

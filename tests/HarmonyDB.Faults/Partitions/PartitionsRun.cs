@@ -38,8 +38,11 @@ internal sealed class PartitionsRun
         await CheckBelongingAsync(cluster.Nodes, "before the first round", cancellationToken);
     }
 
-    /// <summary>Cuts the network, asks those who reach no majority, waits for the others to go on, and makes it whole again.</summary>
-    public async Task RoundAsync(ClusterProcesses cluster, Cut cut, int? leader, int round, int writers, CancellationToken cancellationToken)
+    /// <summary>
+    /// Cuts the network, asks those who reach no majority, waits for the others to go on, and makes it whole again.
+    /// </summary>
+    public async Task RoundAsync(
+        ClusterProcesses cluster, Cut cut, int? leader, int round, int writers, CancellationToken cancellationToken)
     {
         var lonely = cut.Lonely.Select(n => new LonelyNode(cluster, cluster.Nodes[n])).ToList();
         var hasMajority = 2 * cut.Lonely.Count < cluster.Nodes.Count;
@@ -47,7 +50,8 @@ internal sealed class PartitionsRun
         cut.Make(_network);
         try
         {
-            var asking = Task.WhenAll(lonely.Select((n, i) => n.AskAsync(_history, $"lonely/{round:D5}/{i}", cancellationToken)));
+            var asking = Task.WhenAll(
+                lonely.Select((n, i) => n.AskAsync(_history, $"lonely/{round:D5}/{i}", cancellationToken)));
             if (hasMajority)
             {
                 await Progress.WaitAsync(cluster.Nodes, _history, writers, cancellationToken);
@@ -81,7 +85,8 @@ internal sealed class PartitionsRun
 
         LastRound = string.Create(
             CultureInfo.InvariantCulture,
-            $"cut for {gap.TotalSeconds:F1} s, {(hasMajority ? "the majority went on" : "nobody had a majority")}, one leader {since.Elapsed.TotalSeconds:F1} s after");
+            $"cut for {gap.TotalSeconds:F1} s, {(hasMajority ? "the majority went on" : "nobody had a majority")}, "
+                + $"one leader {since.Elapsed.TotalSeconds:F1} s after");
     }
 
     /// <summary>Adds what was measured.</summary>
@@ -95,7 +100,8 @@ internal sealed class PartitionsRun
         AddWorst(figures, "partition-heal-worst", _healings);
     }
 
-    private async Task CheckBelongingAsync(IEnumerable<NodeProcess> nodes, string when, CancellationToken cancellationToken)
+    private async Task CheckBelongingAsync(
+        IEnumerable<NodeProcess> nodes, string when, CancellationToken cancellationToken)
     {
         foreach (var node in nodes)
         {

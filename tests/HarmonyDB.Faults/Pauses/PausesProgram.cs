@@ -7,8 +7,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Pauses;
 
 /// <summary>
-/// <c>pauses</c>: SIGSTOP to the leader, to a follower, or to two at once, from a tenth of a second up to half a minute, under clients; then they go on
-/// as if no time had passed. A leader that slept through its successor's election must not answer the reads that wait at it from what it had.
+/// <c>pauses</c>: SIGSTOP to the leader, to a follower, or to two at once, from a tenth of a second up to half a
+/// minute, under clients; then they go on as if no time had passed. A leader that slept through its successor's
+/// election must not answer the reads that wait at it from what it had.
 /// </summary>
 internal static class PausesProgram
 {
@@ -25,10 +26,12 @@ internal static class PausesProgram
     private static readonly TimeSpan WriterPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RegisterPause = TimeSpan.FromMilliseconds(10);
 
-    public static async Task<int> RunAsync(int pauses, int longestSeconds, int seed, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(
+        int pauses, int longestSeconds, int seed, CancellationToken cancellationToken)
     {
         Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"pauses: {pauses}, of {ShortestSeconds} to {longestSeconds} s, {WriterCount} writers, seed {seed}"));
+            CultureInfo.InvariantCulture,
+            $"pauses: {pauses}, of {ShortestSeconds} to {longestSeconds} s, {WriterCount} writers, seed {seed}"));
         var longest = TimeSpan.FromSeconds(longestSeconds);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(TimeSpan.FromMinutes(3) + (pauses * (longest + TimeSpan.FromSeconds(5))));
@@ -51,15 +54,18 @@ internal static class PausesProgram
                 var leader = await Progress.TryFindLeaderAsync(cluster, deadline.Token);
                 var sleepers = Sleepers(random, cluster.Nodes, leader);
 
-                // As many short as long ones, in the sense of a logarithm: around an election timeout the interesting ones are short.
-                var duration = TimeSpan.FromSeconds(ShortestSeconds * Math.Pow(longest.TotalSeconds / ShortestSeconds, random.NextDouble()));
+                // As many short as long ones, in the sense of a logarithm: around an election timeout the interesting
+                // ones are short.
+                var duration = TimeSpan.FromSeconds(
+                    ShortestSeconds * Math.Pow(longest.TotalSeconds / ShortestSeconds, random.NextDouble()));
                 await Task.WhenAll(sleepers.Select(s => s.PauseAsync(duration, deadline.Token)));
                 await Progress.WaitAsync(cluster.Nodes, history, WriterCount, deadline.Token);
                 paused.Add(duration);
                 leaders += leader is not null && sleepers.Contains(leader) ? 1 : 0;
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"  {began.Elapsed.TotalSeconds,5:F0} s: {string.Join(", ", sleepers.Select(s => s == leader ? $"{s.Name} (leader)" : s.Name)),-17} "
+                    $"  {began.Elapsed.TotalSeconds,5:F0} s: "
+                    + $"{string.Join(", ", sleepers.Select(s => s == leader ? $"{s.Name} (leader)" : s.Name)),-17} "
                     + $"stood still for {duration.TotalSeconds,5:F2} s, {history.AcknowledgedCount} acknowledged"));
             }
 
@@ -85,8 +91,9 @@ internal static class PausesProgram
     }
 
     /// <summary>
-    /// Has the whole cluster stand still, as when its machine is suspended. Nobody missed anything, so nothing has to change. The members do not go on in the same moment, and on a busy machine one may
-    /// have stood for election before the leader runs again: that is no fault unless it happens each time.
+    /// Has the whole cluster stand still, as when its machine is suspended. Nobody missed anything, so nothing has to
+    /// change. The members do not go on in the same moment, and on a busy machine one may have stood for election
+    /// before the leader runs again: that is no fault unless it happens each time.
     /// </summary>
     /// <returns>Whether the leader led on in its term.</returns>
     private static async Task<bool> PauseAllAsync(ClusterProcesses cluster, CancellationToken cancellationToken)
@@ -97,7 +104,9 @@ internal static class PausesProgram
             await Task.WhenAll(cluster.Nodes.Select(node => node.PauseAsync(PauseOfAll, cancellationToken)));
             await Task.Delay(UntilNoticed, cancellationToken);
             var after = await TermAsync(cluster, cancellationToken);
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  all stood still for {PauseOfAll.TotalSeconds:F0} s: term {before} before, {after} after"));
+            Console.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"  all stood still for {PauseOfAll.TotalSeconds:F0} s: term {before} before, {after} after"));
             if (before == after)
             {
                 return true;

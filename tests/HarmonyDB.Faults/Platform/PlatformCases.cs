@@ -4,7 +4,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace HarmonyDB.Faults.Platform;
 
-/// <summary>What only a process of its own can show: what its runtime was told at the start, and what ends it.</summary>
+/// <summary>
+/// What only a process of its own can show: what its runtime was told at the start, and what ends it.
+/// </summary>
 internal static class PlatformCases
 {
     /// <summary>The verb with which the program runs one; its name and a folder follow.</summary>
@@ -129,7 +131,8 @@ internal static class PlatformCases
         {
             // Others close some while the next call waits.
             isFull.Set();
-            SpinWait.SpinUntil(() => Volatile.Read(ref hasBegun) && flush.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
+            SpinWait.SpinUntil(
+                () => Volatile.Read(ref hasBegun) && flush.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
             taken.ForEach(handle => handle.Dispose());
             flush.Join();
             Console.WriteLine(Refused);

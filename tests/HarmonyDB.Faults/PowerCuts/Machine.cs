@@ -3,7 +3,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.PowerCuts;
 
-/// <summary>The disk of a machine that can lose power: a file system in an image on one that can clone a file. For one thread.</summary>
+/// <summary>
+/// The disk of a machine that can lose power: a file system in an image on one that can clone a file. For one thread.
+/// </summary>
 internal sealed class Machine : IDisposable
 {
     private readonly string _imageFile;
@@ -28,13 +30,17 @@ internal sealed class Machine : IDisposable
     /// <param name="makeFileSystem">What makes its file system.</param>
     public static Machine Create(string folder, long lengthBytes, string[] makeFileSystem)
     {
-        var disk = LoopFileSystem.Create(Path.Combine(folder, "disk.img"), Path.Combine(folder, "mounted"), lengthBytes, makeFileSystem);
+        var disk = LoopFileSystem.Create(
+            Path.Combine(folder, "disk.img"), Path.Combine(folder, "mounted"), lengthBytes, makeFileSystem);
 
         // The original, with the same UUID, may still be going away while the clone is mounted; XFS would refuse.
         return new Machine(disk, Path.Combine(folder, "clone.img"), makeFileSystem[0] == "mkfs.xfs" ? ["nouuid"] : []);
     }
 
-    /// <summary>Takes the disk as it is at one instant. Whoever uses the machine does not notice; it is up to the caller to end them.</summary>
+    /// <summary>
+    /// Takes the disk as it is at one instant. Whoever uses the machine does not notice; it is up to the caller to end
+    /// them.
+    /// </summary>
     /// <returns>How long the clone took; the instant is within that.</returns>
     public TimeSpan CutPower()
     {

@@ -7,13 +7,15 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.PowerCuts;
 
 /// <summary>
-/// <c>power-cuts</c>: all nodes lose power at one instant, under writers. Their data lie in a file system of its own, in an image file; that is cloned in
-/// one step, with what had reached the device and without what had not. The nodes start again from the clone, mounted as after a power cut, and
-/// must have every write that was acknowledged before it was taken.
+/// <c>power-cuts</c>: all nodes lose power at one instant, under writers. Their data lie in a file system of its own,
+/// in an image file; that is cloned in one step, with what had reached the device and without what had not. The nodes
+/// start again from the clone, mounted as after a power cut, and must have every write that was acknowledged before it
+/// was taken.
 /// </summary>
 /// <remarks>
-/// The clone is the outer file system's: XFS shares the blocks of the image (FICLONE), under its lock of the file. What the inner file system had not
-/// written yet is lost, which is what a power cut does to the memory of a machine; a device that lies about its flushes is not tried.
+/// The clone is the outer file system's: XFS shares the blocks of the image (FICLONE), under its lock of the file. What
+/// the inner file system had not written yet is lost, which is what a power cut does to the memory of a machine; a
+/// device that lies about its flushes is not tried.
 /// </remarks>
 internal static class PowerCutsProgram
 {
@@ -43,7 +45,8 @@ internal static class PowerCutsProgram
         var folder = Directory.CreateTempSubdirectory("harmony-power-").FullName;
         try
         {
-            using var outer = LoopFileSystem.Create(Path.Combine(folder, "outer.img"), Path.Combine(folder, "outer"), OuterBytes, MakeOuter);
+            using var outer = LoopFileSystem.Create(
+                Path.Combine(folder, "outer.img"), Path.Combine(folder, "outer"), OuterBytes, MakeOuter);
             using var machine = Machine.Create(outer.MountPoint, InnerBytes, makeInner);
             return await RunAsync(machine, cuts, seed, deadline.Token);
         }
@@ -65,7 +68,8 @@ internal static class PowerCutsProgram
         var history = new WriteHistory();
         var clones = new Durations();
         var undone = 0;
-        await using var cluster = new ClusterProcesses(new ClusterProcessesOptions { DataFolder = name => Path.Combine(machine.MountPoint, name) });
+        await using var cluster = new ClusterProcesses(
+            new ClusterProcessesOptions { DataFolder = name => Path.Combine(machine.MountPoint, name) });
         var random = new Random(seed);
         var began = Stopwatch.StartNew();
         await cluster.StartAsync(cancellationToken);
@@ -78,10 +82,12 @@ internal static class PowerCutsProgram
             undone += before - history.AcknowledgedCount;
             machine.PowerUp();
             await cluster.StartAsync(cancellationToken);
-            var differences = await Comparison.RunAsync(cluster, cluster.Nodes, history, cancellationToken, isQuiet: true);
+            var differences = await Comparison.RunAsync(
+                cluster, cluster.Nodes, history, cancellationToken, isQuiet: true);
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"  {began.Elapsed.TotalSeconds,5:F0} s: cut {cut,4}, {acknowledged.Count} acknowledged before it, {differences.Lost} lost, "
+                $"  {began.Elapsed.TotalSeconds,5:F0} s: cut {cut,4}, {acknowledged.Count} acknowledged before it, "
+                + $"{differences.Lost} lost, "
                 + $"{differences.Wrong} wrong, clone in {clone.TotalMilliseconds:F0} ms"));
             if (differences is not { Lost: 0, Wrong: 0, DistinctChecksums: 1 })
             {
@@ -89,19 +95,29 @@ internal static class PowerCutsProgram
             }
         }
 
-        return Verdict(cuts, undone, clones, history, await Comparison.RunAsync(cluster, cluster.Nodes, history, cancellationToken));
+        return Verdict(
+            cuts, undone, clones, history,
+            await Comparison.RunAsync(cluster, cluster.Nodes, history, cancellationToken));
     }
 
     /// <summary>Loads the cluster for a moment and takes the power away. Afterwards no node runs.</summary>
     /// <returns>What had been acknowledged before, and how long the clone took.</returns>
     private static async Task<(IReadOnlySet<string> Acknowledged, TimeSpan Clone)> CutAsync(
-        ClusterProcesses cluster, Machine machine, WriteHistory history, int cut, Random random, CancellationToken cancellationToken)
+        ClusterProcesses cluster,
+        Machine machine,
+        WriteHistory history,
+        int cut,
+        Random random,
+        CancellationToken cancellationToken)
     {
-        await using var writers = new Writers(history, cluster.Nodes, WriterCount, prefix: $"{cut.ToString("D5", CultureInfo.InvariantCulture)}/");
+        await using var writers = new Writers(
+            history, cluster.Nodes, WriterCount, prefix: $"{cut.ToString("D5", CultureInfo.InvariantCulture)}/");
         await Progress.WaitAsync(cluster.Nodes, history, WriterCount, cancellationToken);
-        await Task.Delay(random.Next((int)LoadShortest.TotalMilliseconds, (int)LoadLongest.TotalMilliseconds), cancellationToken);
+        await Task.Delay(
+            random.Next((int)LoadShortest.TotalMilliseconds, (int)LoadLongest.TotalMilliseconds), cancellationToken);
 
-        // First what clients were told, then the cut: what is acknowledged in between may be on the disk and is not asked for.
+        // First what clients were told, then the cut: what is acknowledged in between may be on the disk and is not
+        // asked for.
         var acknowledged = history.AcknowledgedKeys();
         var clone = machine.CutPower();
         foreach (var node in cluster.Nodes)
@@ -113,7 +129,12 @@ internal static class PowerCutsProgram
         return (acknowledged, clone);
     }
 
-    private static int Verdict(int cuts, int undone, Durations clones, WriteHistory history, (int Lost, int Wrong, int DistinctChecksums) differences)
+    private static int Verdict(
+        int cuts,
+        int undone,
+        Durations clones,
+        WriteHistory history,
+        (int Lost, int Wrong, int DistinctChecksums) differences)
     {
         var figures = new Figures();
         figures.Add("power-cuts", cuts, "cuts");

@@ -3,7 +3,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.Registers;
 
-/// <summary>The last part of a run that hurt a cluster under writers and register clients: what became of what they were told.</summary>
+/// <summary>
+/// The last part of a run that hurt a cluster under writers and register clients: what became of what they were told.
+/// </summary>
 internal static class Judgement
 {
     /// <summary>With fewer answered calls, a run proves nothing.</summary>
@@ -12,7 +14,11 @@ internal static class Judgement
     /// <summary>Reads all nodes, judges the histories, prints the figures and the verdict.</summary>
     /// <returns>The exit code: 1 when a promise was broken, or when the run proved nothing.</returns>
     public static async Task<int> RunAsync(
-        ClusterProcesses cluster, WriteHistory history, RegisterHistory registers, Figures figures, CancellationToken cancellationToken)
+        ClusterProcesses cluster,
+        WriteHistory history,
+        RegisterHistory registers,
+        Figures figures,
+        CancellationToken cancellationToken)
     {
         var differences = await Comparison.RunAsync(cluster, cluster.Nodes, history, cancellationToken);
         var problems = registers.Judge();
@@ -29,14 +35,16 @@ internal static class Judgement
         figures.Add("register-calls-answered", registers.AnsweredCount, "calls");
         figures.Add("registers-not-linearizable", problems.Count, "registers");
         figures.Print(Console.Out);
-        if (history.AcknowledgedCount == 0 || registers.AnsweredCount < AnsweredMinimum || registers.WithStaleRead().Judge().Count == 0)
+        if (history.AcknowledgedCount == 0 || registers.AnsweredCount < AnsweredMinimum
+            || registers.WithStaleRead().Judge().Count == 0)
         {
             Console.WriteLine("FAILED: it proved nothing: too few calls, or the checker accepts a stale read");
             return 1;
         }
 
         var isGood = differences is { Lost: 0, Wrong: 0, DistinctChecksums: 1 } && problems.Count == 0;
-        Console.WriteLine(isGood ? "ok: nothing acknowledged was lost, no read was stale, and all nodes have the same" : "FAILED");
+        Console.WriteLine(
+            isGood ? "ok: nothing acknowledged was lost, no read was stale, and all nodes have the same" : "FAILED");
         return isGood ? 0 : 1;
     }
 }

@@ -2,7 +2,10 @@ using HarmonyDB.Simulation;
 
 namespace HarmonyDB.Faults.Registers;
 
-/// <summary>One call of one client on a register: a key that is read and written again and again. For the one client that makes it.</summary>
+/// <summary>
+/// One call of one client on a register: a key that is read and written again and again. For the one client that makes
+/// it.
+/// </summary>
 /// <param name="register">Number of the register.</param>
 /// <param name="value">What it writes: no two calls write the same; 0 for a read.</param>
 /// <param name="begin">When it began.</param>
@@ -17,13 +20,17 @@ internal sealed class RegisterCall(int register, long value, long begin)
     /// <summary>When it began.</summary>
     public long Begin { get; } = begin;
 
-    /// <summary>When the answer was there; the end of time for a write without an answer, which may have happened or may yet.</summary>
+    /// <summary>
+    /// When the answer was there; the end of time for a write without an answer, which may have happened or may yet.
+    /// </summary>
     public long End { get; private set; } = long.MaxValue;
 
     /// <summary>Whether it writes.</summary>
     public bool Writes => Value != 0;
 
-    /// <summary>What it was told was there, 0 for no value; <see cref="ClientOperation.SawNothing"/> if it was told nothing.</summary>
+    /// <summary>
+    /// What it was told was there, 0 for no value; <see cref="ClientOperation.SawNothing"/> if it was told nothing.
+    /// </summary>
     public long Saw { get; private set; } = ClientOperation.SawNothing;
 
     /// <summary>The revision of the write that it is or that it saw; 0 for none.</summary>
@@ -46,6 +53,7 @@ internal sealed class RegisterCall(int register, long value, long begin)
 
     /// <inheritdoc/>
     public override string ToString() =>
-        $"{(Writes ? $"write of {Value}" : "read")} of register {Register} from {Begin} to {(End == long.MaxValue ? "?" : End)}: "
+        $"{(Writes ? $"write of {Value}" : "read")} of register {Register} from {Begin} to "
+        + $"{(End == long.MaxValue ? "?" : End)}: "
         + $"revision {Revision}, saw {Saw}";
 }

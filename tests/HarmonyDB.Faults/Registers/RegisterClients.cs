@@ -11,8 +11,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Registers;
 
 /// <summary>
-/// Clients that read and write a few registers until they are stopped. Some stay with one node, whatever becomes of it, and mostly read: an answer that
-/// comes late, or from a leader that is none any more, reaches them. The others go to whichever node answers.
+/// Clients that read and write a few registers until they are stopped. Some stay with one node, whatever becomes of it,
+/// and mostly read: an answer that comes late, or from a leader that is none any more, reaches them. The others go to
+/// whichever node answers.
 /// </summary>
 internal sealed class RegisterClients : IAsyncDisposable
 {
@@ -33,7 +34,13 @@ internal sealed class RegisterClients : IAsyncDisposable
     /// <param name="stayingTimeout">How long those wait for an answer.</param>
     /// <param name="pause">How long each waits between two calls.</param>
     /// <param name="seed">Decides who does what.</param>
-    public RegisterClients(RegisterHistory history, IReadOnlyList<NodeProcess> nodes, int stayingWithEach, TimeSpan stayingTimeout, TimeSpan pause, int seed)
+    public RegisterClients(
+        RegisterHistory history,
+        IReadOnlyList<NodeProcess> nodes,
+        int stayingWithEach,
+        TimeSpan stayingTimeout,
+        TimeSpan pause,
+        int seed)
     {
         _history = history;
         _pause = pause;
@@ -48,7 +55,9 @@ internal sealed class RegisterClients : IAsyncDisposable
 
         for (var i = 0; i < Roaming; i++)
         {
-            Start([.. nodes.Skip(i % nodes.Count), .. nodes.Take(i % nodes.Count)], RoamingTimeout, writePercent: 60, random.Next());
+            Start(
+                [.. nodes.Skip(i % nodes.Count), .. nodes.Take(i % nodes.Count)], RoamingTimeout, writePercent: 60,
+                random.Next());
         }
     }
 
@@ -73,22 +82,25 @@ internal sealed class RegisterClients : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private static ByteString KeyOf(int register) => ByteString.CopyFromUtf8($"{WriteHistory.UnrecordedPrefix}register/{register}");
+    private static ByteString KeyOf(int register) =>
+        ByteString.CopyFromUtf8($"{WriteHistory.UnrecordedPrefix}register/{register}");
 
     private static long ValueOf(KeyValue? found) =>
         found is null ? 0 : long.Parse(found.Value.ToStringUtf8(), NumberStyles.None, CultureInfo.InvariantCulture);
 
-    private void Start(NodeProcess[] nodes, TimeSpan timeout, int writePercent, int seed) => _tasks.Add(Task.Run(async () =>
-    {
-        using var client = ClusterProcesses.Client(timeout, nodes);
-        var random = new Random(seed);
-        while (!_stopping.IsCancellationRequested)
+    private void Start(NodeProcess[] nodes, TimeSpan timeout, int writePercent, int seed) =>
+        _tasks.Add(Task.Run(async () =>
         {
-            var call = _history.Begin(random.Next(Registers), random.Next(100) < writePercent, Stopwatch.GetTimestamp());
-            await CallAsync(client, call, asksForPrevious: random.Next(2) == 0);
-            await Task.Delay(_pause);
-        }
-    }));
+            using var client = ClusterProcesses.Client(timeout, nodes);
+            var random = new Random(seed);
+            while (!_stopping.IsCancellationRequested)
+            {
+                var call = _history.Begin(
+                    random.Next(Registers), random.Next(100) < writePercent, Stopwatch.GetTimestamp());
+                await CallAsync(client, call, asksForPrevious: random.Next(2) == 0);
+                await Task.Delay(_pause);
+            }
+        }));
 
     private static async Task CallAsync(EtcdClient client, RegisterCall call, bool asksForPrevious)
     {
@@ -97,8 +109,12 @@ internal sealed class RegisterClients : IAsyncDisposable
             if (call.Writes)
             {
                 var value = ByteString.CopyFromUtf8(call.Value.ToString(CultureInfo.InvariantCulture));
-                var put = await client.PutAsync(new PutRequest { Key = KeyOf(call.Register), Value = value, PrevKv = asksForPrevious });
-                call.Wrote(put.Header.Revision, asksForPrevious ? ValueOf(put.PrevKv) : ClientOperation.SawNothing, Stopwatch.GetTimestamp());
+                var put = await client.PutAsync(
+                    new PutRequest { Key = KeyOf(call.Register), Value = value, PrevKv = asksForPrevious });
+                call.Wrote(
+                    put.Header.Revision,
+                    asksForPrevious ? ValueOf(put.PrevKv) : ClientOperation.SawNothing,
+                    Stopwatch.GetTimestamp());
             }
             else
             {

@@ -3,7 +3,9 @@ using HarmonyDB.Simulation;
 
 namespace HarmonyDB.Faults.Registers;
 
-/// <summary>All calls of all clients on a few registers. Calls may be begun by several threads; it is judged when they are over.</summary>
+/// <summary>
+/// All calls of all clients on a few registers. Calls may be begun by several threads; it is judged when they are over.
+/// </summary>
 internal sealed class RegisterHistory
 {
     private readonly Lock _gate = new();
@@ -51,7 +53,8 @@ internal sealed class RegisterHistory
             if (result != LinearizabilityResult.Linearizable)
             {
                 problems.Add(string.Create(
-                    CultureInfo.InvariantCulture, $"register {register.Key}, {calls.Count} calls: {result}. {Suspicion(calls)}"));
+                    CultureInfo.InvariantCulture,
+                    $"register {register.Key}, {calls.Count} calls: {result}. {Suspicion(calls)}"));
             }
         }
 
@@ -59,8 +62,8 @@ internal sealed class RegisterHistory
     }
 
     /// <summary>
-    /// The same with one more read, after everything, that saw what an early write wrote though a later one was acknowledged: a check that works must
-    /// object to it.
+    /// The same with one more read, after everything, that saw what an early write wrote though a later one was
+    /// acknowledged: a check that works must object to it.
     /// </summary>
     /// <exception cref="InvalidOperationException">No register was written twice.</exception>
     public RegisterHistory WithStaleRead()
@@ -108,7 +111,8 @@ internal sealed class RegisterHistory
         return operations;
     }
 
-    // For whoever must find out: the read that was answered with less than had been acknowledged before it began, if there is one.
+    // For whoever must find out: the read that was answered with less than had been acknowledged before it began, if
+    // there is one.
     private static string Suspicion(List<RegisterCall> calls)
     {
         RegisterCall? latest = null;

@@ -110,7 +110,9 @@ public sealed class RegisterHistoryTests
         Assert.Throws<InvalidOperationException>(_history.WithStaleRead);
     }
 
-    private void Read(long begin, long end, long saw, long modRevision) => _history.Begin(0, writes: false, begin).Read(saw, modRevision, end);
+    private void Read(long begin, long end, long saw, long modRevision) =>
+        _history.Begin(0, writes: false, begin).Read(saw, modRevision, end);
 
-    private void Write(long begin, long end, long revision, long saw = -1) => _history.Begin(0, writes: true, begin).Wrote(revision, saw, end);
+    private void Write(long begin, long end, long revision, long saw = -1) =>
+        _history.Begin(0, writes: true, begin).Wrote(revision, saw, end);
 }

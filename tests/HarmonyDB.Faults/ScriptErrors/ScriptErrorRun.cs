@@ -26,9 +26,11 @@ internal static class ScriptErrorRun
         var trace = folder + ".trace";
         string[] arguments =
         [
-            "-f", "--seccomp-bpf", "-qq", "-y", "-s", "0", "-e", $"trace={error.Call}", "-e", error.Expression(index), "-e", "signal=none", "-o", trace,
+            "-f", "--seccomp-bpf", "-qq", "-y", "-s", "0", "-e", $"trace={error.Call}", "-e", error.Expression(index),
+            "-e", "signal=none", "-o", trace,
             "-P", folder, .. Names.Value.SelectMany(name => (string[])["-P", Path.Combine(folder, name)]),
-            "dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Faults.dll"), SystemCallsProgram.ScriptVerb, "--folder", folder,
+            "dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Faults.dll"),
+            SystemCallsProgram.ScriptVerb, "--folder", folder,
         ];
         var isDone = SystemCommand.TryRun("strace", arguments, out var output);
         var wasHit = File.ReadLines(trace).Any(line => line.Contains(Injected, StringComparison.Ordinal));
@@ -48,7 +50,8 @@ internal static class ScriptErrorRun
         }
         catch (IOException exception)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"DOES NOT OPEN: {exception.Message} After: {output.Trim()}");
+            return string.Create(
+                CultureInfo.InvariantCulture, $"DOES NOT OPEN: {exception.Message} After: {output.Trim()}");
         }
     }
 

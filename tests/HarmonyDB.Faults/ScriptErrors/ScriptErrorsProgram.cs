@@ -5,8 +5,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.ScriptErrors;
 
 /// <summary>
-/// <c>script-errors</c>: the system calls that a scripted run of log and store makes on the real disk fail one after the other, by strace's hand: every index of every
-/// call, up to a bound. The run ends as usual or with an error of the disk, and what is there afterwards opens, is sound, and has all that was said to be durable.
+/// <c>script-errors</c>: the system calls that a scripted run of log and store makes on the real disk fail one after
+/// the other, by strace's hand: every index of every call, up to a bound. The run ends as usual or with an error of the
+/// disk, and what is there afterwards opens, is sound, and has all that was said to be durable.
 /// </summary>
 internal static class ScriptErrorsProgram
 {
@@ -16,7 +17,8 @@ internal static class ScriptErrorsProgram
     /// <returns>The exit code.</returns>
     public static int Run(int indexesMaximum, int jobs, CancellationToken cancellationToken)
     {
-        Console.WriteLine($"script-errors: {ScriptError.All.Count} errors, each at up to {indexesMaximum} calls, {jobs} at once");
+        Console.WriteLine(
+            $"script-errors: {ScriptError.All.Count} errors, each at up to {indexesMaximum} calls, {jobs} at once");
         if (!Tracer.IsThere)
         {
             return Skip.Because("script-errors needs strace, and there is none on the PATH");
@@ -32,7 +34,8 @@ internal static class ScriptErrorsProgram
                 var (next, hits, refused, isOver) = (0, 0, 0, false);
                 Parallel.For(0, jobs, new ParallelOptions { MaxDegreeOfParallelism = jobs }, job =>
                 {
-                    while (!Volatile.Read(ref isOver) && !cancellationToken.IsCancellationRequested && Interlocked.Increment(ref next) is var index && index <= indexesMaximum)
+                    while (!Volatile.Read(ref isOver) && !cancellationToken.IsCancellationRequested
+                        && Interlocked.Increment(ref next) is var index && index <= indexesMaximum)
                     {
                         var outcome = ScriptErrorRun.Run(error, index, Path.Combine(folder, $"data{job}"));
                         if (!outcome.WasHit)
@@ -46,7 +49,8 @@ internal static class ScriptErrorsProgram
                         if (outcome.Problem is not null)
                         {
                             Interlocked.Increment(ref problems);
-                            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {error} at call {index}: {outcome.Problem}"));
+                            Console.WriteLine(string.Create(
+                                CultureInfo.InvariantCulture, $"  {error} at call {index}: {outcome.Problem}"));
                         }
                     }
                 });
@@ -54,7 +58,9 @@ internal static class ScriptErrorsProgram
                 runs += hits;
                 refusals += refused;
                 Console.WriteLine(string.Create(
-                    CultureInfo.InvariantCulture, $"  {error,-16} {hits,4} calls{(isOver ? "" : ", and there may be more")}; {refused} ended the run"));
+                    CultureInfo.InvariantCulture,
+                    $"  {error,-16} {hits,4} calls{(isOver ? "" : ", and there may be more")}; "
+                        + $"{refused} ended the run"));
             }
 
             return Verdict(runs, refusals, problems, cancellationToken.IsCancellationRequested);
@@ -78,7 +84,8 @@ internal static class ScriptErrorsProgram
             return 1;
         }
 
-        Console.WriteLine(problems == 0 ? "ok: nothing that was durable is missing, and all that is left is sound" : "FAILED");
+        Console.WriteLine(
+            problems == 0 ? "ok: nothing that was durable is missing, and all that is left is sound" : "FAILED");
         return problems == 0 ? 0 : 1;
     }
 }

@@ -5,24 +5,32 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Faults.SystemCalls;
 
 /// <summary>
-/// Reads what a process changed in a folder from lines that <c>strace -ttt -y</c> wrote, in the words of the simulated disk. Calls that failed changed nothing.
+/// Reads what a process changed in a folder from lines that <c>strace -ttt -y</c> wrote, in the words of the simulated
+/// disk. Calls that failed changed nothing.
 /// </summary>
 internal static partial class CallReader
 {
-    /// <summary>The calls to trace: all that change files or make changes durable, which <c>sync_file_range</c> does not: it only has the system begin.</summary>
-    public const string Calls = "open,openat,creat,pwrite64,pwritev,pwritev2,write,writev,fallocate,ftruncate,truncate,fdatasync,fsync,msync,"
+    /// <summary>
+    /// The calls to trace: all that change files or make changes durable, which <c>sync_file_range</c> does not: it
+    /// only has the system begin.
+    /// </summary>
+    public const string Calls =
+        "open,openat,creat,pwrite64,pwritev,pwritev2,write,writev,fallocate,ftruncate,truncate,fdatasync,fsync,msync,"
         + "unlink,unlinkat,rename,renameat,renameat2,link,linkat,symlink,symlinkat";
 
     /// <summary>Reads the lines of all threads.</summary>
     /// <param name="lines">The lines, in any order.</param>
     /// <param name="folder">Full path of the folder; empty at first. What happens elsewhere is not looked at.</param>
-    /// <exception cref="FormatException">A call in the folder is none that the simulated disk has a word for.</exception>
+    /// <exception cref="FormatException">
+    /// A call in the folder is none that the simulated disk has a word for.
+    /// </exception>
     public static IReadOnlyList<DiskOperation> Read(IEnumerable<string> lines, string folder)
     {
         var files = new HashSet<string>();
         var operations = new List<DiskOperation>();
         var calls = lines.Select(line => Line().Match(line)).Where(match => match.Success);
-        foreach (var call in calls.OrderBy(c => decimal.Parse(c.Groups["time"].ValueSpan, CultureInfo.InvariantCulture)))
+        foreach (var call in calls.OrderBy(
+            c => decimal.Parse(c.Groups["time"].ValueSpan, CultureInfo.InvariantCulture)))
         {
             var arguments = call.Groups["arguments"].Value;
             if (call.Groups["result"].ValueSpan[0] != '-' && arguments.Contains(folder, StringComparison.Ordinal)
@@ -65,12 +73,17 @@ internal static partial class CallReader
             "ftruncate" => new DiskOperation(DiskOperationKind.SetLength, path, 0, numbers[^1]),
             "fdatasync" or "fsync" when files.Contains(path) => new DiskOperation(DiskOperationKind.Flush, path, 0, 0),
             "fsync" => new DiskOperation(DiskOperationKind.FlushDirectory, path, 0, 0),
-            _ => throw new FormatException($"{name}({arguments}) changes the disk in a way that the simulated one does not know."),
+            _ =>
+                throw new FormatException(
+                    $"{name}({arguments}) changes the disk in a way that the simulated one does not know."),
         };
     }
 
     private static long[] Numbers(string arguments) =>
-        [.. arguments.Split(", ", StringSplitOptions.RemoveEmptyEntries).Select(a => long.TryParse(a, CultureInfo.InvariantCulture, out var n) ? n : 0)];
+    [
+        .. arguments.Split(", ", StringSplitOptions.RemoveEmptyEntries)
+            .Select(a => long.TryParse(a, CultureInfo.InvariantCulture, out var n) ? n : 0),
+    ];
 
     [GeneratedRegex(@"^(?<time>\d+\.\d+) (?<name>\w+)\((?<arguments>.*)\) += (?<result>-?\d+)")]
     private static partial Regex Line();

@@ -6,8 +6,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Faults.SystemCalls;
 
 /// <summary>
-/// The same work for a log and a store, on whatever disk: once on the real one, with strace beside it, and once on the simulated one, whose record is to
-/// be held against that. Nothing in it depends on time or chance.
+/// The same work for a log and a store, on whatever disk: once on the real one, with strace beside it, and once on the
+/// simulated one, whose record is to be held against that. Nothing in it depends on time or chance.
 /// </summary>
 internal static class DiskScript
 {
@@ -26,7 +26,10 @@ internal static class DiskScript
     private static LogOptions LogOptions => new() { OwnerId = 7, SegmentBytes = SegmentBytes };
 
     /// <summary>Does the work as a process of its own, which says what is durable as soon as it is.</summary>
-    /// <returns>The exit code: 1 when the disk refused to go on. Any other exception is a defect: a node would not know what to do about it.</returns>
+    /// <returns>
+    /// The exit code: 1 when the disk refused to go on. Any other exception is a defect: a node would not know what to
+    /// do about it.
+    /// </returns>
     public static int RunAlone(string folder)
     {
         try
@@ -34,7 +37,8 @@ internal static class DiskScript
             Run(new SystemDisk(), folder, Console.WriteLine);
             return 0;
         }
-        catch (IOException exception) when (exception is DiskFullException or DeviceFailedException or StoreFailedException)
+        catch (IOException exception)
+            when (exception is DiskFullException or DeviceFailedException or StoreFailedException)
         {
             Console.WriteLine(RefusedMark + exception.Message);
             return 1;
@@ -51,8 +55,12 @@ internal static class DiskScript
         var (logIndex, storeMark) = (0ul, 0ul);
         foreach (var line in said)
         {
-            logIndex = line.StartsWith(LogMark, StringComparison.Ordinal) ? ulong.Parse(line.AsSpan(LogMark.Length), CultureInfo.InvariantCulture) : logIndex;
-            storeMark = line.StartsWith(StoreMark, StringComparison.Ordinal) ? ulong.Parse(line.AsSpan(StoreMark.Length), CultureInfo.InvariantCulture) : storeMark;
+            logIndex = line.StartsWith(LogMark, StringComparison.Ordinal)
+                ? ulong.Parse(line.AsSpan(LogMark.Length), CultureInfo.InvariantCulture)
+                : logIndex;
+            storeMark = line.StartsWith(StoreMark, StringComparison.Ordinal)
+                ? ulong.Parse(line.AsSpan(StoreMark.Length), CultureInfo.InvariantCulture)
+                : storeMark;
         }
 
         using var log = SegmentedLog.Open(disk, folder, LogOptions);

@@ -8,9 +8,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.SystemCalls;
 
 /// <summary>
-/// <c>system-calls</c>: all that is proven on the simulated disk holds for the real one only if the real one is asked for the same. One script is run on both,
-/// and the system calls that strace saw are held against what the simulated disk recorded. And a node under writes must have no file of its data folder
-/// mapped shared so that it can be written.
+/// <c>system-calls</c>: all that is proven on the simulated disk holds for the real one only if the real one is asked
+/// for the same. One script is run on both, and the system calls that strace saw are held against what the simulated
+/// disk recorded. And a node under writes must have no file of its data folder mapped shared so that it can be written.
 /// </summary>
 internal static class SystemCallsProgram
 {
@@ -39,19 +39,26 @@ internal static class SystemCallsProgram
 
             var figures = new Figures();
             figures.Add("system-calls-compared", called.Count, "calls");
-            figures.Add("system-calls-flushes", called.Count(o => o.Kind is DiskOperationKind.Flush or DiskOperationKind.FlushDirectory), "calls");
+            figures.Add(
+                "system-calls-flushes",
+                called.Count(o => o.Kind is DiskOperationKind.Flush or DiskOperationKind.FlushDirectory),
+                "calls");
             figures.Add("system-calls-different", isEqual ? 0 : 1, "differences");
             figures.Add("data-mappings", mappings, "mappings");
             figures.Add("data-mappings-writable-shared", writable, "mappings");
             figures.Print(Console.Out);
             if (called.Count == 0 || mappings == 0 || !objects)
             {
-                Console.WriteLine("FAILED: it proved nothing: no calls, no mapping of the store, or a missing flush that was not noticed");
+                Console.WriteLine(
+                    "FAILED: it proved nothing: no calls, no mapping of the store, "
+                    + "or a missing flush that was not noticed");
                 return 1;
             }
 
             var isGood = isEqual && writable == 0;
-            Console.WriteLine(isGood ? "ok: the real disk is asked for what the simulated one records, and nothing is mapped to be written" : "FAILED");
+            Console.WriteLine(isGood
+                ? "ok: the real disk is asked for what the simulated one records, and nothing is mapped to be written"
+                : "FAILED");
             return isGood ? 0 : 1;
         }
         finally
@@ -66,7 +73,8 @@ internal static class SystemCallsProgram
         Directory.CreateDirectory(data);
         var program = Path.Combine(AppContext.BaseDirectory, "HarmonyDB.Faults.dll");
         SystemCommand.Run(
-            "strace", "-ff", "--seccomp-bpf", "-ttt", "-y", "-s", "0", "-e", $"trace={CallReader.Calls}", "-e", "signal=none",
+            "strace", "-ff", "--seccomp-bpf", "-ttt", "-y", "-s", "0", "-e", $"trace={CallReader.Calls}", "-e",
+            "signal=none",
             "-o", Path.Combine(folder, "trace"),
             "dotnet", "exec", program, ScriptVerb, "--folder", data);
         return CallReader.Read(Directory.GetFiles(folder, "trace.*").SelectMany(File.ReadLines), data);
@@ -80,7 +88,8 @@ internal static class SystemCallsProgram
         return disk.Operations;
     }
 
-    private static bool AreEqual(IReadOnlyList<DiskOperation> called, IReadOnlyList<DiskOperation> recorded, bool prints = true)
+    private static bool AreEqual(
+        IReadOnlyList<DiskOperation> called, IReadOnlyList<DiskOperation> recorded, bool prints = true)
     {
         for (var i = 0; i < Math.Max(called.Count, recorded.Count); i++)
         {
@@ -90,7 +99,8 @@ internal static class SystemCallsProgram
                 {
                     Console.WriteLine(string.Create(
                         CultureInfo.InvariantCulture,
-                        $"DIFFERENT at {i} of {called.Count} calls and {recorded.Count} records: called {Shown(called, i)}, recorded {Shown(recorded, i)}"));
+                        $"DIFFERENT at {i} of {called.Count} calls and {recorded.Count} records: "
+                            + $"called {Shown(called, i)}, recorded {Shown(recorded, i)}"));
                 }
 
                 return false;
@@ -100,7 +110,8 @@ internal static class SystemCallsProgram
         return true;
     }
 
-    private static string Shown(IReadOnlyList<DiskOperation> operations, int index) => index < operations.Count ? operations[index].ToString() : "nothing more";
+    private static string Shown(IReadOnlyList<DiskOperation> operations, int index) =>
+        index < operations.Count ? operations[index].ToString() : "nothing more";
 
     private static async Task<(int All, int WritableShared)> MappingsAsync(CancellationToken cancellationToken)
     {
@@ -115,7 +126,9 @@ internal static class SystemCallsProgram
             await client.PutAsync(new PutRequest { Key = bytes, Value = bytes }, cancellationToken);
             if (i % 50 == 0)
             {
-                var now = DataMappings.Count(File.ReadLines($"/proc/{node.ProcessId.ToString(CultureInfo.InvariantCulture)}/maps"), node.DataFolder);
+                var now = DataMappings.Count(
+                    File.ReadLines($"/proc/{node.ProcessId.ToString(CultureInfo.InvariantCulture)}/maps"),
+                    node.DataFolder);
                 (all, writable) = (Math.Max(all, now.All), Math.Max(writable, now.WritableShared));
             }
         }

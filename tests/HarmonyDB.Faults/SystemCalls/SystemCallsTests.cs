@@ -42,7 +42,8 @@ public sealed class SystemCallsTests
     [InlineData("1.0 write(9</d/f/a>, \"\"..., 12) = 12")]
     [InlineData("1.0 msync(0x7f0000000000</d/f/a>, 4096, MS_SYNC) = 0")]
     [InlineData("1.0 linkat(AT_FDCWD</d>, \"/d/f/a\", AT_FDCWD</d>, \"/d/f/b\", 0) = 0")]
-    public void Read_CallThatTheSimulatedDiskDoesNotKnow_Throws(string line) => Assert.Throws<FormatException>(() => CallReader.Read([line], Folder));
+    public void Read_CallThatTheSimulatedDiskDoesNotKnow_Throws(string line) =>
+        Assert.Throws<FormatException>(() => CallReader.Read([line], Folder));
 
     [Fact]
     public void Count_Mappings_OnlyThoseOfTheFolder()
@@ -56,6 +57,8 @@ public sealed class SystemCallsTests
         ];
 
         Assert.Equal((2, 0), DataMappings.Count(maps, Folder));
-        Assert.Equal((3, 1), DataMappings.Count([.. maps, "7f0000005000-7f0000006000 rw-s 00000000 fe:00 123 /d/f/store.hdb"], Folder));
+        Assert.Equal(
+            (3, 1),
+            DataMappings.Count([.. maps, "7f0000005000-7f0000006000 rw-s 00000000 fe:00 123 /d/f/store.hdb"], Folder));
     }
 }

@@ -7,8 +7,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.UnreadableSectors;
 
 /// <summary>
-/// <c>unreadable-sectors</c> (B24): a real device cannot read any more what lies behind its first part, where the rest of a store is. Touched in a mapping, that would end
-/// the process. Each record is read right or refused, and salvage saves those that can be read.
+/// <c>unreadable-sectors</c> (B24): a real device cannot read any more what lies behind its first part, where the rest
+/// of a store is. Touched in a mapping, that would end the process. Each record is read right or refused, and salvage
+/// saves those that can be read.
 /// </summary>
 internal static class UnreadableSectorsProgram
 {
@@ -32,12 +33,14 @@ internal static class UnreadableSectorsProgram
         var folder = Directory.CreateTempSubdirectory("harmony-sectors-").FullName;
         try
         {
-            using var device = LoopFileSystem.Create(Path.Combine(folder, "image"), Path.Combine(folder, "mounted"), DeviceBytes, MakeFileSystem);
+            using var device = LoopFileSystem.Create(
+                Path.Combine(folder, "image"), Path.Combine(folder, "mounted"), DeviceBytes, MakeFileSystem);
             var path = Path.Combine(device.MountPoint, "store.hdb");
             Fill(path);
             device.LoseTail(ReadableBytes);
             var (read, wrong) = ReadEach(path, cancellationToken);
-            var salvaged = StoreSalvage.Run(path, Path.Combine(folder, "salvaged.hdb"), new SystemDisk(), progress: null, cancellationToken);
+            var salvaged = StoreSalvage.Run(
+                path, Path.Combine(folder, "salvaged.hdb"), new SystemDisk(), progress: null, cancellationToken);
 
             var figures = new Figures();
             figures.Add("unreadable-sectors-records", Records, "records");
@@ -52,7 +55,8 @@ internal static class UnreadableSectorsProgram
             }
 
             var isGood = wrong == 0 && salvaged.Trees.Sum(tree => tree.CopiedRecords) == read;
-            Console.WriteLine(isGood ? "ok: what the device cannot read is refused, the rest is read and salvaged" : "FAILED");
+            Console.WriteLine(
+                isGood ? "ok: what the device cannot read is refused, the rest is read and salvaged" : "FAILED");
             return isGood ? 0 : 1;
         }
         finally
@@ -94,7 +98,8 @@ internal static class UnreadableSectorsProgram
             BinaryPrimitives.WriteInt32BigEndian(key, record);
             try
             {
-                var isRight = tree.TryGet(key, out var value) && value.Length == ValueBytes && !value.ContainsAnyExcept((byte)record);
+                var isRight = tree.TryGet(key, out var value) && value.Length == ValueBytes
+                    && !value.ContainsAnyExcept((byte)record);
                 (read, wrong) = isRight ? (read + 1, wrong) : (read, wrong + 1);
             }
             catch (StoreDamagedException)

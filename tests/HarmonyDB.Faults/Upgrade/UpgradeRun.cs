@@ -121,8 +121,8 @@ internal sealed class UpgradeRun(
     // Writes until every running member has deleted the log segments that it has now.
     private async Task OutrunLogAsync(NodeProcess[] running)
     {
-        string[] segments = [.. running.SelectMany(
-            node => Directory.GetFiles(Path.Combine(node.DataFolder, "log"), "*.log"))];
+        string[] segments =
+            [.. running.SelectMany(node => Directory.GetFiles(Path.Combine(node.DataFolder, "log"), "*.log"))];
         using EtcdClient client = ClusterProcesses.Client(Timeout, running);
         var ballast = new PutRequest
         {

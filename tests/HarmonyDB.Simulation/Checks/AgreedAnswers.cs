@@ -5,8 +5,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// What every command of the agreed history must have answered: the keyspace's rules, once more and as simply as they can be said. A request of a
-/// session is carried out where it stands first, and never again (R54).
+/// What every command of the agreed history must have answered: the keyspace's rules, once more and as simply as they
+/// can be said. A request of a session is carried out where it stands first, and never again (R54).
 /// </summary>
 internal sealed class AgreedAnswers
 {
@@ -34,7 +34,9 @@ internal sealed class AgreedAnswers
         }
     }
 
-    /// <summary>Finds the answer to an operation; for a read only its place, which comes after all that was applied.</summary>
+    /// <summary>
+    /// Finds the answer to an operation; for a read only its place, which comes after all that was applied.
+    /// </summary>
     /// <returns>Whether the operation is in the agreed history.</returns>
     public bool TryFind(ClientOperation operation, out AgreedAnswer answer)
     {
@@ -56,7 +58,8 @@ internal sealed class AgreedAnswers
     private static long Place(LogIndex index, int position) => ((long)index.Value * PositionsMaximum) + position;
 
     private bool IsCommitted(ClientOperation operation) =>
-        operation.Index > LogIndex.Zero && operation.Index.Value <= (ulong)_entries.Count && _entries[(int)operation.Index.Value - 1].Term == operation.Term;
+        operation.Index > LogIndex.Zero && operation.Index.Value <= (ulong)_entries.Count
+        && _entries[(int)operation.Index.Value - 1].Term == operation.Term;
 
     private void Apply(Entry entry)
     {
@@ -73,7 +76,9 @@ internal sealed class AgreedAnswers
             long place = Place(entry.Index, position++);
             if (command.SessionRegister is not null)
             {
-                _answers.Add(place, new AgreedAnswer(place, _revision, ((long)entry.Index.Value << RegistrationBits) + registered++));
+                _answers.Add(
+                    place,
+                    new AgreedAnswer(place, _revision, ((long)entry.Index.Value << RegistrationBits) + registered++));
             }
             else if (command.Session is { } request)
             {
@@ -117,5 +122,8 @@ internal sealed class AgreedAnswers
 /// <summary>What the agreed history answers to a command.</summary>
 /// <param name="Place">Where it is carried out; ascending with the history.</param>
 /// <param name="Revision">The revision after it.</param>
-/// <param name="Saw">What was there before: the id of the operation that wrote it, 0 for no key. For a registration the id of the session.</param>
+/// <param name="Saw">
+/// What was there before: the id of the operation that wrote it, 0 for no key. For a registration the id of the
+/// session.
+/// </param>
 internal readonly record struct AgreedAnswer(long Place, long Revision, long Saw);

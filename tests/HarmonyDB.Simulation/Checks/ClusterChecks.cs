@@ -9,7 +9,10 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>What must hold at every step, whatever goes wrong (Raft paper, figure 3). Looks at all nodes at once, as no node can.</summary>
+/// <summary>
+/// What must hold at every step, whatever goes wrong (Raft paper, figure 3). Looks at all nodes at once, as no node
+/// can.
+/// </summary>
 internal sealed class ClusterChecks
 {
     private readonly ClusterSimulation _simulation;
@@ -68,7 +71,8 @@ internal sealed class ClusterChecks
         record.WasBorn = true;
         Require(raft.Term >= record.Term, node, $"its term fell from {record.Term} to {raft.Term}");
         Require(raft.Commit >= record.Commit, node, $"its commit index fell from {record.Commit} to {raft.Commit}");
-        Require(raft.Applied >= record.Applied, node, $"its applied index fell from {record.Applied} to {raft.Applied}");
+        Require(
+            raft.Applied >= record.Applied, node, $"its applied index fell from {record.Applied} to {raft.Applied}");
         Require(
             raft.Applied <= raft.Commit && raft.Commit <= raft.LastIndex, node,
             $"applied {raft.Applied}, commit {raft.Commit} and last index {raft.LastIndex} are out of order");
@@ -93,13 +97,18 @@ internal sealed class ClusterChecks
         }
     }
 
-    /// <summary>A folder says whose it is: a member has one for good. Another one would not know how the member has voted (R9).</summary>
+    /// <summary>
+    /// A folder says whose it is: a member has one for good. Another one would not know how the member has voted (R9).
+    /// </summary>
     public void Identified(SimulatedNode node, FolderIdentity identity)
     {
         if (identity.MemberId != 0 && !_folders.TryAdd(identity.MemberId, identity.BirthId))
         {
             Guid other = _folders[identity.MemberId];
-            Require(other == identity.BirthId, node, $"its folder {identity.BirthId} is that of member {identity.MemberId}, which has folder {other} (R9)");
+            Require(
+                other == identity.BirthId,
+                node,
+                $"its folder {identity.BirthId} is that of member {identity.MemberId}, which has folder {other} (R9)");
         }
     }
 
@@ -125,7 +134,8 @@ internal sealed class ClusterChecks
             }
             else
             {
-                // By induction: logs that agree on index and term of an entry agree on it and on all before it (Log Matching).
+                // By induction: logs that agree on index and term of an entry agree on it and on all before it (Log
+                // Matching).
                 bool same = ReferenceEquals(known.Entry, entry) || CommittedLog.IsSame(known.Entry, entry);
                 Require(
                     same && known.PreviousTerm == previousTerm, node,
@@ -151,16 +161,23 @@ internal sealed class ClusterChecks
                 break;
             case RequestVote vote:
                 Require(
-                    durable.Term > vote.Term.Value || (durable.Term == vote.Term.Value && durable.Vote == vote.From.Value), node,
+                    durable.Term > vote.Term.Value
+                        || (durable.Term == vote.Term.Value && durable.Vote == vote.From.Value),
+                    node,
                     $"it asks for votes in term {vote.Term}, but its own is not durable");
                 break;
             case RequestVoteResponse { VoteGranted: true } granted:
                 Require(
-                    durable.Term > granted.Term.Value || (durable.Term == granted.Term.Value && durable.Vote == granted.To.Value), node,
+                    durable.Term > granted.Term.Value
+                        || (durable.Term == granted.Term.Value && durable.Vote == granted.To.Value),
+                    node,
                     $"it sends its vote in term {granted.Term}, but it is not durable");
                 break;
             case AppendEntriesResponse response:
-                Require(durable.Term >= response.Term.Value, node, $"it answers in term {response.Term}, but that is not durable");
+                Require(
+                    durable.Term >= response.Term.Value,
+                    node,
+                    $"it answers in term {response.Term}, but that is not durable");
 
                 // What it asserted in an earlier term may have been replaced since; the receiver no longer leads then.
                 bool isCurrent = response.Success && node.Raft!.Term == response.Term;
@@ -175,8 +192,12 @@ internal sealed class ClusterChecks
     public void Committed(SimulatedNode node, IReadOnlyList<Entry> entries)
     {
         LogIndex last = entries[^1].Index;
-        Require(last.Value <= node.Files!.Log.DurableIndex, node, $"it applies entry {last}, but its own log does not have it durably (R27)");
-        Require(last <= node.Raft!.Commit, node, $"it applies entry {last}, but its commit index is {node.Raft!.Commit}");
+        Require(
+            last.Value <= node.Files!.Log.DurableIndex,
+            node,
+            $"it applies entry {last}, but its own log does not have it durably (R27)");
+        Require(
+            last <= node.Raft!.Commit, node, $"it applies entry {last}, but its commit index is {node.Raft!.Commit}");
         for (int i = 0; i < entries.Count; i++)
         {
             CommittedLog.Apply(entries[i], node.Number);
@@ -200,8 +221,14 @@ internal sealed class ClusterChecks
         CheckReport report = files.Store.Check();
         Require(report.IsHealthy, node, $"its store is damaged: {string.Join(' ', report.Problems)}");
         using ReadTransaction read = files.Store.BeginRead();
-        Require(read.Mark == files.Keyspace.AppliedIndex, node, $"its store is at entry {read.Mark}, but it has applied {files.Keyspace.AppliedIndex} (R51)");
-        Require(KeyspaceReader.ComputeHash(read).Equals(files.Keyspace.StateHash), node, $"its state hash at entry {read.Mark} is not that of its content");
+        Require(
+            read.Mark == files.Keyspace.AppliedIndex,
+            node,
+            $"its store is at entry {read.Mark}, but it has applied {files.Keyspace.AppliedIndex} (R51)");
+        Require(
+            KeyspaceReader.ComputeHash(read).Equals(files.Keyspace.StateHash),
+            node,
+            $"its state hash at entry {read.Mark} is not that of its content");
     }
 
     // The first node to know is the leader that committed it, or one that heard from it in that term or a later one.
@@ -225,7 +252,10 @@ internal sealed class ClusterChecks
         if (known.Count > 0)
         {
             Raft.Configuration last = known[^1].Configuration;
-            Require(QuorumOverlap.Holds(last, next), node, $"quorums of {last} and {next} at entry {entry.Index} need not meet");
+            Require(
+                QuorumOverlap.Holds(last, next),
+                node,
+                $"quorums of {last} and {next} at entry {entry.Index} need not meet");
         }
 
         known.Add((entry.Index.Value, entry.Term.Value, next));
@@ -237,7 +267,8 @@ internal sealed class ClusterChecks
         (ulong Index, ulong Term) key = (entry.Index.Value, entry.Term.Value);
         if (key.Index == 1 || !_configurations.TryGetValue(key, out Raft.Configuration? configuration))
         {
-            _configurations[key] = configuration = Raft.Configuration.Decode(_simulation.Settings.Raft.ConfigurationCodec, entry.Payload);
+            _configurations[key] = configuration = Raft.Configuration.Decode(
+                _simulation.Settings.Raft.ConfigurationCodec, entry.Payload);
         }
 
         return configuration;
@@ -247,7 +278,10 @@ internal sealed class ClusterChecks
     {
         if (record.LedTerm == raft.Term)
         {
-            Require(raft.LastIndex >= record.LedLastIndex, node, $"it leads, and its log became shorter than {record.LedLastIndex} (Leader Append-Only)");
+            Require(
+                raft.LastIndex >= record.LedLastIndex,
+                node,
+                $"it leads, and its log became shorter than {record.LedLastIndex} (Leader Append-Only)");
         }
         else
         {
@@ -257,10 +291,14 @@ internal sealed class ClusterChecks
                 Require(other == raft.Id, node, $"it leads term {raft.Term}, as does member {other} (Election Safety)");
             }
 
-            // What a later term committed a leader of this one need not have: it was elected before, and learned of it late.
+            // What a later term committed a leader of this one need not have: it was elected before, and learned of it
+            // late.
             (_, LogIndex index, Term entryTerm) = _commits.FindLast(c => c.Committed < raft.Term);
             bool complete = index == LogIndex.Zero || raft.Log.Matches(index, entryTerm) || raft.Log.FirstIndex > index;
-            Require(complete, node, $"it leads term {raft.Term} without committed entry {index} of term {entryTerm} (Leader Completeness)");
+            Require(
+                complete,
+                node,
+                $"it leads term {raft.Term} without committed entry {index} of term {entryTerm} (Leader Completeness)");
             record.LedTerm = raft.Term;
             _simulation.Trace.Add(_simulation.Now, EventKind.Elected, node.Number, (long)raft.Term.Value);
         }
@@ -273,7 +311,8 @@ internal sealed class ClusterChecks
     /// <param name="node">The node that it is about.</param>
     /// <param name="what">What is wrong if it does not.</param>
     /// <exception cref="SimulationFailedException">It does not.</exception>
-    internal static void Require(bool holds, SimulatedNode node, [InterpolatedStringHandlerArgument(nameof(holds))] ref CheckMessage what)
+    internal static void Require(
+        bool holds, SimulatedNode node, [InterpolatedStringHandlerArgument(nameof(holds))] ref CheckMessage what)
     {
         if (!holds)
         {

@@ -3,7 +3,9 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>The one history that the cluster agreed on: the entries that any node was given to apply, each once.</summary>
+/// <summary>
+/// The one history that the cluster agreed on: the entries that any node was given to apply, each once.
+/// </summary>
 internal sealed class CommittedLog
 {
     private readonly List<Entry> _entries = [];
@@ -15,7 +17,9 @@ internal sealed class CommittedLog
     /// <summary>The configurations among them, and where each stands.</summary>
     public IReadOnlyList<(LogIndex Index, ClusterConfiguration Configuration)> Configurations => _configurations;
 
-    /// <summary>State Machine Safety: a node is given an entry to apply; all others were or will be given the same.</summary>
+    /// <summary>
+    /// State Machine Safety: a node is given an entry to apply; all others were or will be given the same.
+    /// </summary>
     public void Apply(Entry entry, int node)
     {
         ulong index = entry.Index.Value;
@@ -32,14 +36,16 @@ internal sealed class CommittedLog
 
         if (index > (ulong)_entries.Count)
         {
-            throw new SimulationFailedException($"n{node + 1} applies entry {index}, but nobody applied {_entries.Count + 1} yet.");
+            throw new SimulationFailedException(
+                $"n{node + 1} applies entry {index}, but nobody applied {_entries.Count + 1} yet.");
         }
 
         Entry known = _entries[(int)index - 1];
         if (!ReferenceEquals(known, entry) && !IsSame(known, entry))
         {
             throw new SimulationFailedException(
-                $"n{node + 1} applies another entry {index} of term {entry.Term} than the one of term {known.Term} (State Machine Safety).");
+                $"n{node + 1} applies another entry {index} of term {entry.Term} than the one of term {known.Term} "
+                + $"(State Machine Safety).");
         }
     }
 

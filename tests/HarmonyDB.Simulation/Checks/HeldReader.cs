@@ -4,8 +4,9 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// A reader that stays open while its store goes on: what it reads must stay what it was, or a page was used again that it still needs (B6). All nodes
-/// are held to the same hash at the same entry, so that of its own store when it began is the one for its mark.
+/// A reader that stays open while its store goes on: what it reads must stay what it was, or a page was used again that
+/// it still needs (B6). All nodes are held to the same hash at the same entry, so that of its own store when it began
+/// is the one for its mark.
 /// </summary>
 internal sealed class HeldReader : IDisposable
 {
@@ -26,7 +27,8 @@ internal sealed class HeldReader : IDisposable
     {
         if (!KeyspaceReader.ComputeHash(_transaction).Equals(_hash))
         {
-            throw new SimulationFailedException($"n{node.Number + 1}: the state at entry {_transaction.Mark} changed under an open reader (B6).");
+            throw new SimulationFailedException(
+                $"n{node.Number + 1}: the state at entry {_transaction.Mark} changed under an open reader (B6).");
         }
     }
 

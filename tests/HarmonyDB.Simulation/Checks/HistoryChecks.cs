@@ -1,6 +1,9 @@
 namespace HarmonyDB.Simulation;
 
-/// <summary>Whether what clients were told can be true: against the agreed history, by revisions, and key by key as a linearizable register.</summary>
+/// <summary>
+/// Whether what clients were told can be true: against the agreed history, by revisions, and key by key as a
+/// linearizable register.
+/// </summary>
 internal static class HistoryChecks
 {
     /// <summary>Checks a history.</summary>
@@ -12,13 +15,15 @@ internal static class HistoryChecks
         var agreed = new AgreedAnswers(committed.Entries);
         AgainstAgreed(history, agreed);
         Revisions(history);
-        foreach (IGrouping<int, ClientOperation> key in history.Where(o => o.Kind != OperationKind.Register).GroupBy(o => o.Key))
+        foreach (IGrouping<int, ClientOperation> key in history.Where(o => o.Kind != OperationKind.Register)
+            .GroupBy(o => o.Key))
         {
             Linearizable(key.Key, key, agreed);
         }
     }
 
-    // Every acknowledged write is in the final history, where its leader put it or where its session first had it, and had the answer that history gives.
+    // Every acknowledged write is in the final history, where its leader put it or where its session first had it, and
+    // had the answer that history gives.
     private static void AgainstAgreed(IReadOnlyList<ClientOperation> history, AgreedAnswers agreed)
     {
         foreach (ClientOperation operation in history)
@@ -41,12 +46,14 @@ internal static class HistoryChecks
             };
             if (operation.Revision != answer.Revision || !sawIt)
             {
-                throw new SimulationFailedException($"The final history gives {answer}, but the client was told: {operation}.");
+                throw new SimulationFailedException(
+                    $"The final history gives {answer}, but the client was told: {operation}.");
             }
         }
     }
 
-    // Revisions count all writes of the cluster: whoever begins after another's end is told no lower one, whatever the key.
+    // Revisions count all writes of the cluster: whoever begins after another's end is told no lower one, whatever the
+    // key.
     private static void Revisions(IReadOnlyList<ClientOperation> history)
     {
         ClientOperation[] ends = [.. history.Where(o => o.Outcome == OperationOutcome.Done)];
@@ -78,7 +85,8 @@ internal static class HistoryChecks
                 continue;
             }
 
-            // Where the agreed history has it; reads come after what they saw applied. It is only where the checker looks first.
+            // Where the agreed history has it; reads come after what they saw applied. It is only where the checker
+            // looks first.
             bool isPlaced = agreed.TryFind(operation, out AgreedAnswer answer);
             register.Add(new RegisterOperation
             {
@@ -94,9 +102,11 @@ internal static class HistoryChecks
         LinearizabilityResult result = LinearizabilityChecker.Check(register);
         if (result != LinearizabilityResult.Linearizable)
         {
-            string list = string.Join(
-                Environment.NewLine, operations.Where(o => o.Outcome != OperationOutcome.NotTaken).TakeLast(40).Select(o => $"  {o.Begin}..{o.End} {o}"));
-            throw new SimulationFailedException($"The history of key {key} is {result}; its last operations:{Environment.NewLine}{list}");
+            string list = string.Join(Environment.NewLine, operations.Where(o => o.Outcome != OperationOutcome.NotTaken)
+                .TakeLast(40)
+                .Select(o => $"  {o.Begin}..{o.End} {o}"));
+            throw new SimulationFailedException(
+                $"The history of key {key} is {result}; its last operations:{Environment.NewLine}{list}");
         }
     }
 }

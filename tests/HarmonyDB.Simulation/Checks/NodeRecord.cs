@@ -5,7 +5,9 @@ using HarmonyDB.Storage.Log;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>What the checks remember of one node: what its disk holds for certain, and what its Raft core last said.</summary>
+/// <summary>
+/// What the checks remember of one node: what its disk holds for certain, and what its Raft core last said.
+/// </summary>
 internal sealed class NodeRecord
 {
     private ulong _durableIndex;
@@ -48,7 +50,10 @@ internal sealed class NodeRecord
         Remember(log);
     }
 
-    /// <summary>A snapshot takes the place of the log: all of it is committed, and what the log held of it need not be there any more.</summary>
+    /// <summary>
+    /// A snapshot takes the place of the log: all of it is committed, and what the log held of it need not be there any
+    /// more.
+    /// </summary>
     public void Installing(InstallSnapshotEffect install)
     {
         Configurations.Clear();
@@ -59,7 +64,10 @@ internal sealed class NodeRecord
         }
     }
 
-    /// <summary>The process is about to end. What it wrote and did not flush outlives the process, but not a power cut before the next start is done.</summary>
+    /// <summary>
+    /// The process is about to end. What it wrote and did not flush outlives the process, but not a power cut before
+    /// the next start is done.
+    /// </summary>
     public void Crashed(SegmentedLog log)
     {
         if (log.DurableIndex < _durableIndex)
@@ -76,16 +84,21 @@ internal sealed class NodeRecord
         SegmentedLog log = files.Log;
         RequireNoRegress(log.HardState, node);
 
-        // The write that was cut short may have been one that replaces entries with those of a later leader, and may be there whole.
+        // The write that was cut short may have been one that replaces entries with those of a later leader, and may be
+        // there whole.
         bool isReplaced = log.LastIndex >= log.FirstIndex && log.TermAt(log.LastIndex) > _durableTerm;
-        if (!isReplaced && (log.LastIndex < _durableIndex || (_durableIndex >= log.FirstIndex && log.TermAt(_durableIndex) != _durableTerm)))
+        if (!isReplaced
+            && (log.LastIndex < _durableIndex
+                || (_durableIndex >= log.FirstIndex && log.TermAt(_durableIndex) != _durableTerm)))
         {
             throw new SimulationFailedException(
-                $"n{node.Number + 1} had entry {_durableIndex} of term {_durableTerm} on disk; after the restart its log ends at {log.LastIndex}.");
+                $"n{node.Number + 1} had entry {_durableIndex} of term {_durableTerm} on disk; "
+                + $"after the restart its log ends at {log.LastIndex}.");
         }
 
         Remember(log);
-        Configurations.RemoveAll(c => c.Index > log.LastIndex || (c.Index >= log.FirstIndex && log.TermAt(c.Index) != c.Term));
+        Configurations.RemoveAll(
+            c => c.Index > log.LastIndex || (c.Index >= log.FirstIndex && log.TermAt(c.Index) != c.Term));
         Term = new Term(log.HardState.Term);
         Commit = default;
         Applied = new LogIndex(files.Keyspace.AppliedIndex);
@@ -113,7 +126,8 @@ internal sealed class NodeRecord
         bool sameVote = now.Term != Durable.Term || Durable.Vote == 0 || now.Vote == Durable.Vote;
         if (now.Term < Durable.Term || now.Commit < Durable.Commit || !sameVote)
         {
-            throw new SimulationFailedException($"The hard state of n{node.Number + 1} went back on disk: {now} after {Durable} (R24).");
+            throw new SimulationFailedException(
+                $"The hard state of n{node.Number + 1} went back on disk: {now} after {Durable} (R24).");
         }
     }
 }

@@ -4,8 +4,9 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// The configurations that are in force, or may come to be: the last one that was agreed on, and each one after it that any core ever went by and that no other
-/// entry was committed in place of. Where it is now (in the memory of a leader whose disk stands still, on a disk, in a message) does not matter.
+/// The configurations that are in force, or may come to be: the last one that was agreed on, and each one after it that
+/// any core ever went by and that no other entry was committed in place of. Where it is now (in the memory of a leader
+/// whose disk stands still, on a disk, in a message) does not matter.
 /// </summary>
 /// <param name="committed">What was agreed on.</param>
 internal sealed class OpenConfigurations(CommittedLog committed)
@@ -16,7 +17,8 @@ internal sealed class OpenConfigurations(CommittedLog committed)
     public void Seen(RaftNode raft)
     {
         LogIndex index = raft.ConfigurationIndex;
-        if (index > Since && raft.Log.TryTermAt(index, out Term term) && !_proposed.Exists(c => c.Index == index && c.Term == term))
+        if (index > Since && raft.Log.TryTermAt(index, out Term term)
+            && !_proposed.Exists(c => c.Index == index && c.Term == term))
         {
             _proposed.Add((index, term, ClusterConfiguration.Parse(raft.Configuration.Payload.Span)));
         }
@@ -27,10 +29,14 @@ internal sealed class OpenConfigurations(CommittedLog committed)
     {
         _proposed.RemoveAll(c => c.Index <= Since || IsReplaced(c.Index, c.Term));
         IEnumerable<ClusterConfiguration> proposed = _proposed.Select(c => c.Configuration);
-        return [.. committed.Configurations is [.., (_, ClusterConfiguration newest)] ? proposed.Prepend(newest) : proposed];
+        return
+        [
+            .. committed.Configurations is [.., (_, ClusterConfiguration newest)] ? proposed.Prepend(newest) : proposed,
+        ];
     }
 
     private LogIndex Since => committed.Configurations is [.., (LogIndex index, _)] ? index : LogIndex.Zero;
 
-    private bool IsReplaced(LogIndex index, Term term) => index.Value <= (ulong)committed.Entries.Count && committed.Entries[(int)index.Value - 1].Term != term;
+    private bool IsReplaced(LogIndex index, Term term) =>
+        index.Value <= (ulong)committed.Entries.Count && committed.Entries[(int)index.Value - 1].Term != term;
 }

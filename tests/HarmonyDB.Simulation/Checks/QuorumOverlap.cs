@@ -3,7 +3,9 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>Whether every quorum of one configuration meets every quorum of another. By trying all sets of members.</summary>
+/// <summary>
+/// Whether every quorum of one configuration meets every quorum of another. By trying all sets of members.
+/// </summary>
 internal static class QuorumOverlap
 {
     /// <summary>Whether they all meet.</summary>
@@ -22,7 +24,8 @@ internal static class QuorumOverlap
     }
 
     private static bool IsQuorum(Raft.Configuration configuration, MemberId[] members, uint some) =>
-        IsMajority(configuration.Voters, members, some) && (!configuration.IsJoint || IsMajority(configuration.VotersOutgoing, members, some));
+        IsMajority(configuration.Voters, members, some)
+        && (!configuration.IsJoint || IsMajority(configuration.VotersOutgoing, members, some));
 
     private static bool IsMajority(ImmutableArray<MemberId> voters, MemberId[] members, uint some)
     {

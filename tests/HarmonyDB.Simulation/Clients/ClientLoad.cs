@@ -1,9 +1,9 @@
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// All clients together: they begin operations at a steady rate, whatever becomes of those before, in bursts at one node; turn to another node
-/// with what was refused, and with requests of a session also when nobody knows what became of them; and give up after a while. What they know is the history that is
-/// checked.
+/// All clients together: they begin operations at a steady rate, whatever becomes of those before, in bursts at one
+/// node; turn to another node with what was refused, and with requests of a session also when nobody knows what became
+/// of them; and give up after a while. What they know is the history that is checked.
 /// </summary>
 internal sealed class ClientLoad
 {
@@ -70,7 +70,8 @@ internal sealed class ClientLoad
                 _begun += count;
                 long due = _begun * TimeSpan.TicksPerSecond / LoadSettings.OperationsPerSecond;
                 long early = count * TimeSpan.TicksPerSecond / LoadSettings.OperationsPerSecond / 2;
-                _simulation.Schedule(new SimulatedEvent(Math.Max(_simulation.Now, due + _random.Between(-early, early)), EventKind.Arrival));
+                _simulation.Schedule(new SimulatedEvent(
+                    Math.Max(_simulation.Now, due + _random.Between(-early, early)), EventKind.Arrival));
                 break;
             case EventKind.Retry:
                 Retry();
@@ -117,7 +118,8 @@ internal sealed class ClientLoad
         }
         else if (operation.Outcome == OperationOutcome.Done && (operation.Revision != revision || operation.Saw != saw))
         {
-            throw new SimulationFailedException($"It was answered again, with revision {revision} and having seen {saw} (R54): {operation}.");
+            throw new SimulationFailedException(
+                $"It was answered again, with revision {revision} and having seen {saw} (R54): {operation}.");
         }
     }
 
@@ -168,7 +170,8 @@ internal sealed class ClientLoad
         {
             int key = _random.Chance(_settings.HotKeyPermille) ? 0 : _random.Next(_settings.Keys);
             OperationKind kind = DrawKind();
-            bool isRequest = kind != OperationKind.Get && _sessions.Count > 0 && _random.Chance(_settings.SessionPermille);
+            bool isRequest = kind != OperationKind.Get && _sessions.Count > 0
+                && _random.Chance(_settings.SessionPermille);
             Submit(kind, key, node, _settings.PatienceTicks, isRequest ? _random.Pick(_sessions) : null);
         }
     }
@@ -186,7 +189,8 @@ internal sealed class ClientLoad
             : (deletes ? OperationKind.Delete : OperationKind.Put);
     }
 
-    private int PickNode() => _leader >= 0 && _random.Chance(700) ? _leader : _random.Pick(_simulation.NodesInUse).Number;
+    private int PickNode() =>
+        _leader >= 0 && _random.Chance(700) ? _leader : _random.Pick(_simulation.NodesInUse).Number;
 
     private void Submit(ClientOperation operation, int node)
     {
@@ -228,7 +232,8 @@ internal sealed class ClientLoad
             if (operation.Outcome == OperationOutcome.Pending)
             {
                 _pending[kept++] = operation;
-                if (operation.Session is not null && operation is { HandedOver: true, IsRepeated: false } && operation.TakenAt + _settings.RepeatTicks <= _simulation.Now)
+                if (operation.Session is not null && operation is { HandedOver: true, IsRepeated: false }
+                    && operation.TakenAt + _settings.RepeatTicks <= _simulation.Now)
                 {
                     Repeat(operation);
                 }
@@ -247,7 +252,8 @@ internal sealed class ClientLoad
             _registration = null;
         }
 
-        if (!_stopped && _sessions.Count < _settings.Sessions && _registration is not { Outcome: OperationOutcome.Pending })
+        if (!_stopped && _sessions.Count < _settings.Sessions
+            && _registration is not { Outcome: OperationOutcome.Pending })
         {
             _registration = Submit(OperationKind.Register, 0, PickNode(), _settings.PatienceTicks);
         }

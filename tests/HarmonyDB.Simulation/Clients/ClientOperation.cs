@@ -2,7 +2,10 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>What a client asks for. <see cref="Swap"/> and <see cref="Take"/> also say what was there before: they compare history with state.</summary>
+/// <summary>
+/// What a client asks for. <see cref="Swap"/> and <see cref="Take"/> also say what was there before: they compare
+/// history with state.
+/// </summary>
 internal enum OperationKind
 {
     /// <summary>A linearizable read of a key.</summary>
@@ -49,7 +52,9 @@ internal sealed class ClientOperation
     /// <summary>What an operation saw that was told only that the key was there.</summary>
     public const long SawSomething = -2;
 
-    /// <summary>Counts from 1; a value that it writes begins with it, so that no two operations write the same.</summary>
+    /// <summary>
+    /// Counts from 1; a value that it writes begins with it, so that no two operations write the same.
+    /// </summary>
     public required int Id { get; init; }
 
     /// <summary>What it does.</summary>
@@ -64,7 +69,9 @@ internal sealed class ClientOperation
     /// <summary>When the client gives up.</summary>
     public long Deadline { get; set; }
 
-    /// <summary>The session that it is a request of; null for one that is proposed once, whatever becomes of it.</summary>
+    /// <summary>
+    /// The session that it is a request of; null for one that is proposed once, whatever becomes of it.
+    /// </summary>
     public ClientSession? Session { get; init; }
 
     /// <summary>Its number in the session.</summary>
@@ -73,7 +80,10 @@ internal sealed class ClientOperation
     /// <summary>When a leader last took it.</summary>
     public long TakenAt { get; set; }
 
-    /// <summary>Whether it is proposed again while a leader that took it may yet carry it out: from then on nobody can say that it did not happen.</summary>
+    /// <summary>
+    /// Whether it is proposed again while a leader that took it may yet carry it out: from then on nobody can say that
+    /// it did not happen.
+    /// </summary>
     public bool IsRepeated { get; set; }
 
     /// <summary>When the client had its answer; the end of time for an unknown outcome.</summary>
@@ -110,5 +120,6 @@ internal sealed class ClientOperation
     public bool AsksForPrevious => Kind is OperationKind.Swap or OperationKind.Take;
 
     /// <inheritdoc/>
-    public override string ToString() => $"{Kind} {Id} of key {Key}: {Outcome}, revision {Revision}, saw {Saw}, at {Index} of term {Term}";
+    public override string ToString() =>
+        $"{Kind} {Id} of key {Key}: {Outcome}, revision {Revision}, saw {Saw}, at {Index} of term {Term}";
 }

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// A session as clients have it (Raft dissertation, section 6.3): its requests are numbered, and one whose answer is lost or late is proposed again, to
-/// whoever leads by then.
+/// A session as clients have it (Raft dissertation, section 6.3): its requests are numbered, and one whose answer is
+/// lost or late is proposed again, to whoever leads by then.
 /// </summary>
 /// <param name="id">What the cluster calls it.</param>
 internal sealed class ClientSession(ulong id)
@@ -16,7 +16,9 @@ internal sealed class ClientSession(ulong id)
     /// <summary>The number of its last request; 0 for none.</summary>
     public ulong LastSequence { get; private set; }
 
-    /// <summary>Requests up to this one are not proposed again: their clients have an answer, or have given up.</summary>
+    /// <summary>
+    /// Requests up to this one are not proposed again: their clients have an answer, or have given up.
+    /// </summary>
     public ulong AnsweredThrough
     {
         get

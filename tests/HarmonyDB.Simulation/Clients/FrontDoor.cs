@@ -11,8 +11,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Where clients reach a node: gathers what they ask, proposes it in batches, asks one read index for all reads that wait, and answers.
-/// What was proposed is never proposed again, by anyone, unless it is a request of a session.
+/// Where clients reach a node: gathers what they ask, proposes it in batches, asks one read index for all reads that
+/// wait, and answers. What was proposed is never proposed again, by anyone, unless it is a request of a session.
 /// </summary>
 internal sealed class FrontDoor
 {
@@ -20,7 +20,11 @@ internal sealed class FrontDoor
     private const int BatchesBetweenCompactions = 32;
     private const int RevisionsKept = 64;
 
-    private static readonly byte[][] Keys = [.. Enumerable.Range(0, 64).Select(i => Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"key-{i:d3}")))];
+    private static readonly byte[][] Keys =
+    [
+        .. Enumerable.Range(0, 64)
+            .Select(i => Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"key-{i:d3}"))),
+    ];
 
     private static readonly ByteString[] KeyStrings = [.. Keys.Select(k => UnsafeByteOperations.UnsafeWrap(k))];
 
@@ -101,7 +105,8 @@ internal sealed class FrontDoor
     {
         if (!_proposed.Remove(answer.BatchId, out ClientOperation[]? batch))
         {
-            throw new SimulationFailedException($"n{_node.Number + 1} answers batch {answer.BatchId}, which it was not asked or has answered.");
+            throw new SimulationFailedException(
+                $"n{_node.Number + 1} answers batch {answer.BatchId}, which it was not asked or has answered.");
         }
 
         bool hasStream = _streamCommands.Remove(answer.BatchId, out (LogIndex Index, StreamCommand Command) stream);
@@ -111,7 +116,8 @@ internal sealed class FrontDoor
                 int commands = batch.Length + (hasStream ? 1 : 0) + (Compacts(answer.BatchId) ? 1 : 0);
                 if (answer.Results.Count != commands)
                 {
-                    throw new SimulationFailedException($"n{_node.Number + 1} gives {answer.Results.Count} results for {commands} commands.");
+                    throw new SimulationFailedException(
+                        $"n{_node.Number + 1} gives {answer.Results.Count} results for {commands} commands.");
                 }
 
                 for (int i = 0; i < batch.Length; i++)
@@ -145,7 +151,8 @@ internal sealed class FrontDoor
     {
         if (!_asked.Remove(answer.RequestId, out List<ClientOperation>? reads))
         {
-            throw new SimulationFailedException($"n{_node.Number + 1} answers read {answer.RequestId}, which it was not asked or has answered.");
+            throw new SimulationFailedException(
+                $"n{_node.Number + 1} answers read {answer.RequestId}, which it was not asked or has answered.");
         }
 
         if (answer.Confirmed)
@@ -174,10 +181,12 @@ internal sealed class FrontDoor
         }
     }
 
-    // As an operator or the database itself would, now and then: the history would else be most of what every snapshot carries.
+    // As an operator or the database itself would, now and then: the history would else be most of what every snapshot
+    // carries.
     private static bool Compacts(ulong batchId) => batchId % BatchesBetweenCompactions == 0;
 
-    // A node that does not lead refuses a batch without looking at it. Most of those that clients try in vain are for such, and need no content.
+    // A node that does not lead refuses a batch without looking at it. Most of those that clients try in vain are for
+    // such, and need no content.
     private byte[] Payload(ClientOperation[] batch, bool isRead, bool compacts, StreamCommand? stream)
     {
         int valueBytesMaximum = _simulation.Settings.Load.ValueBytesMaximum;
@@ -194,7 +203,11 @@ internal sealed class FrontDoor
             {
                 message?.Commands.Add(new Command
                 {
-                    DeleteRange = new DeleteRangeCommand { Key = KeyStrings[operation.Key], PreviousKeyValues = operation.AsksForPrevious },
+                    DeleteRange = new DeleteRangeCommand
+                    {
+                        Key = KeyStrings[operation.Key],
+                        PreviousKeyValues = operation.AsksForPrevious,
+                    },
                     Session = Request(operation),
                 });
                 continue;
@@ -211,7 +224,12 @@ internal sealed class FrontDoor
             BinaryPrimitives.WriteInt64LittleEndian(value, operation.Id);
             message.Commands.Add(new Command
             {
-                Put = new PutCommand { Key = KeyStrings[operation.Key], Value = UnsafeByteOperations.UnsafeWrap(value), PreviousKeyValue = operation.AsksForPrevious },
+                Put = new PutCommand
+                {
+                    Key = KeyStrings[operation.Key],
+                    Value = UnsafeByteOperations.UnsafeWrap(value),
+                    PreviousKeyValue = operation.AsksForPrevious,
+                },
                 Session = Request(operation),
             });
         }
@@ -223,19 +241,28 @@ internal sealed class FrontDoor
 
         if (compacts)
         {
-            message?.Commands.Add(new Command { Compact = new CompactCommand { Revision = Math.Max(1, _node.Files!.Keyspace.Revision - RevisionsKept) } });
+            message?.Commands.Add(new Command
+            {
+                Compact = new CompactCommand { Revision = Math.Max(1, _node.Files!.Keyspace.Revision - RevisionsKept) },
+            });
         }
 
         return message?.ToByteArray() ?? [];
     }
 
     private static SessionRequest? Request(ClientOperation operation) => operation.Session is { } session
-        ? new SessionRequest { Id = session.Id, Sequence = operation.Sequence, AnsweredThrough = session.AnsweredThrough }
+        ? new SessionRequest
+        {
+            Id = session.Id,
+            Sequence = operation.Sequence,
+            AnsweredThrough = session.AnsweredThrough,
+        }
         : null;
 
     private void Propose(Replica replica, ClientOperation[] batch)
     {
-        if (_simulation.Settings.Canary == Canary.LostWrite && _simulation.Now > TimeSpan.TicksPerSecond && _simulation.IsLeader(_node.Number))
+        if (_simulation.Settings.Canary == Canary.LostWrite && _simulation.Now > TimeSpan.TicksPerSecond
+            && _simulation.IsLeader(_node.Number))
         {
             Array.ForEach(batch, o => Complete(o, new CommandResult { Revision = _node.Files!.Keyspace.Revision + 1 }));
             return;
@@ -268,10 +295,12 @@ internal sealed class FrontDoor
     {
         if (result.Refusal != CommandRefusal.NotRefused)
         {
-            // The answer to a request that was proposed again is let go of once its client has one, or has given up. Until then it must be there.
+            // The answer to a request that was proposed again is let go of once its client has one, or has given up.
+            // Until then it must be there.
             if (operation.Outcome == OperationOutcome.Pending)
             {
-                throw new SimulationFailedException($"n{_node.Number + 1} answers {result.Refusal} to a client that waits: {operation}.");
+                throw new SimulationFailedException(
+                    $"n{_node.Number + 1} answers {result.Refusal} to a client that waits: {operation}.");
             }
 
             return;
@@ -315,7 +344,9 @@ internal sealed class FrontDoor
         long revision = KeyspaceReader.Revision(snapshot);
         foreach (ClientOperation read in reads)
         {
-            long saw = KeyspaceReader.TryGet(snapshot, Keys[read.Key], out KeyRecord record) ? WriterOf(record.Value) : 0;
+            long saw = KeyspaceReader.TryGet(snapshot, Keys[read.Key], out KeyRecord record)
+                ? WriterOf(record.Value)
+                : 0;
             read.Index = new LogIndex(snapshot.Mark);
             _simulation.Load.Done(read, revision, saw, _node.Number);
         }

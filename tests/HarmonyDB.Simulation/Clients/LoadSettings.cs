@@ -43,7 +43,9 @@ internal sealed record LoadSettings
     /// <summary>Writes of a thousand that are requests of a session.</summary>
     public required int SessionPermille { get; init; }
 
-    /// <summary>How long a request of a session is left to a silent leader before it is proposed again, in ticks.</summary>
+    /// <summary>
+    /// How long a request of a session is left to a silent leader before it is proposed again, in ticks.
+    /// </summary>
     public required long RepeatTicks { get; init; }
 
     /// <summary>Draws the load of a seed.</summary>

@@ -1,6 +1,8 @@
 namespace HarmonyDB.Simulation;
 
-/// <summary>A defect put in on purpose: the checks must find each of them, or they would not find a real one either (M2).</summary>
+/// <summary>
+/// A defect put in on purpose: the checks must find each of them, or they would not find a real one either (M2).
+/// </summary>
 internal enum Canary
 {
     /// <summary>None.</summary>
@@ -21,7 +23,10 @@ internal enum Canary
     /// <summary>A cut link is never mended.</summary>
     CutForGood,
 
-    /// <summary>Logs are damaged where nothing tells it from a torn tail, so that acknowledged entries are gone and no node notices.</summary>
+    /// <summary>
+    /// Logs are damaged where nothing tells it from a torn tail, so that acknowledged entries are gone and no node
+    /// notices.
+    /// </summary>
     RottenTail,
 
     /// <summary>Nodes carry out a request of a session as often as it is in the log.</summary>

@@ -6,16 +6,18 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// A cluster, its network, its clients and its misfortunes in one thread and in simulated time: one seed, one run, the same every time. First a
-/// while with faults; then everything is mended, and the cluster must find a leader, answer every client and become equal.
+/// A cluster, its network, its clients and its misfortunes in one thread and in simulated time: one seed, one run, the
+/// same every time. First a while with faults; then everything is mended, and the cluster must find a leader, answer
+/// every client and become equal.
 /// </summary>
 internal sealed class ClusterSimulation : IDisposable
 {
     private const int ElectionTimeoutsUntilLeader = 10;
 
     /// <summary>
-    /// Without PreVote a member whose log is too old to win stands all the same, and each time interrupts those that can: no bound holds for certain, and where every vote
-    /// that is left is needed ten were not enough once in some ten thousand seeds.
+    /// Without PreVote a member whose log is too old to win stands all the same, and each time interrupts those that
+    /// can: no bound holds for certain, and where every vote that is left is needed ten were not enough once in some
+    /// ten thousand seeds.
     /// </summary>
     private const int ElectionTimeoutsWithoutPreVote = 40;
     private const long SettleTicksMaximum = 30 * TimeSpan.TicksPerSecond;
@@ -158,7 +160,8 @@ internal sealed class ClusterSimulation : IDisposable
         Operators.CheckAnswers();
         Finish();
         return new SeedResult(
-            Now, Load.History.Count, Load.DoneCount, Checks.ElectionCount, CrashCount, Network.Sent, Checks.StepCount, Checks.StateCount, Trace.Hash, Faults)
+            Now, Load.History.Count, Load.DoneCount, Checks.ElectionCount, CrashCount, Network.Sent, Checks.StepCount,
+            Checks.StateCount, Trace.Hash, Faults)
         {
             DamageFound = DamageFoundCount,
             BeganAnew = BeganAnewCount,
@@ -249,9 +252,12 @@ internal sealed class ClusterSimulation : IDisposable
     private void AwaitLeader()
     {
         int count = Settings.Raft.PreVote ? ElectionTimeoutsUntilLeader : ElectionTimeoutsWithoutPreVote;
-        if (!RunUntil(Now + (count * Settings.Raft.ElectionTimeoutMaximum.Ticks), () => Nodes.Any(n => n.Raft is { Role: Role.Leader } raft && raft.Log.Matches(raft.Commit, raft.Term))))
+        if (!RunUntil(
+            Now + (count * Settings.Raft.ElectionTimeoutMaximum.Ticks),
+            () => Nodes.Any(n => n.Raft is { Role: Role.Leader } raft && raft.Log.Matches(raft.Commit, raft.Term))))
         {
-            throw new SimulationFailedException($"No leader {count} election timeouts after the faults ended: {States()}.");
+            throw new SimulationFailedException(
+                $"No leader {count} election timeouts after the faults ended: {States()}.");
         }
     }
 
@@ -268,17 +274,20 @@ internal sealed class ClusterSimulation : IDisposable
         {
             ClusterConfiguration? members = FindLeader()?.Replica!.View.Configuration;
             throw new SimulationFailedException(
-                $"{Load.PendingCount} operations wait and the replicas are not equal long after the faults ended: {States()}; members: {members?.ToMessage()}.");
+                $"{Load.PendingCount} operations wait and the replicas are not equal long after the faults ended: "
+                + $"{States()}; members: {members?.ToMessage()}.");
         }
     }
 
-    private string States() => string.Join("; ", NodesInUse.Select(
-        n => $"n{n.Number + 1} {(n.Raft is { } r ? $"member {r.Id} {r.Role} {r.Term} last {r.LastIndex} commit {r.Commit} applied {r.Applied}" : n.IsUp ? "blank" : "down")}"));
+    private string States() =>
+        string.Join("; ", NodesInUse.Select(n =>
+            $"n{n.Number + 1} {(n.Raft is { } r ? $"member {r.Id} {r.Role} {r.Term} last {r.LastIndex} commit {r.Commit} applied {r.Applied}" : n.IsUp ? "blank" : "down")}"));
 
     // Every member whose folder is there has joined, caught up and got the vote it was to have.
     private bool AreEqual()
     {
-        if (FindLeader() is not { } leader || leader.Raft!.ConfigurationIndex > leader.Raft.Commit || leader.Raft.Configuration.IsJoint)
+        if (FindLeader() is not { } leader || leader.Raft!.ConfigurationIndex > leader.Raft.Commit
+            || leader.Raft.Configuration.IsJoint)
         {
             return false;
         }
@@ -312,13 +321,16 @@ internal sealed class ClusterSimulation : IDisposable
     {
         IsOver = true;
         ulong? hash = null;
-        foreach (SimulatedNode node in FindLeader()!.Replica!.View.Configuration!.Members.Select(Quorums.HolderOf).OfType<SimulatedNode>().ToArray())
+        foreach (SimulatedNode node in FindLeader()!.Replica!.View.Configuration!.Members.Select(Quorums.HolderOf)
+            .OfType<SimulatedNode>()
+            .ToArray())
         {
             Checks.WholeStore(node, node.Files!);
             hash ??= node.Files!.Keyspace.StateHash.Value;
             if (node.Files!.Keyspace.StateHash.Value != hash)
             {
-                throw new SimulationFailedException($"The state of n{node.Number + 1} is not that of the others in the end.");
+                throw new SimulationFailedException(
+                    $"The state of n{node.Number + 1} is not that of the others in the end.");
             }
 
             node.StopAndReopen();

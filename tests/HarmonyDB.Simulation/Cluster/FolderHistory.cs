@@ -2,14 +2,21 @@ using HarmonyDB.DataFolder;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>What became of the data folder of a node: whose it is, whether it is still the first one, and what an operator means to do with it.</summary>
+/// <summary>
+/// What became of the data folder of a node: whose it is, whether it is still the first one, and what an operator means
+/// to do with it.
+/// </summary>
 /// <param name="isFounder">Whether the cluster is born with this node.</param>
-/// <param name="isAlone">Whether it is born with no other: with an empty folder and its old settings it would create another cluster.</param>
+/// <param name="isAlone">
+/// Whether it is born with no other: with an empty folder and its old settings it would create another cluster.
+/// </param>
 internal sealed class FolderHistory(bool isFounder, bool isAlone)
 {
     private bool _wasLost;
 
-    /// <summary>Whether the node has a folder: the others are machines that wait for an operator to set them up.</summary>
+    /// <summary>
+    /// Whether the node has a folder: the others are machines that wait for an operator to set them up.
+    /// </summary>
     public bool IsInUse { get; private set; } = isFounder;
 
     /// <summary>Whether the node was told to join a cluster that exists.</summary>

@@ -5,12 +5,14 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// The disk of a node, what was done to it, and what may therefore come of it. A node whose disk was damaged counts as lost (<see cref="Quorums"/>) until the
-/// damage was found, or is known to matter to nobody: that is the atlas of faults which leaves the cluster one good copy of everything.
+/// The disk of a node, what was done to it, and what may therefore come of it. A node whose disk was damaged counts as
+/// lost (<see cref="Quorums"/>) until the damage was found, or is known to matter to nobody: that is the atlas of
+/// faults which leaves the cluster one good copy of everything.
 /// </summary>
 /// <remarks>
-/// Damage of the log strikes only where a durable record further on says that all before it had been flushed: what lies behind that cannot be told from a torn
-/// tail, by nobody. One sector, or one and the place its content went to, at a time: a second one could hit the record that tells of the first.
+/// Damage of the log strikes only where a durable record further on says that all before it had been flushed: what lies
+/// behind that cannot be told from a torn tail, by nobody. One sector, or one and the place its content went to, at a
+/// time: a second one could hit the record that tells of the first.
 /// </remarks>
 internal sealed class NodeDisk : IDisposable
 {
@@ -120,10 +122,15 @@ internal sealed class NodeDisk : IDisposable
     /// <summary>The whole log was read, and is sound.</summary>
     public void LogIsSound() => _logIsDamaged = false;
 
-    /// <summary>A page of the store was found damaged while the node ran: the next start has to do without it.</summary>
+    /// <summary>
+    /// A page of the store was found damaged while the node ran: the next start has to do without it.
+    /// </summary>
     public void StoreIsDamaged() => _storeIsDamaged = true;
 
-    /// <summary>All pages of the store were read, and are sound. That says nothing of a state before it, which the store can still fall back to.</summary>
+    /// <summary>
+    /// All pages of the store were read, and are sound. That says nothing of a state before it, which the store can
+    /// still fall back to.
+    /// </summary>
     /// <param name="isLast">Whether nothing will fall back any more.</param>
     public void StoreIsSound(bool isLast)
     {
@@ -146,16 +153,17 @@ internal sealed class NodeDisk : IDisposable
     }
 
     /// <summary>Whether what was done to the disk is a reason for the node to fail like this.</summary>
-    public bool Explains(Exception? exception) => exception is not null && (Explains(exception.InnerException) || exception switch
-    {
-        PowerCutException => true,
-        DeviceFailedException => Device.Failure is not null,
-        DiskFullException => Device.CapacityBytes != long.MaxValue,
-        LogDamagedException => _logIsDamaged || _readsMayFail,
-        StoreDamagedException => _storeIsDamaged || _readsMayFail,
-        IOException { HResult: SimulatedDisk.InputOutputError } => _readsMayFail,
-        _ => false,
-    });
+    public bool Explains(Exception? exception) =>
+        exception is not null && (Explains(exception.InnerException) || exception switch
+        {
+            PowerCutException => true,
+            DeviceFailedException => Device.Failure is not null,
+            DiskFullException => Device.CapacityBytes != long.MaxValue,
+            LogDamagedException => _logIsDamaged || _readsMayFail,
+            StoreDamagedException => _storeIsDamaged || _readsMayFail,
+            IOException { HResult: SimulatedDisk.InputOutputError } => _readsMayFail,
+            _ => false,
+        });
 
     /// <inheritdoc/>
     public void Dispose() => Device.Dispose();
@@ -181,7 +189,9 @@ internal sealed class NodeDisk : IDisposable
         if (kind == FaultKind.MisdirectedWrite)
         {
             long other = random.Next((int)sectors);
-            return other != sector && Device.TryChangeOnDevice(path, other, content) | Device.TryChangeOnDevice(path, sector, new byte[SectorBytes]);
+            return other != sector
+                && Device.TryChangeOnDevice(path, other, content)
+                    | Device.TryChangeOnDevice(path, sector, new byte[SectorBytes]);
         }
 
         for (int flips = 1 + random.Next(8); flips > 0; flips--)

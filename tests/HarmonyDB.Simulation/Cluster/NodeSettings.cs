@@ -5,7 +5,10 @@ using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>The settings of simulated nodes, read as those of real ones are, but for the list of members. Reading takes long, so once for each.</summary>
+/// <summary>
+/// The settings of simulated nodes, read as those of real ones are, but for the list of members. Reading takes long, so
+/// once for each.
+/// </summary>
 internal static class NodeSettings
 {
     /// <summary>Largest entry that the log takes.</summary>
@@ -15,7 +18,10 @@ internal static class NodeSettings
     private const int NodesMaximum = 64;
 
     private static readonly string[] Addresses =
-        [.. Enumerable.Range(0, NodesMaximum).Select(i => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{4001 + i}"))];
+    [
+        .. Enumerable.Range(0, NodesMaximum)
+            .Select(i => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{4001 + i}")),
+    ];
 
     private static readonly ConcurrentDictionary<int, HarmonySettings> Known = new();
 

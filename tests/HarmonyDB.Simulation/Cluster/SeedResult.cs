@@ -12,7 +12,15 @@ namespace HarmonyDB.Simulation;
 /// <param name="TraceHash">Hash of all that happened.</param>
 /// <param name="Faults">How often each fault struck.</param>
 internal sealed record SeedResult(
-    long SimulatedTicks, long Operations, long Acknowledged, long Elections, long Crashes, long Messages, long Steps, long States, ulong TraceHash,
+    long SimulatedTicks,
+    long Operations,
+    long Acknowledged,
+    long Elections,
+    long Crashes,
+    long Messages,
+    long Steps,
+    long States,
+    ulong TraceHash,
     FaultCounters Faults)
 {
     /// <summary>How many nodes stopped, or did not start, as their files were damaged.</summary>

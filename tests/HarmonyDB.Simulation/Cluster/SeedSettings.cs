@@ -3,7 +3,10 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>All that distinguishes one seed from another, drawn from the seed itself: size of the cluster, its settings, its load, its faults.</summary>
+/// <summary>
+/// All that distinguishes one seed from another, drawn from the seed itself: size of the cluster, its settings, its
+/// load, its faults.
+/// </summary>
 internal sealed record SeedSettings
 {
     private const long Kilobyte = 1024;
@@ -83,7 +86,9 @@ internal sealed record SeedSettings
         {
             Seed = seed,
             Nodes = nodes,
-            Spares = faults.Contains(FaultKind.Join) || faults.Contains(FaultKind.Replacement) ? (int)random.Between(1, 3) : 0,
+            Spares = faults.Contains(FaultKind.Join) || faults.Contains(FaultKind.Replacement)
+                ? (int)random.Between(1, 3)
+                : 0,
             DurationTicks = duration.Ticks,
             Faults = faults,
             FirstFaultTicks = random.Ticks(0, 3000),
@@ -93,8 +98,12 @@ internal sealed record SeedSettings
             FlushTicksMaximum = random.Ticks(0.1, 4),
             ApplyTicksMaximum = random.Ticks(0.1, 4),
             CheckpointTicks = faults.Contains(FaultKind.Snapshot) ? random.Ticks(200, 1500) : random.Ticks(500, 5000),
-            LogSegmentBytes = random.Chance(500) || faults.Contains(FaultKind.Snapshot) ? 72 * Kilobyte : 256 * Kilobyte,
-            RetainLogBytes = faults.Contains(FaultKind.Snapshot) ? random.Pick([0, 0, 100, 200]) * Kilobyte : long.MaxValue,
+            LogSegmentBytes = random.Chance(500) || faults.Contains(FaultKind.Snapshot)
+                ? 72 * Kilobyte
+                : 256 * Kilobyte,
+            RetainLogBytes = faults.Contains(FaultKind.Snapshot)
+                ? random.Pick([0, 0, 100, 200]) * Kilobyte
+                : long.MaxValue,
             RetainLogForFollowersBytes = random.Pick([0, 0, 100, 1000]) * Kilobyte,
             Raft = DrawRaft(random, faults),
             UsesWireForm = random.Chance(100),
@@ -118,7 +127,8 @@ internal sealed record SeedSettings
         if (nodes == 1 && !faults.Contains(FaultKind.Join))
         {
             // It stays alone: nobody to lose contact with, nobody to stand in for it.
-            faults.RemoveWhere(kind => kind is < FaultKind.Pause or FaultKind.Wipe or (>= FaultKind.Transfer and <= FaultKind.Snapshot) or > FaultKind.FullDisk);
+            faults.RemoveWhere(kind => kind is < FaultKind.Pause or FaultKind.Wipe
+                or (>= FaultKind.Transfer and <= FaultKind.Snapshot) or > FaultKind.FullDisk);
         }
 
         return faults;
@@ -129,7 +139,9 @@ internal sealed record SeedSettings
         DelayTicksMinimum = random.Ticks(0.05, 0.5),
         DelayTicksMaximum = random.Ticks(0.5, 8),
         DropPermille = faults.Contains(FaultKind.Drop) ? (int)random.Between(1, random.Chance(500) ? 300 : 30) : 0,
-        DuplicatePermille = faults.Contains(FaultKind.Duplicate) ? (int)random.Between(1, random.Chance(500) ? 500 : 50) : 0,
+        DuplicatePermille = faults.Contains(FaultKind.Duplicate)
+            ? (int)random.Between(1, random.Chance(500) ? 500 : 50)
+            : 0,
         LatePermille = faults.Contains(FaultKind.Delay) ? (int)random.Between(1, 50) : 0,
         LateTicksMaximum = random.Ticks(10, 2000),
         Reorders = faults.Contains(FaultKind.Reorder),

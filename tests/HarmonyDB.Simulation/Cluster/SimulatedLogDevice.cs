@@ -5,8 +5,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Does what LogActor does, in the same order: appends, with one flush for all that gathered while the flush before was under way; reads;
-/// truncations; the identity file. What was written but not flushed when a crash comes is gone. What finds the disk full waits, and is tried again.
+/// Does what LogActor does, in the same order: appends, with one flush for all that gathered while the flush before was
+/// under way; reads; truncations; the identity file. What was written but not flushed when a crash comes is gone. What
+/// finds the disk full waits, and is tried again.
 /// </summary>
 internal sealed class SimulatedLogDevice
 {
@@ -83,7 +84,9 @@ internal sealed class SimulatedLogDevice
         }
     }
 
-    /// <summary>What waits for space is written once there is some, and only then is the reserve filled again.</summary>
+    /// <summary>
+    /// What waits for space is written once there is some, and only then is the reserve filled again.
+    /// </summary>
     public void LookForSpace(Replica replica)
     {
         _looksForSpace = false;
@@ -185,7 +188,8 @@ internal sealed class SimulatedLogDevice
     private void Gather(ReplicaEffect first)
     {
         Write(first);
-        while (_log.GatheredAppends < FlushAfterAppends && _waiting.TryPeek(out ReplicaEffect? next) && next is AppendEffect or InstallSnapshotEffect)
+        while (_log.GatheredAppends < FlushAfterAppends && _waiting.TryPeek(out ReplicaEffect? next)
+            && next is AppendEffect or InstallSnapshotEffect)
         {
             Write(_waiting.Dequeue());
         }
@@ -227,7 +231,8 @@ internal sealed class SimulatedLogDevice
 
     private long FlushTicks()
     {
-        long ticks = _random.Between(TimeSpan.TicksPerMillisecond / 20, _simulation.Settings.FlushTicksMaximum) + _node.Speed.FlushTicks + _node.Speed.StallTicks;
+        long ticks = _random.Between(TimeSpan.TicksPerMillisecond / 20, _simulation.Settings.FlushTicksMaximum)
+            + _node.Speed.FlushTicks + _node.Speed.StallTicks;
         _node.Speed.StallTicks = 0;
         return ticks;
     }

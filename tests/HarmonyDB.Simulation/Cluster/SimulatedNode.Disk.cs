@@ -44,7 +44,10 @@ internal sealed partial class SimulatedNode
         Record.Wiped();
     }
 
-    /// <summary>An operator empties the folder, if there is one, and has the node join the cluster: it starts as soon as it is told to.</summary>
+    /// <summary>
+    /// An operator empties the folder, if there is one, and has the node join the cluster: it starts as soon as it is
+    /// told to.
+    /// </summary>
     public void SetUp()
     {
         if (_folder.IsInUse)
@@ -61,7 +64,9 @@ internal sealed partial class SimulatedNode
     /// <summary>Takes back a power cut that has not come.</summary>
     public void ClearPowerCut() => Disk.Device.ClearFaults();
 
-    /// <summary>Stops it cleanly, opens its folder once more, and closes it again: what it was must all be there.</summary>
+    /// <summary>
+    /// Stops it cleanly, opens its folder once more, and closes it again: what it was must all be there.
+    /// </summary>
     public void StopAndReopen()
     {
         NodeFiles files = _files!;
@@ -75,11 +80,15 @@ internal sealed partial class SimulatedNode
         if (again.Log.LastIndex != last || again.Keyspace.AppliedIndex != applied)
         {
             throw new SimulationFailedException(
-                $"n{Number + 1} stopped with entry {last}, applied {applied}, and came back with {again.Log.LastIndex}, applied {again.Keyspace.AppliedIndex}.");
+                $"n{Number + 1} stopped with entry {last}, applied {applied}, "
+                + $"and came back with {again.Log.LastIndex}, applied {again.Keyspace.AppliedIndex}.");
         }
     }
 
-    /// <summary>Looks at every page of the store. Nothing may be wrong with it, unless its disk was damaged: then the node stops.</summary>
+    /// <summary>
+    /// Looks at every page of the store. Nothing may be wrong with it, unless its disk was damaged: then the node
+    /// stops.
+    /// </summary>
     /// <exception cref="StoreDamagedException">There is damage.</exception>
     internal void CheckStore()
     {
@@ -111,7 +120,8 @@ internal sealed partial class SimulatedNode
         CrashKind crash = CrashKind.ProcessKilled;
         if (Disk.Device.Failure is { } device)
         {
-            _simulation.Faults.Count(device.Operation is "fdatasync" or "fsync" ? FaultKind.FailedFlush : FaultKind.FailedWrite);
+            _simulation.Faults.Count(
+                device.Operation is "fdatasync" or "fsync" ? FaultKind.FailedFlush : FaultKind.FailedWrite);
         }
         else if (Caused<PowerCutException>(failure))
         {
@@ -154,7 +164,8 @@ internal sealed partial class SimulatedNode
     }
 
     private static bool Caused<TException>(Exception? failure)
-        where TException : Exception => failure is not null && (failure is TException || Caused<TException>(failure.InnerException));
+        where TException : Exception =>
+            failure is not null && (failure is TException || Caused<TException>(failure.InnerException));
 
     // In every third seed the nodes run on Windows.
     private SimulatedDisk NewDisk() => new(_random.NextUInt64(), _simulation.DiskFileBytesMaximum)
@@ -171,7 +182,8 @@ internal sealed partial class SimulatedNode
         {
             if (!Disk.IsDamaged)
             {
-                throw new SimulationFailedException($"n{Number + 1} set its folder aside, although nothing in it was damaged.");
+                throw new SimulationFailedException(
+                    $"n{Number + 1} set its folder aside, although nothing in it was damaged.");
             }
 
             _simulation.BeganAnewCount++;
@@ -210,7 +222,8 @@ internal sealed partial class SimulatedNode
         Record.Restarted(_files, this);
         Identified(_files.Identity);
         Clock.Reset(_simulation.Now, _random.Ticks(0, 10_000));
-        ReplicaOptions options = _options with { Members = _simulation.Operators.MembersListedBy(this), Joins = _folder.Joins };
+        ReplicaOptions options =
+            _options with { Members = _simulation.Operators.MembersListedBy(this), Joins = _folder.Joins };
         _replica = new Replica(options, restore, _random.Fork(), Clock.At(_simulation.Now));
         _log = new SimulatedLogDevice(_simulation, this, _files, _random);
         _store = new SimulatedStore(_simulation, this, _files, _random);

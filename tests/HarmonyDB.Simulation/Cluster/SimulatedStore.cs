@@ -8,7 +8,8 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Does what StorageActor does: applies what gathered in one transaction, and makes the store durable from time to time. While the disk is full nothing is applied.
+/// Does what StorageActor does: applies what gathered in one transaction, and makes the store durable from time to
+/// time. While the disk is full nothing is applied.
 /// </summary>
 internal sealed class SimulatedStore : IDisposable
 {
@@ -39,7 +40,8 @@ internal sealed class SimulatedStore : IDisposable
     /// <summary>Begins to make checkpoints, and to be read.</summary>
     public void Begin()
     {
-        _node.Schedule(_simulation.Now + _random.Between(1, _simulation.Settings.CheckpointTicks), EventKind.Checkpoint);
+        _node.Schedule(
+            _simulation.Now + _random.Between(1, _simulation.Settings.CheckpointTicks), EventKind.Checkpoint);
         _node.Schedule(_simulation.Now + _random.Ticks(0, ReaderMillisecondsMaximum), EventKind.Reader);
     }
 
@@ -195,7 +197,12 @@ internal sealed class SimulatedStore : IDisposable
 
     private static ApplyEffect Diverge(ApplyEffect apply) => apply with
     {
-        Entries = [.. apply.Entries.Select(e => e.Kind == EntryKind.Command && e.Index.Value % 50 == 0 ? e with { Payload = ReadOnlyMemory<byte>.Empty } : e)],
+        Entries =
+        [
+            .. apply.Entries.Select(e => e.Kind == EntryKind.Command && e.Index.Value % 50 == 0
+                ? e with { Payload = ReadOnlyMemory<byte>.Empty }
+                : e),
+        ],
     };
 
     private static ApplyEffect Change(ApplyEffect apply, Action<Command> change) => apply with
@@ -228,7 +235,8 @@ internal sealed class SimulatedStore : IDisposable
         if (!_scheduled)
         {
             _scheduled = true;
-            long ticks = _random.Between(TimeSpan.TicksPerMillisecond / 50, _simulation.Settings.ApplyTicksMaximum) + _node.Speed.ApplyTicks;
+            long ticks = _random.Between(TimeSpan.TicksPerMillisecond / 50, _simulation.Settings.ApplyTicksMaximum)
+                + _node.Speed.ApplyTicks;
             _node.Schedule(_simulation.Now + ticks, EventKind.Apply);
         }
     }

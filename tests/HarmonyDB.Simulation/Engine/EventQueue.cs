@@ -2,7 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>The future: a binary heap of events. Those of the same moment happen in the order in which they were added.</summary>
+/// <summary>
+/// The future: a binary heap of events. Those of the same moment happen in the order in which they were added.
+/// </summary>
 internal sealed class EventQueue
 {
     // What is moved about in the heap holds no reference: the collector need not be told of each step.

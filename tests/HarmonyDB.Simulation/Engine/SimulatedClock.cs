@@ -1,7 +1,8 @@
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// The monotonic clock of one node: it has its own zero, runs too fast or too slow, and leaps ahead, but never goes back.
+/// The monotonic clock of one node: it has its own zero, runs too fast or too slow, and leaps ahead, but never goes
+/// back.
 /// </summary>
 internal sealed class SimulatedClock
 {

@@ -7,4 +7,5 @@ namespace HarmonyDB.Simulation;
 /// <param name="Lifetime">For which run of the node's process; it does not reach a later one. -1 for any.</param>
 /// <param name="Argument">A number that belongs to it.</param>
 /// <param name="Payload">An object that belongs to it.</param>
-internal readonly record struct SimulatedEvent(long Time, EventKind Kind, int Node = -1, int Lifetime = -1, long Argument = 0, object? Payload = null);
+internal readonly record struct SimulatedEvent(
+    long Time, EventKind Kind, int Node = -1, int Lifetime = -1, long Argument = 0, object? Payload = null);

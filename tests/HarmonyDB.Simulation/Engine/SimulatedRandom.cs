@@ -20,8 +20,8 @@ internal sealed class SimulatedRandom(ulong seed) : IRandomSource
     public long Between(long from, long to) => from + (long)(NextUInt64() % (ulong)(to - from + 1));
 
     /// <summary>A span of time from a bound to another, in ticks.</summary>
-    public long Ticks(double fromMilliseconds, double toMilliseconds) =>
-        Between((long)(fromMilliseconds * TimeSpan.TicksPerMillisecond), (long)(toMilliseconds * TimeSpan.TicksPerMillisecond));
+    public long Ticks(double fromMilliseconds, double toMilliseconds) => Between(
+        (long)(fromMilliseconds * TimeSpan.TicksPerMillisecond), (long)(toMilliseconds * TimeSpan.TicksPerMillisecond));
 
     /// <summary>True so many times in a thousand.</summary>
     public bool Chance(int permille) => Next(1000) < permille;

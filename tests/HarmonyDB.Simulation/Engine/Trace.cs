@@ -3,8 +3,8 @@ using System.Globalization;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// What happened, as a running hash; with recording on also the last events as text. Two runs of a seed have equal hashes, or something in
-/// them is not deterministic (M4).
+/// What happened, as a running hash; with recording on also the last events as text. Two runs of a seed have equal
+/// hashes, or something in them is not deterministic (M4).
 /// </summary>
 internal sealed class Trace
 {

@@ -3,14 +3,18 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>What disks do beside being slow: they fail, fill up, lose, rot and mix up sectors. Damage strikes only whom the cluster can do without.</summary>
+/// <summary>
+/// What disks do beside being slow: they fail, fill up, lose, rot and mix up sectors. Damage strikes only whom the
+/// cluster can do without.
+/// </summary>
 internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule schedule, SimulatedRandom random)
 {
     private const int ReadFaultReadsMaximum = 4;
 
     private static readonly DiskOperationKind[] Writes =
     [
-        DiskOperationKind.Write, DiskOperationKind.Write, DiskOperationKind.Write, DiskOperationKind.Create, DiskOperationKind.Allocate,
+        DiskOperationKind.Write, DiskOperationKind.Write, DiskOperationKind.Write, DiskOperationKind.Create,
+        DiskOperationKind.Allocate,
         DiskOperationKind.SetLength, DiskOperationKind.Delete, DiskOperationKind.Rename,
     ];
 
@@ -21,7 +25,9 @@ internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule sch
         {
             case FaultKind.FailedFlush:
                 // These two are counted when they fail.
-                DiskOperationKind flush = random.Chance(800) ? DiskOperationKind.Flush : DiskOperationKind.FlushDirectory;
+                DiskOperationKind flush = random.Chance(800)
+                    ? DiskOperationKind.Flush
+                    : DiskOperationKind.FlushDirectory;
                 node.Disk.Device.InjectFault(flush, 1 + random.Next(20), DiskFault.DeviceError);
                 break;
             case FaultKind.FailedWrite:
@@ -68,7 +74,9 @@ internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule sch
         else if (CanBeLost(node))
         {
             NodeDisk disk = node.Disk;
-            disk.FailRead(1 + random.Next(ReadFaultReadsMaximum), kind == FaultKind.FailedRead ? DiskReadFault.DeviceError : DiskReadFault.Misdirected);
+            disk.FailRead(
+                1 + random.Next(ReadFaultReadsMaximum),
+                kind == FaultKind.FailedRead ? DiskReadFault.DeviceError : DiskReadFault.Misdirected);
             simulation.Faults.Count(kind);
             schedule.During(random.Ticks(200, 2000), disk.MendReads);
         }
@@ -81,7 +89,8 @@ internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule sch
             return;
         }
 
-        bool strikesLog = kind is FaultKind.RottenLog or FaultKind.FailedRead || (kind != FaultKind.RottenStore && random.Chance(500));
+        bool strikesLog = kind is FaultKind.RottenLog or FaultKind.FailedRead
+            || (kind != FaultKind.RottenStore && random.Chance(500));
         bool isDamaged = strikesLog
             ? node.Disk.TryDamageLog(node.Files!.Log, kind, random)
             : node.Disk.TryDamageStore(NodeFiles.StorePath(node.DataDirectory), kind, random);
@@ -99,6 +108,7 @@ internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule sch
     }
 
     // A folder without a cluster is as good as a new one, and refused when it is damaged.
-    private bool CanBeLost(SimulatedNode node) => node is { IsUp: true, Folder: { IsBlank: false, RemovalAsked: false }, Disk.IsDamaged: false }
-        && simulation.IsBorn && simulation.Quorums.CanLose(node);
+    private bool CanBeLost(SimulatedNode node) =>
+        node is { IsUp: true, Folder: { IsBlank: false, RemovalAsked: false }, Disk.IsDamaged: false }
+            && simulation.IsBorn && simulation.Quorums.CanLose(node);
 }

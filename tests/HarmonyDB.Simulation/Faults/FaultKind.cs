@@ -51,7 +51,9 @@ internal enum FaultKind
     /// <summary>Nodes crash again and again, some before they have started.</summary>
     RestartStorm,
 
-    /// <summary>A node loses its data folder for good: a new birth id. It can never again be the member that it was.</summary>
+    /// <summary>
+    /// A node loses its data folder for good: a new birth id. It can never again be the member that it was.
+    /// </summary>
     Wipe,
 
     /// <summary>Every flush of a node takes long.</summary>
@@ -90,13 +92,21 @@ internal enum FaultKind
     /// <summary>A new node takes the place of a member, of one whose folder is lost if there is one.</summary>
     Replacement,
 
-    /// <summary>Logs are cut short, so that who was away gets a snapshot. Counted when one takes the place of a store.</summary>
+    /// <summary>
+    /// Logs are cut short, so that who was away gets a snapshot. Counted when one takes the place of a store.
+    /// </summary>
     Snapshot,
 
-    /// <summary>The power goes while the disk is writing: of what was not flushed some sectors arrive, in any order, and others do not.</summary>
+    /// <summary>
+    /// The power goes while the disk is writing: of what was not flushed some sectors arrive, in any order, and others
+    /// do not.
+    /// </summary>
     TornWrite,
 
-    /// <summary>A flush fails: what was not flushed counts as clean and is lost, and the disk takes no more writes until the node starts again.</summary>
+    /// <summary>
+    /// A flush fails: what was not flushed counts as clean and is lost, and the disk takes no more writes until the
+    /// node starts again.
+    /// </summary>
     FailedFlush,
 
     /// <summary>A write, or a change of a directory, fails for another reason than space.</summary>

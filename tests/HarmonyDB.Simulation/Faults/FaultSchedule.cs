@@ -4,8 +4,8 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Decides when which misfortune strikes whom, out of the kinds that the seed has. Whatever it breaks for a while it mends in the end: no
-/// seed is hopeless, and the liveness phase starts from a cluster that can work.
+/// Decides when which misfortune strikes whom, out of the kinds that the seed has. Whatever it breaks for a while it
+/// mends in the end: no seed is hopeless, and the liveness phase starts from a cluster that can work.
 /// </summary>
 internal sealed class FaultSchedule
 {
@@ -31,7 +31,12 @@ internal sealed class FaultSchedule
         _network = new NetworkFaults(simulation, this, random);
         _membership = new MembershipFaults(simulation, this, random);
         _disks = new DiskFaults(simulation, this, random);
-        _kinds = [.. _settings.Faults.Where(k => k is not (FaultKind.Drop or FaultKind.Duplicate or FaultKind.Reorder or FaultKind.Delay)).Order()];
+        _kinds =
+        [
+            .. _settings.Faults
+                .Where(k => k is not (FaultKind.Drop or FaultKind.Duplicate or FaultKind.Reorder or FaultKind.Delay))
+                .Order(),
+        ];
     }
 
     /// <summary>Begins.</summary>
@@ -87,7 +92,9 @@ internal sealed class FaultSchedule
 
     /// <summary>Does something again and again.</summary>
     /// <param name="times">How often at most.</param>
-    /// <param name="step">What, given which time it is; returns the ticks until the next one, or null when that was the last one.</param>
+    /// <param name="step">
+    /// What, given which time it is; returns the ticks until the next one, or null when that was the last one.
+    /// </param>
     /// <param name="mend">Takes back what it left.</param>
     public void Repeat(int times, Func<int, long?> step, Action mend)
     {
@@ -97,7 +104,8 @@ internal sealed class FaultSchedule
         {
             if (done < times && step(done++) is { } ticks)
             {
-                _simulation.Schedule(new SimulatedEvent(_simulation.Now + ticks, EventKind.FaultStep, Payload: episode));
+                _simulation.Schedule(
+                    new SimulatedEvent(_simulation.Now + ticks, EventKind.FaultStep, Payload: episode));
                 return;
             }
 
@@ -204,7 +212,9 @@ internal sealed class FaultSchedule
             case FaultKind.ClockJump:
                 // As often a little as a lot.
                 double milliseconds = Math.Pow(10, _random.Between(1, 6));
-                node.Clock.Jump(_simulation.Now, _random.Ticks(milliseconds / 10, Math.Min(milliseconds, TimeSpan.MillisecondsPerHour)));
+                node.Clock.Jump(
+                    _simulation.Now,
+                    _random.Ticks(milliseconds / 10, Math.Min(milliseconds, TimeSpan.MillisecondsPerHour)));
                 node.ClockChanged();
                 break;
             default:
@@ -270,7 +280,8 @@ internal sealed class FaultSchedule
             AwayStepsMaximum,
             step =>
             {
-                bool isCut = _simulation.Nodes.Any(n => _simulation.IsLeader(n.Number) && n.Raft!.Log.FirstIndex > last.Next);
+                bool isCut = _simulation.Nodes.Any(
+                    n => _simulation.IsLeader(n.Number) && n.Raft!.Log.FirstIndex > last.Next);
                 if (!isCut && step < AwayStepsMaximum - 1)
                 {
                     return AwayStepTicks;
@@ -293,12 +304,13 @@ internal sealed class FaultSchedule
         }
     }
 
-    // When all that the first list names have empty folders and that list, they are a new cluster's beginning: nothing they can see is otherwise. Operators are told to
-    // have such a node join instead.
+    // When all that the first list names have empty folders and that list, they are a new cluster's beginning: nothing
+    // they can see is otherwise. Operators are told to have such a node join instead.
     private bool LeavesAFounder(SimulatedNode node)
     {
         int founders = _simulation.Settings.Nodes;
-        return founders == 1 || node.Number >= founders || _simulation.Nodes.Take(founders).Any(n => n != node && !n.Folder.IsBlank);
+        return founders == 1 || node.Number >= founders
+            || _simulation.Nodes.Take(founders).Any(n => n != node && !n.Folder.IsBlank);
     }
 
     // A leader has more to lose than others.

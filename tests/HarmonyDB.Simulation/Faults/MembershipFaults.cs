@@ -4,8 +4,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// What operators do to a cluster at the worst of times: nodes added, promoted, removed and replaced, leadership handed over. Each is counted when the cluster
-/// says that it is done.
+/// What operators do to a cluster at the worst of times: nodes added, promoted, removed and replaced, leadership handed
+/// over. Each is counted when the cluster says that it is done.
 /// </summary>
 internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedule schedule, SimulatedRandom random)
 {
@@ -34,7 +34,8 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
                 }
 
                 bool isOpen = request is { Outcome: null };
-                bool isToBeTried = request?.Outcome is null or ChangeOutcome.Busy or ChangeOutcome.NotTaken or ChangeOutcome.NotCaughtUp;
+                bool isToBeTried = request?.Outcome
+                    is null or ChangeOutcome.Busy or ChangeOutcome.NotTaken or ChangeOutcome.NotCaughtUp;
                 if (!isOpen && isToBeTried && FindLeader() is { } leader)
                 {
                     request = Ask(kind, leader, out bool isOver);
@@ -60,7 +61,8 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
         switch (kind)
         {
             case FaultKind.Transfer:
-                return simulation.Operators.Transfer(leader, random.Chance(300) ? MemberId.None : random.Pick(configuration.Members).Id);
+                return simulation.Operators.Transfer(
+                    leader, random.Chance(300) ? MemberId.None : random.Pick(configuration.Members).Id);
             case FaultKind.Promotion:
                 return Promote(leader, configuration);
             case FaultKind.Removal:
@@ -82,28 +84,42 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
             return null;
         }
 
-        ClusterMember[] learners = [.. configuration.Members.Where(m => m.IsLearner && m.IsBound && simulation.Quorums.Remains(configuration.WithVoter(m.Id)))];
-        return learners.Length == 0 ? null : simulation.Operators.Change(leader, new PromoteMember(random.Pick(learners).Id));
+        ClusterMember[] learners =
+        [
+            .. configuration.Members.Where(
+                m => m.IsLearner && m.IsBound && simulation.Quorums.Remains(configuration.WithVoter(m.Id))),
+        ];
+        return learners.Length == 0
+            ? null
+            : simulation.Operators.Change(leader, new PromoteMember(random.Pick(learners).Id));
     }
 
-    private OperatorRequest? Remove(SimulatedNode leader, ClusterConfiguration configuration, ClusterMember member, ClusterMember? successor = null)
+    private OperatorRequest? Remove(
+        SimulatedNode leader, ClusterConfiguration configuration, ClusterMember member, ClusterMember? successor = null)
     {
         int voters = configuration.Members.Count(m => !m.IsLearner);
-        if (configuration.IsJoint || (voters == 1 && !member.IsLearner) || (voters == 2 && !member.IsLearner && !random.Chance(200))
-            || !simulation.Quorums.Remains(successor is null ? configuration.Without(member.Id) : configuration.WithVoter(successor.Id).Without(member.Id)))
+        if (configuration.IsJoint
+            || (voters == 1 && !member.IsLearner)
+            || (voters == 2 && !member.IsLearner && !random.Chance(200))
+            || !simulation.Quorums.Remains(successor is null
+                ? configuration.Without(member.Id)
+                : configuration.WithVoter(successor.Id).Without(member.Id)))
         {
             return null;
         }
 
         // One that is not bound yet may be by the time it goes.
-        FolderHistory? folder = (member.IsBound ? simulation.Quorums.HolderOf(member) : simulation.Nodes[simulation.NumberAt(member.RaftAddress)])?.Folder;
+        FolderHistory? folder = (member.IsBound
+            ? simulation.Quorums.HolderOf(member)
+            : simulation.Nodes[simulation.NumberAt(member.RaftAddress)])?.Folder;
         bool wasAsked = folder?.RemovalAsked ?? false;
         if (folder is not null)
         {
             folder.RemovalAsked = true;
         }
 
-        OperatorRequest request = simulation.Operators.Change(leader, successor is null ? new RemoveMember(member.Id) : new ReplaceMember(member.Id, successor.Id));
+        OperatorRequest request = simulation.Operators.Change(
+            leader, successor is null ? new RemoveMember(member.Id) : new ReplaceMember(member.Id, successor.Id));
         if (folder is not null && request.Outcome is not (null or ChangeOutcome.Done or ChangeOutcome.Unknown))
         {
             folder.RemovalAsked = wasAsked;
@@ -113,11 +129,15 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
     }
 
     // On a machine that is new, or that is no member any more.
-    private OperatorRequest? Add(SimulatedNode leader, ClusterConfiguration configuration, bool isLearner, out string? address)
+    private OperatorRequest? Add(
+        SimulatedNode leader, ClusterConfiguration configuration, bool isLearner, out string? address)
     {
         address = null;
-        SimulatedNode[] free = [.. simulation.Nodes.Where(n =>
-            configuration.Members.All(m => m.RaftAddress != n.Address) && (n.Folder.MayBeRefused || !n.Folder.IsInUse) && simulation.Quorums.CanLose(n))];
+        SimulatedNode[] free =
+        [
+            .. simulation.Nodes.Where(n => configuration.Members.All(m => m.RaftAddress != n.Address)
+                && (n.Folder.MayBeRefused || !n.Folder.IsInUse) && simulation.Quorums.CanLose(n)),
+        ];
         if (free.Length == 0)
         {
             return null;
@@ -135,7 +155,8 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
         return request;
     }
 
-    // The new node comes first. Then it takes the old one's place in one change, or has its vote already when that one goes.
+    // The new node comes first. Then it takes the old one's place in one change, or has its vote already when that one
+    // goes.
     private void Replace()
     {
         bool isOneChange = random.Chance(500);
@@ -161,7 +182,8 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
                     {
                         addition = Add(leader, configuration, isLearner: isOneChange, out address);
                     }
-                    else if (added is not null && added.IsLearner == isOneChange && removal is not { Outcome: null } && configuration.Find(old.Id) is { } leaves)
+                    else if (added is not null && added.IsLearner == isOneChange && removal is not { Outcome: null }
+                        && configuration.Find(old.Id) is { } leaves)
                     {
                         removal = Remove(leader, configuration, leaves, isOneChange ? added : null);
                     }
@@ -174,16 +196,21 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
 
     private ClusterMember PickToReplace(ClusterConfiguration configuration)
     {
-        ClusterMember[] lost = [.. configuration.Members.Where(m => m.IsBound && simulation.Quorums.HolderOf(m) is null)];
+        ClusterMember[] lost =
+            [.. configuration.Members.Where(m => m.IsBound && simulation.Quorums.HolderOf(m) is null)];
         return random.Pick(lost.Length > 0 ? lost : configuration.Members);
     }
 
-    // What no command asks for, and the core must bear all the same: votes taken away, and several given and taken at once, through a joint configuration.
+    // What no command asks for, and the core must bear all the same: votes taken away, and several given and taken at
+    // once, through a joint configuration.
     private bool Reweigh(FaultKind kind, SimulatedNode leader, ClusterConfiguration configuration)
     {
         ClusterConfigurationMessage target = configuration.ToMessage().Clone();
-        ClusterMemberMessage[] members = [.. target.Members.Where(
-            m => !m.BirthId.Span.SequenceEqual(new byte[16]) && (kind == FaultKind.JointChange || !m.IsLearner))];
+        ClusterMemberMessage[] members =
+        [
+            .. target.Members.Where(
+                m => !m.BirthId.Span.SequenceEqual(new byte[16]) && (kind == FaultKind.JointChange || !m.IsLearner)),
+        ];
         random.Shuffle(members);
         foreach (ClusterMemberMessage member in members.Take(kind == FaultKind.JointChange ? 2 + random.Next(3) : 1))
         {
@@ -200,7 +227,8 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
         bool isTaken = false;
         if (simulation.Quorums.Remains(parsed))
         {
-            leader.Tell(replica => isTaken = replica.Node!.ProposeConfiguration(parsed.ToPayload()).Status == ProposeStatus.Accepted);
+            leader.Tell(replica =>
+                isTaken = replica.Node!.ProposeConfiguration(parsed.ToPayload()).Status == ProposeStatus.Accepted);
         }
 
         if (isTaken)

@@ -44,7 +44,8 @@ internal sealed class NetworkFaults(ClusterSimulation simulation, FaultSchedule 
             simulation.Network.Clog(from, to);
         }
 
-        schedule.During(random.Ticks(50, 2500), () => Array.ForEach(links, link => simulation.Network.Unclog(link.From, link.To)));
+        schedule.During(
+            random.Ticks(50, 2500), () => Array.ForEach(links, link => simulation.Network.Unclog(link.From, link.To)));
     }
 
     // Node after node falls silent, and they come back in another order.
@@ -150,10 +151,12 @@ internal sealed class NetworkFaults(ClusterSimulation simulation, FaultSchedule 
         }
 
         bool forGood = simulation.Settings.Canary == Canary.CutForGood;
-        schedule.During(ticks, () => Array.ForEach(forGood ? [] : links, link => simulation.Network.Mend(link.From, link.To)));
+        schedule.During(
+            ticks, () => Array.ForEach(forGood ? [] : links, link => simulation.Network.Mend(link.From, link.To)));
     }
 
-    private (int From, int To)[] Between(HashSet<int> group) => [.. Links().Where(l => group.Contains(l.From) != group.Contains(l.To))];
+    private (int From, int To)[] Between(HashSet<int> group) =>
+        [.. Links().Where(l => group.Contains(l.From) != group.Contains(l.To))];
 
     private HashSet<int> RandomGroup()
     {

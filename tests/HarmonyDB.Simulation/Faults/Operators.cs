@@ -5,8 +5,8 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Who asks nodes to change members and leadership, and remembers what they said: each question is answered once, and a change that was said to be done is in
-/// the agreed history, for good.
+/// Who asks nodes to change members and leadership, and remembers what they said: each question is answered once, and a
+/// change that was said to be done is in the agreed history, for good.
 /// </summary>
 internal sealed class Operators(ClusterSimulation simulation)
 {
@@ -35,13 +35,15 @@ internal sealed class Operators(ClusterSimulation simulation)
     {
         if (!_waiting.Remove((node.Number, answer.ChangeId), out OperatorRequest? request))
         {
-            throw new SimulationFailedException($"n{node.Number + 1} answers change {answer.ChangeId}, which it was not asked or has answered.");
+            throw new SimulationFailedException(
+                $"n{node.Number + 1} answers change {answer.ChangeId}, which it was not asked or has answered.");
         }
 
         request.Outcome = answer.Outcome;
         if (simulation.Trace.IsRecording)
         {
-            simulation.Note(node.Number, $"{request.Change?.ToString() ?? "Transfer"}: {answer.Outcome}, member {answer.Member}");
+            simulation.Note(
+                node.Number, $"{request.Change?.ToString() ?? "Transfer"}: {answer.Outcome}, member {answer.Member}");
         }
 
         if (answer.Outcome == ChangeOutcome.Done && request.Change is { } change)
@@ -63,35 +65,49 @@ internal sealed class Operators(ClusterSimulation simulation)
         }
     }
 
-    /// <summary>The list of members that is configured on a node: the founders have theirs for good, for a newcomer it is written when it is started.</summary>
+    /// <summary>
+    /// The list of members that is configured on a node: the founders have theirs for good, for a newcomer it is
+    /// written when it is started.
+    /// </summary>
     public IReadOnlyList<NodeIdentity> MembersListedBy(SimulatedNode node)
     {
         bool isCorrected = simulation.IsHealed && node.Folder.Replaces != 0;
         if (!node.Folder.Joins && !isCorrected)
         {
-            return [.. simulation.Nodes.Take(simulation.Settings.Nodes).Select(n => Listed(NodeSettings.NameOf(n.Number), n.Address))];
+            return
+            [
+                .. simulation.Nodes.Take(simulation.Settings.Nodes)
+                    .Select(n => Listed(NodeSettings.NameOf(n.Number), n.Address)),
+            ];
         }
 
         string self = NodeSettings.NameOf(node.Number);
-        IEnumerable<ClusterMember> members = simulation.Checks.CommittedLog.Configurations is [.., (_, ClusterConfiguration newest)]
-            ? newest.Members.Where(m => m.IsBound && m.Name != self)
-            : [];
+        IEnumerable<ClusterMember> members =
+            simulation.Checks.CommittedLog.Configurations is [.., (_, ClusterConfiguration newest)]
+                ? newest.Members.Where(m => m.IsBound && m.Name != self)
+                : [];
         return [.. members.Select(m => Listed(m.Name, m.RaftAddress)).Append(Listed(self, node.Address))];
     }
 
-    /// <summary>Everything is well and has been for a while: what was asked must have been answered, and what was done must have lasted.</summary>
+    /// <summary>
+    /// Everything is well and has been for a while: what was asked must have been answered, and what was done must have
+    /// lasted.
+    /// </summary>
     public void CheckAnswers()
     {
         foreach (((int node, ulong _), OperatorRequest request) in _waiting)
         {
-            throw new SimulationFailedException($"n{node + 1} never answered: {request.Change?.ToString() ?? "Transfer"}.");
+            throw new SimulationFailedException(
+                $"n{node + 1} never answered: {request.Change?.ToString() ?? "Transfer"}.");
         }
 
-        IReadOnlyList<(LogIndex Index, ClusterConfiguration Configuration)> agreed = simulation.Checks.CommittedLog.Configurations;
+        IReadOnlyList<(LogIndex Index, ClusterConfiguration Configuration)> agreed =
+            simulation.Checks.CommittedLog.Configurations;
         foreach ((MemberChange change, AnswerChangeEffect answer) in _done)
         {
             byte[] told = answer.Configuration!.ToPayload();
-            int since = Enumerable.Range(0, agreed.Count).FirstOrDefault(i => agreed[i].Configuration.ToPayload().AsSpan().SequenceEqual(told), -1);
+            int since = Enumerable.Range(0, agreed.Count)
+                .FirstOrDefault(i => agreed[i].Configuration.ToPayload().AsSpan().SequenceEqual(told), -1);
             ClusterMember? member = answer.Configuration.Find(answer.Member);
             bool isDone = since >= 0 && change switch
             {
@@ -102,7 +118,8 @@ internal sealed class Operators(ClusterSimulation simulation)
             };
             if (!isDone)
             {
-                throw new SimulationFailedException($"{change} was said to be done for member {answer.Member}, but the agreed history has it not.");
+                throw new SimulationFailedException(
+                    $"{change} was said to be done for member {answer.Member}, but the agreed history has it not.");
             }
         }
     }

@@ -4,19 +4,24 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// What a cluster can do without. Nodes whose folder is lost, or damaged, never come back as the members that they were; the simulator takes no more than the cluster can
-/// bear, whichever of its configurations turns out to be the one in force.
+/// What a cluster can do without. Nodes whose folder is lost, or damaged, never come back as the members that they
+/// were; the simulator takes no more than the cluster can bear, whichever of its configurations turns out to be the one
+/// in force.
 /// </summary>
 internal sealed class Quorums(ClusterSimulation simulation)
 {
     /// <summary>Whether the cluster can do for ever without the folder that a node has now.</summary>
     public bool CanLose(SimulatedNode node) => simulation.Checks.OpenConfigurations.List().All(c => Remains(c, node));
 
-    /// <summary>Whether a quorum of a configuration has its folders, and will have it when those have a vote that are to get one.</summary>
+    /// <summary>
+    /// Whether a quorum of a configuration has its folders, and will have it when those have a vote that are to get
+    /// one.
+    /// </summary>
     public bool Remains(ClusterConfiguration configuration, SimulatedNode? without = null)
     {
         ClusterConfigurationMessage message = configuration.ToMessage();
-        return IsMajority(message.Members, without, promotesTheLost: false) && IsMajority(message.Members, without, promotesTheLost: true)
+        return IsMajority(message.Members, without, promotesTheLost: false)
+            && IsMajority(message.Members, without, promotesTheLost: true)
             && (message.Outgoing.Count == 0 || IsMajority(message.Outgoing, without, promotesTheLost: false));
     }
 
@@ -34,7 +39,8 @@ internal sealed class Quorums(ClusterSimulation simulation)
         return null;
     }
 
-    // A folder that was given to another member than the one that is bound to it came too late, and is no member at all.
+    // A folder that was given to another member than the one that is bound to it came too late, and is no member at
+    // all.
     private static bool Has(SimulatedNode node, Guid birthId, ulong memberId) =>
         node.Folder.BirthId == birthId && (node.Folder.IsBlank || node.Folder.MemberId == memberId);
 
@@ -45,7 +51,8 @@ internal sealed class Quorums(ClusterSimulation simulation)
         foreach (ClusterMemberMessage member in members)
         {
             var birthId = new Guid(member.BirthId.Span, bigEndian: true);
-            bool remains = birthId != default && simulation.Nodes.Any(n => n != without && !n.Disk.IsDamaged && Has(n, birthId, member.MemberId));
+            bool remains = birthId != default
+                && simulation.Nodes.Any(n => n != without && !n.Disk.IsDamaged && Has(n, birthId, member.MemberId));
             if (!member.IsLearner || (promotesTheLost && member.WantsVote && birthId != default && !remains))
             {
                 voters++;

@@ -1,8 +1,9 @@
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// The search of Wing and Gong: place an operation that could be next, go on with the rest, and take it back if that leads nowhere. With Lowe's
-/// memory: a set of placed operations and a state that led nowhere once are not gone into again. One use.
+/// The search of Wing and Gong: place an operation that could be next, go on with the rest, and take it back if that
+/// leads nowhere. With Lowe's memory: a set of placed operations and a state that led nowhere once are not gone into
+/// again. One use.
 /// </summary>
 internal sealed class LinearizabilitySearch
 {
@@ -10,7 +11,8 @@ internal sealed class LinearizabilitySearch
 
     private readonly RegisterOperation[] _operations;
 
-    // Calls and returns in the order of time, linked from 0; an operation that is placed is taken out, its call and its return.
+    // Calls and returns in the order of time, linked from 0; an operation that is placed is taken out, its call and its
+    // return.
     private readonly int[] _next;
     private readonly int[] _previous;
     private readonly int[] _operationAt;

@@ -1,6 +1,8 @@
 namespace HarmonyDB.Simulation;
 
-/// <summary>An operation on a register: it looks, or writes, or does both at one instant between its begin and its end.</summary>
+/// <summary>
+/// An operation on a register: it looks, or writes, or does both at one instant between its begin and its end.
+/// </summary>
 internal readonly record struct RegisterOperation
 {
     /// <summary>A hint that says nothing.</summary>
@@ -18,10 +20,15 @@ internal readonly record struct RegisterOperation
     /// <summary>What it writes; no two operations write the same, except 0: no value.</summary>
     public required long Value { get; init; }
 
-    /// <summary>What it saw before it wrote; <see cref="ClientOperation.SawNothing"/> or <see cref="ClientOperation.SawSomething"/> if it cannot say.</summary>
+    /// <summary>
+    /// What it saw before it wrote; <see cref="ClientOperation.SawNothing"/> or
+    /// <see cref="ClientOperation.SawSomething"/> if it cannot say.
+    /// </summary>
     public required long Saw { get; init; }
 
-    /// <summary>Its place in an order that is tried first. It decides how long the check takes, never what it finds.</summary>
+    /// <summary>
+    /// Its place in an order that is tried first. It decides how long the check takes, never what it finds.
+    /// </summary>
     public long Hint { get; init; }
 
     /// <summary>Whether its outcome is known.</summary>

@@ -3,8 +3,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// The links between nodes. Messages take time, and as the seed's faults have it they are lost, doubled, overtaken, held back, or find a link
-/// cut, in one direction or both.
+/// The links between nodes. Messages take time, and as the seed's faults have it they are lost, doubled, overtaken,
+/// held back, or find a link cut, in one direction or both.
 /// </summary>
 internal sealed class SimulatedNetwork
 {

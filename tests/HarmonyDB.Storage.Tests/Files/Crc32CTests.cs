@@ -19,7 +19,8 @@ public sealed class Crc32CTests
         var bytes = Enumerable.Range(0, 100).Select(i => (byte)(i * 7)).ToArray();
         for (var cut = 0; cut <= bytes.Length; cut++)
         {
-            Assert.Equal(Crc32C.Compute(bytes), Crc32C.Compute(bytes.AsSpan(cut), Crc32C.Compute(bytes.AsSpan(0, cut))));
+            Assert.Equal(
+                Crc32C.Compute(bytes), Crc32C.Compute(bytes.AsSpan(cut), Crc32C.Compute(bytes.AsSpan(0, cut))));
         }
     }
 

@@ -186,7 +186,9 @@ public sealed class SimulatedDiskTests : IDisposable
                 new DiskOperation(DiskOperationKind.FlushDirectory, Folder, 0, 0),
             ],
             _disk.Operations);
-        Assert.Equal(new DiskCounters(Writes: 1, WrittenBytes: 2, Flushes: 1, DirectoryFlushes: 1, Operations: 4), _disk.Counters);
+        Assert.Equal(
+            new DiskCounters(Writes: 1, WrittenBytes: 2, Flushes: 1, DirectoryFlushes: 1, Operations: 4),
+            _disk.Counters);
     }
 
     [Fact]

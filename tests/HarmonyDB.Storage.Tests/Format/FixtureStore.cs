@@ -5,7 +5,10 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Storage.Tests.Format;
 
-/// <summary>Builds the store file of the current format version that later versions must open: small, and with one of everything.</summary>
+/// <summary>
+/// Builds the store file of the current format version that later versions must open: small, and with one of
+/// everything.
+/// </summary>
 internal static class FixtureStore
 {
     internal const int PageSizeBytes = 4096;
@@ -14,14 +17,20 @@ internal static class FixtureStore
     internal const ulong Mark = 3;
 
     /// <summary>
-    /// The file as a process leaves it that is killed after a commit with a single flush: with a list in one meta page, an older state in the other,
-    /// free pages, leaves and branches with and without a prefix, keys inside nodes and in overflow runs, values in
-    /// leaves and in overflow runs.
+    /// The file as a process leaves it that is killed after a commit with a single flush: with a list in one meta page,
+    /// an older state in the other, free pages, leaves and branches with and without a prefix, keys inside nodes and in
+    /// overflow runs, values in leaves and in overflow runs.
     /// </summary>
     internal static byte[] Create()
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
-        var options = new StoreOptions { Disk = disk, PageSizeBytes = PageSizeBytes, StoreId = FormatImages.StoreId, ChecksOnDispose = true };
+        var options = new StoreOptions
+        {
+            Disk = disk,
+            PageSizeBytes = PageSizeBytes,
+            StoreId = FormatImages.StoreId,
+            ChecksOnDispose = true,
+        };
         using Store store = Store.Open(StoreFixture.StorePath, options);
         using (WriteTransaction transaction = store.BeginWrite())
         {

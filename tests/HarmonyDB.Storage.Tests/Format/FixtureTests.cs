@@ -9,8 +9,8 @@ using Xunit;
 namespace HarmonyDB.Storage.Tests.Format;
 
 /// <summary>
-/// Files of every format version since the first release, and of the current one: each must open, be healthy, hold exactly what the dump beside it says, and
-/// take writes. docs/testing.md says how a version gets its file.
+/// Files of every format version since the first release, and of the current one: each must open, be healthy, hold
+/// exactly what the dump beside it says, and take writes. docs/testing.md says how a version gets its file.
 /// </summary>
 public sealed class FixtureTests
 {
@@ -18,7 +18,10 @@ public sealed class FixtureTests
         string.Create(CultureInfo.InvariantCulture, $"store-v{MetaPage.LongKeysFormatVersion}");
 
     public static TheoryData<string> Stores() =>
-        [.. Golden.Fixtures(".hdb").Append(CurrentName + ".hdb").Distinct().Select(static name => name[..^".hdb".Length])];
+    [
+        .. Golden.Fixtures(".hdb").Append(CurrentName + ".hdb").Distinct()
+            .Select(static name => name[..^".hdb".Length]),
+    ];
 
     [Theory]
     [MemberData(nameof(Stores))]
@@ -70,7 +73,8 @@ public sealed class FixtureTests
             if (BitConverter.ToUInt64(header[PageHeader.PageIdOffset..]) == (ulong)page)
             {
                 types.Add(header[PageHeader.TypeOffset]);
-                hasPrefix |= header[PageHeader.TypeOffset] == (byte)PageType.Leaf && BitConverter.ToUInt16(header[PageHeader.PrefixBytesOffset..]) > 0;
+                hasPrefix |= header[PageHeader.TypeOffset] == (byte)PageType.Leaf
+                    && BitConverter.ToUInt16(header[PageHeader.PrefixBytesOffset..]) > 0;
             }
         }
 
@@ -84,13 +88,15 @@ public sealed class FixtureTests
         byte[] page = FormatImages.MetaPage();
         BitConverter.TryWriteBytes(page.AsSpan(8), MetaPage.LongKeysFormatVersion + 1);
         int list = FormatImages.Meta.Listed.Count * MetaPage.ListedBytes;
-        BitConverter.TryWriteBytes(page.AsSpan(124), Crc32C.Compute([.. page.AsSpan(0, 124), .. page.AsSpan(128, list)]));
+        BitConverter.TryWriteBytes(
+            page.AsSpan(124), Crc32C.Compute([.. page.AsSpan(0, 124), .. page.AsSpan(128, list)]));
         Assert.Throws<NotSupportedException>(() => MetaPage.TryRead(page, 1, out _));
     }
 
     private static byte[] Read(string name) => name == CurrentName
         ? Golden.Fixture(name + ".hdb", FixtureStore.Create)
-        : Golden.Fixture(name + ".hdb", () => throw new InvalidOperationException($"{name}.hdb was written by a version of the program that is gone."));
+        : Golden.Fixture(name + ".hdb", () =>
+            throw new InvalidOperationException($"{name}.hdb was written by a version of the program that is gone."));
 
     private static byte[] Dump(SimulatedDisk disk)
     {

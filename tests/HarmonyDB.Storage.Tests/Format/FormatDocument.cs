@@ -44,13 +44,16 @@ internal static class FormatDocument
     }
 
     /// <summary>
-    /// Compares rows of offset, length and content with bytes that the code wrote: each field is where a row says, each row has a field, and bytes
-    /// that no row names are zero.
+    /// Compares rows of offset, length and content with bytes that the code wrote: each field is where a row says, each
+    /// row has a field, and bytes that no row names are zero.
     /// </summary>
     /// <param name="rows">The rows; their last cell is the content.</param>
     /// <param name="image">The bytes.</param>
-    /// <param name="fields">How the content of each row begins, in order, and what the code put there: a number, characters, or bytes.</param>
-    internal static void AssertDescribes(IReadOnlyList<string[]> rows, ReadOnlySpan<byte> image, params (string Content, object Value)[] fields)
+    /// <param name="fields">
+    /// How the content of each row begins, in order, and what the code put there: a number, characters, or bytes.
+    /// </param>
+    internal static void AssertDescribes(
+        IReadOnlyList<string[]> rows, ReadOnlySpan<byte> image, params (string Content, object Value)[] fields)
     {
         Assert.Equal(fields.Length, rows.Count);
         byte[] unnamed = image.ToArray();
@@ -63,7 +66,8 @@ internal static class FormatDocument
             {
                 byte[] bytes => bytes,
                 string text => Encoding.ASCII.GetBytes(text),
-                IConvertible number => [.. BitConverter.GetBytes(number.ToUInt64(CultureInfo.InvariantCulture)).Take(Number(rows[i][^2]))],
+                IConvertible number =>
+                    [.. BitConverter.GetBytes(number.ToUInt64(CultureInfo.InvariantCulture)).Take(Number(rows[i][^2]))],
                 _ => throw new InvalidOperationException("What is expected must be a number, characters, or bytes."),
             };
             if (int.TryParse(rows[i][^2].Replace(",", "", StringComparison.Ordinal), out int length))
@@ -72,7 +76,9 @@ internal static class FormatDocument
             }
 
             string actual = Convert.ToHexString(image.Slice(offset, expected.Length));
-            Assert.True(actual == Convert.ToHexString(expected), $"'{content}' is {Convert.ToHexString(expected)}, and at offset {offset} is {actual}.");
+            Assert.True(
+                actual == Convert.ToHexString(expected),
+                $"'{content}' is {Convert.ToHexString(expected)}, and at offset {offset} is {actual}.");
             unnamed.AsSpan(offset, expected.Length).Clear();
         }
 
@@ -81,7 +87,9 @@ internal static class FormatDocument
     }
 
     /// <summary>A number as the document writes it, with commas.</summary>
-    internal static int Number(string cell) => int.Parse(cell, NumberStyles.AllowThousands, CultureInfo.InvariantCulture);
+    internal static int Number(string cell) =>
+        int.Parse(cell, NumberStyles.AllowThousands, CultureInfo.InvariantCulture);
 
-    private static string Root([CallerFilePath] string file = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(file)!, "..", "..", ".."));
+    private static string Root([CallerFilePath] string file = "") =>
+        Path.GetFullPath(Path.Combine(Path.GetDirectoryName(file)!, "..", "..", ".."));
 }

@@ -50,9 +50,13 @@ internal static unsafe class FormatImages
         return page;
     }
 
-    /// <summary>A leaf whose keys share a prefix: a suffix shorter than the head, one as long, one longer; an empty value.</summary>
-    internal static byte[] LeafWithPrefix() => Node(
-        0, ("user/1", 1, "one"u8.ToArray()), ("user/20", 0, []), ("user/3000", 4, "full"u8.ToArray()), ("user/4-long", 5, "value"u8.ToArray()));
+    /// <summary>
+    /// A leaf whose keys share a prefix: a suffix shorter than the head, one as long, one longer; an empty value.
+    /// </summary>
+    internal static byte[] LeafWithPrefix() =>
+        Node(
+            0, ("user/1", 1, "one"u8.ToArray()), ("user/20", 0, []), ("user/3000", 4, "full"u8.ToArray()),
+            ("user/4-long", 5, "value"u8.ToArray()));
 
     /// <summary>A leaf whose second value lies in an overflow run.</summary>
     internal static byte[] LeafWithOverflowValue()
@@ -64,8 +68,10 @@ internal static unsafe class FormatImages
     }
 
     /// <summary>A branch with keys that need no cell and one that does.</summary>
-    internal static byte[] Branch() => Node(
-        1, ("", 0xD1D2D3D4D5D6D7D8, []), ("key1", 0xE1E2E3E4E5E6E7E8, []), ("key2-long", 0xF1F2F3F4F5F6F7F8, []), ("key3", 7, []));
+    internal static byte[] Branch() =>
+        Node(
+            1, ("", 0xD1D2D3D4D5D6D7D8, []), ("key1", 0xE1E2E3E4E5E6E7E8, []), ("key2-long", 0xF1F2F3F4F5F6F7F8, []),
+            ("key3", 7, []));
 
     /// <summary>What comes before a value of two chunks in its run.</summary>
     internal static byte[] OverflowHeader()
@@ -82,7 +88,9 @@ internal static unsafe class FormatImages
         return value;
     }
 
-    /// <summary>The map of a file of 40,000 pages of which some are used: two chunks, and an index page above them.</summary>
+    /// <summary>
+    /// The map of a file of 40,000 pages of which some are used: two chunks, and an index page above them.
+    /// </summary>
     internal static List<(ulong Page, byte[] Image)> SpaceMapPages()
     {
         var used = new PageBitmap();
@@ -115,20 +123,26 @@ internal static unsafe class FormatImages
         return block;
     }
 
-    /// <summary>A segment with one record of each type, from the start of its records to where they end, and the seed of its checksums.</summary>
+    /// <summary>
+    /// A segment with one record of each type, from the start of its records to where they end, and the seed of its
+    /// checksums.
+    /// </summary>
     internal static (byte[] Records, uint Seed) LogRecords()
     {
         SimulatedDisk disk = LogFixture.CreateDisk();
         using (SegmentedLog log = LogFixture.Open(disk))
         {
-            log.Append(new LogHardState(3, 2, 1), [new LogEntry(1, 3, 5, "first"u8.ToArray()), new LogEntry(2, 3, 0, default)]);
+            log.Append(
+                new LogHardState(3, 2, 1),
+                [new LogEntry(1, 3, 5, "first"u8.ToArray()), new LogEntry(2, 3, 0, default)]);
             log.Flush();
             log.Append(new LogHardState(4, 1, 1), [new LogEntry(2, 4, 6, "other 2"u8.ToArray())]);
             log.Close();
         }
 
         string path = LogFixture.OnlySegment(disk);
-        byte[] records = new byte[LogRecord.SizeOf(LogFixture.ContentEnd(disk, path) - SegmentHeader.Bytes - LogRecord.HeadBytes)];
+        byte[] records = new byte[LogRecord.SizeOf(
+            LogFixture.ContentEnd(disk, path) - SegmentHeader.Bytes - LogRecord.HeadBytes)];
         byte[] block = new byte[SegmentHeader.Bytes];
         using (IDiskFile file = disk.Open(path, DiskFileMode.ReadOnly))
         {
@@ -140,7 +154,9 @@ internal static unsafe class FormatImages
         return (records, SegmentHeader.Parse(block).Header!.Seed);
     }
 
-    /// <summary>Puts entries into a page one by one, then rebuilds it as a split or merge would, which finds the common prefix.</summary>
+    /// <summary>
+    /// Puts entries into a page one by one, then rebuilds it as a split or merge would, which finds the common prefix.
+    /// </summary>
     private static byte[] Node(int level, params (string Key, ulong Fixed, byte[] Payload)[] added)
     {
         byte* source = (byte*)NativeMemory.AllocZeroed(PageSizeBytes);
@@ -152,7 +168,8 @@ internal static unsafe class FormatImages
             editor.Initialize(level, PageId, TxId);
             for (int i = 0; i < added.Length; i++)
             {
-                if (!editor.TryInsert(i, System.Text.Encoding.ASCII.GetBytes(added[i].Key), added[i].Fixed, added[i].Payload, scratch))
+                if (!editor.TryInsert(
+                    i, System.Text.Encoding.ASCII.GetBytes(added[i].Key), added[i].Fixed, added[i].Payload, scratch))
                 {
                     throw new InvalidOperationException("The entries do not fit into a page.");
                 }

@@ -19,7 +19,8 @@ public sealed class FormatTests
         for (int i = 0; i < meta.Listed.Count; i++)
         {
             BinaryPrimitives.WriteUInt64LittleEndian(list.AsSpan(i * MetaPage.ListedBytes), meta.Listed[i].Page);
-            BinaryPrimitives.WriteUInt32LittleEndian(list.AsSpan((i * MetaPage.ListedBytes) + sizeof(ulong)), meta.Listed[i].Checksum);
+            BinaryPrimitives.WriteUInt32LittleEndian(
+                list.AsSpan((i * MetaPage.ListedBytes) + sizeof(ulong)), meta.Listed[i].Checksum);
         }
 
         FormatDocument.AssertDescribes(
@@ -81,7 +82,9 @@ public sealed class FormatTests
         {
             Assert.Equal(0xE1E2E3E4E5E6E7E8, BitConverter.ToUInt64(page, heads + (4 * 4) + 8));
             Assert.Equal(cellsStart, BitConverter.ToUInt16(page, offsets + (2 * 2)));
-            Assert.Equal([0, 1, cellsStart, 1], Enumerable.Range(0, 4).Select(i => (int)BitConverter.ToUInt16(page, offsets + (2 * i))));
+            Assert.Equal(
+                [0, 1, cellsStart, 1],
+                Enumerable.Range(0, 4).Select(i => (int)BitConverter.ToUInt16(page, offsets + (2 * i))));
         }
     }
 
@@ -92,7 +95,11 @@ public sealed class FormatTests
         int slots = 32 + 8;
         int cell = BitConverter.ToUInt16(leaf, slots + (4 * 4) + (2 * 3));
         FormatDocument.AssertDescribes(
-            [.. FormatDocument.Table("Branches and leaves").Where(static row => row[0] == "leaf").Select(static row => Resolve(row, restBytes: 2))],
+            [
+                .. FormatDocument.Table("Branches and leaves")
+                    .Where(static row => row[0] == "leaf")
+                    .Select(static row => Resolve(row, restBytes: 2)),
+            ],
             leaf.AsSpan(cell, 4 + 2 + 5),
             ("suffix length", "4-long".Length),
             ("value length; 32,768 if the value is in an overflow run", "value".Length),
@@ -101,7 +108,11 @@ public sealed class FormatTests
 
         byte[] branch = FormatImages.Branch();
         FormatDocument.AssertDescribes(
-            [.. FormatDocument.Table("Branches and leaves").Where(static row => row[0] == "branch").Select(static row => Resolve(row, restBytes: 2))],
+            [
+                .. FormatDocument.Table("Branches and leaves")
+                    .Where(static row => row[0] == "branch")
+                    .Select(static row => Resolve(row, restBytes: 2)),
+            ],
             branch.AsSpan(BitConverter.ToInt32(branch, 28)),
             ("suffix length, more than 4", "2-long".Length),
             ("suffix from byte 4 on", "ng"));
@@ -133,7 +144,10 @@ public sealed class FormatTests
             ("id of the transaction", FormatImages.TxId),
             ("length of the value", value.Length));
         byte[] checksums =
-            [.. BitConverter.GetBytes(Crc32C.Compute(value.AsSpan(0, 65_536))), .. BitConverter.GetBytes(Crc32C.Compute(value.AsSpan(65_536)))];
+        [
+            .. BitConverter.GetBytes(Crc32C.Compute(value.AsSpan(0, 65_536))),
+            .. BitConverter.GetBytes(Crc32C.Compute(value.AsSpan(65_536))),
+        ];
         FormatDocument.AssertDescribes(
             [.. FormatDocument.Table("Overflow runs").Take(2)],
             header,
@@ -153,7 +167,8 @@ public sealed class FormatTests
         Array.Fill(record, (byte)0xFF);
         new TreeRecord(0x0102030405060708, 0x1112131415161718).Write(record);
         FormatDocument.AssertDescribes(
-            FormatDocument.Table("The tree of trees"), record, ("root page", 0x0102030405060708), ("number of entries", 0x1112131415161718), ("flags, zero", 0));
+            FormatDocument.Table("The tree of trees"), record, ("root page", 0x0102030405060708),
+            ("number of entries", 0x1112131415161718), ("flags, zero", 0));
     }
 
     [Fact]
@@ -253,12 +268,17 @@ public sealed class FormatTests
             int bodyBytes = BitConverter.ToInt32(records, start);
             int end = start + 16 + ((bodyBytes + 7) / 8 * 8);
             byte[] record = records[start..end];
-            uint checksum = Crc32C.Compute(record.AsSpan(8), Crc32C.Compute(record.AsSpan(0, 4), Crc32C.Compute(BitConverter.GetBytes(4096L + start), seed)));
+            uint checksum = Crc32C.Compute(
+                record.AsSpan(8),
+                Crc32C.Compute(record.AsSpan(0, 4), Crc32C.Compute(BitConverter.GetBytes(4096L + start), seed)));
             FormatDocument.AssertDescribes(
                 [.. FormatDocument.Table("Records").Take(6)],
                 record.AsSpan(0, 16),
                 ("length of the body in bytes, without padding", bodyBytes),
-                ("checksum: CRC(CRC(segment seed, offset of the record in the file as 8 bytes), bytes 0 to 3, bytes 8 to the end of the padding)", checksum),
+                (
+                    "checksum: CRC(CRC(segment seed, offset of the record in the file as 8 bytes), bytes 0 to 3, "
+                        + "bytes 8 to the end of the padding)",
+                    checksum),
                 ("checksum field of the record before", previous ?? BitConverter.ToUInt32(record, 8)),
                 ("type", record[12]),
                 ("kind of an entry, otherwise 0", record[12] == 4 ? record[13] : 0),
@@ -270,7 +290,12 @@ public sealed class FormatTests
 
         Assert.Equal(records.Length, start);
         Assert.Equal([1, 2, 4, 4, 1, 2, 3, 4, 1], types);
-        AssertBody(records, 1, body => [("durable index", 2), ("sequence of the segment", 1), ("offset in that segment", BitConverter.ToUInt64(body, 32))]);
+        AssertBody(records, 1, body =>
+        [
+            ("durable index", 2),
+            ("sequence of the segment", 1),
+            ("offset in that segment", BitConverter.ToUInt64(body, 32)),
+        ]);
         AssertBody(records, 2, _ => [("term", 4), ("vote", 1), ("commit", 1)]);
         AssertBody(records, 3, _ => [("last index kept", 1), ("its term", 3)]);
         AssertBody(records, 4, _ => [("index", 2), ("term", 4), ("payload", "other 2")]);
@@ -281,8 +306,10 @@ public sealed class FormatTests
     {
         string pages = FormatDocument.Table("Page header")[1][3];
         AssertNumbers<PageType>(
-            pages, ("branch", PageType.Branch), ("leaf", PageType.Leaf), ("overflow run", PageType.Overflow), ("space map", PageType.SpaceMap));
-        string records = string.Join(", ", FormatDocument.Table("Records", 1).Select(static row => $"{row[0]} {row[1]}").Distinct());
+            pages, ("branch", PageType.Branch), ("leaf", PageType.Leaf), ("overflow run", PageType.Overflow),
+            ("space map", PageType.SpaceMap));
+        string records = string.Join(
+            ", ", FormatDocument.Table("Records", 1).Select(static row => $"{row[0]} {row[1]}").Distinct());
         AssertNumbers<RecordType>(
             records,
             ("mark", RecordType.Mark),
@@ -311,15 +338,23 @@ public sealed class FormatTests
             ("longest key inside a node in bytes, pages of 65,536", StoreLimits.MaxInlineKeyBytes(65_536)),
             ("tail of the stub of a long key in bytes", LongKey.TailBytes),
             ("longest value in bytes", StoreLimits.ValueBytesMaximum),
-            ("longest slot and cell with its value inside in bytes, pages of 4,096", StoreLimits.InlineCellBytesMaximum(4096)),
-            ("longest slot and cell with its value inside in bytes, pages of 65,536", StoreLimits.InlineCellBytesMaximum(65_536)),
+            (
+                "longest slot and cell with its value inside in bytes, pages of 4,096",
+                StoreLimits.InlineCellBytesMaximum(4096)),
+            (
+                "longest slot and cell with its value inside in bytes, pages of 65,536",
+                StoreLimits.InlineCellBytesMaximum(65_536)),
             ("head in bytes", KeyHead.SizeBytes),
             ("slot of a leaf in bytes", NodePage.LeafSlotBytes),
             ("slot of a branch in bytes", NodePage.BranchSlotBytes),
-            ("reference to an overflow run in bytes, the value's length included", NodePage.PayloadBytes(NodePage.OverflowFlag)),
+            (
+                "reference to an overflow run in bytes, the value's length included",
+                NodePage.PayloadBytes(NodePage.OverflowFlag)),
             ("chunk of a large value with one checksum in bytes", OverflowRun.ChunkBytes),
             ("pages that a chunk of the space map covers, pages of 4,096", SpaceMap.PagesPerChunk(4096)),
-            ("pages of the level below that an index page of the space map names, pages of 4,096", (4096 - PageHeader.SizeBytes) / 16),
+            (
+                "pages of the level below that an index page of the space map names, pages of 4,096",
+                (4096 - PageHeader.SizeBytes) / 16),
             ("format version of a backup", BackupFormat.FormatVersion),
             ("format version of a backup of a store in format 3", BackupFormat.LongKeysFormatVersion),
             ("format version of a log segment", SegmentHeader.FormatVersion),
@@ -329,14 +364,22 @@ public sealed class FormatTests
         ];
         Assert.Equal(
             expected.Select(static constant => $"{constant.What}: {constant.Value}"),
-            FormatDocument.Table("Limits and constants").Select(static row => $"{row[0]}: {FormatDocument.Number(row[1])}"));
+            FormatDocument.Table("Limits and constants")
+                .Select(static row => $"{row[0]}: {FormatDocument.Number(row[1])}"));
     }
 
     /// <summary>A row of a cell whose suffix has so many bytes behind the head, with its offsets as numbers.</summary>
     private static string[] Resolve(string[] row, int restBytes) =>
-        [row[0], row[1] == "4 + *r*" ? (4 + restBytes).ToString(System.Globalization.CultureInfo.InvariantCulture) : row[1], row[2], row[3]];
+    [
+        row[0],
+        row[1] == "4 + *r*" ? (4 + restBytes).ToString(System.Globalization.CultureInfo.InvariantCulture) : row[1],
+        row[2],
+        row[3],
+    ];
 
-    /// <summary>Compares the last record of a type but the mark that closing the log writes with the rows for its body.</summary>
+    /// <summary>
+    /// Compares the last record of a type but the mark that closing the log writes with the rows for its body.
+    /// </summary>
     private static void AssertBody(byte[] records, byte type, Func<byte[], (string Content, object Value)[]> fields)
     {
         byte[] last = [];
@@ -352,7 +395,8 @@ public sealed class FormatTests
         }
 
         string number = type.ToString(System.Globalization.CultureInfo.InvariantCulture);
-        FormatDocument.AssertDescribes([.. FormatDocument.Table("Records", 1).Where(row => row[0] == number)], last, fields(last));
+        FormatDocument.AssertDescribes(
+            [.. FormatDocument.Table("Records", 1).Where(row => row[0] == number)], last, fields(last));
     }
 
     private static void AssertNumbers<T>(string text, params (string Name, T Value)[] expected)
@@ -360,7 +404,8 @@ public sealed class FormatTests
     {
         Assert.Equal(Enum.GetValues<T>().Length, expected.Length);
         Assert.Equal(
-            expected.Select(static pair => $"{Convert.ToInt32(pair.Value, System.Globalization.CultureInfo.InvariantCulture)} {pair.Name}"),
+            expected.Select(static pair =>
+                $"{Convert.ToInt32(pair.Value, System.Globalization.CultureInfo.InvariantCulture)} {pair.Name}"),
             Regex.Matches(text, @"\d+ [a-z ]+[a-z]").Select(static match => match.Value));
     }
 }

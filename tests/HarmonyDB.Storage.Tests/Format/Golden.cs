@@ -5,7 +5,10 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Format;
 
-/// <summary>Files that tests compare with what the code does now. HARMONY_REWRITE=1 writes them anew instead; review the difference.</summary>
+/// <summary>
+/// Files that tests compare with what the code does now. HARMONY_REWRITE=1 writes them anew instead; review the
+/// difference.
+/// </summary>
 internal static class Golden
 {
     private const int BytesPerLine = 16;
@@ -22,7 +25,8 @@ internal static class Golden
             File.WriteAllText(path, actual);
         }
 
-        Assert.True(File.Exists(path), $"{path} is missing: run this test with HARMONY_REWRITE=1 and review what it writes.");
+        Assert.True(
+            File.Exists(path), $"{path} is missing: run this test with HARMONY_REWRITE=1 and review what it writes.");
         Assert.Equal(File.ReadAllText(path), actual);
     }
 
@@ -42,7 +46,9 @@ internal static class Golden
     internal static IEnumerable<string> Fixtures(string ending) =>
         Directory.GetFiles(Folder("Fixtures"), "*" + ending).Select(static path => Path.GetFileName(path)).Order();
 
-    /// <summary>Offset, sixteen bytes in hexadecimal, the same as characters; a star stands for lines that repeat the one above.</summary>
+    /// <summary>
+    /// Offset, sixteen bytes in hexadecimal, the same as characters; a star stands for lines that repeat the one above.
+    /// </summary>
     private static string Dump(ReadOnlySpan<byte> bytes)
     {
         var text = new StringBuilder();
@@ -51,7 +57,8 @@ internal static class Golden
         for (int offset = 0; offset < bytes.Length; offset += BytesPerLine)
         {
             ReadOnlySpan<byte> line = bytes[offset..Math.Min(bytes.Length, offset + BytesPerLine)];
-            string hex = string.Join(' ', line.ToArray().Select(static value => value.ToString("x2", CultureInfo.InvariantCulture)));
+            string hex = string.Join(
+                ' ', line.ToArray().Select(static value => value.ToString("x2", CultureInfo.InvariantCulture)));
             if (hex == previous && offset + BytesPerLine < bytes.Length)
             {
                 text.Append(isRepeating ? "" : "*\n");
@@ -61,7 +68,8 @@ internal static class Golden
 
             isRepeating = false;
             previous = hex;
-            string characters = string.Concat(line.ToArray().Select(static value => value is > 0x20 and < 0x7F ? (char)value : '.'));
+            string characters = string.Concat(
+                line.ToArray().Select(static value => value is > 0x20 and < 0x7F ? (char)value : '.'));
             text.Append(CultureInfo.InvariantCulture, $"{offset:x5}  {hex,-47}  {characters}\n");
         }
 

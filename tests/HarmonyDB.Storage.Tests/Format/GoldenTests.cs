@@ -5,8 +5,8 @@ using Xunit;
 namespace HarmonyDB.Storage.Tests.Format;
 
 /// <summary>
-/// Every kind of page, header and record as bytes. A difference is a change of the format: it needs a new format version, unless nothing was released
-/// in the one before.
+/// Every kind of page, header and record as bytes. A difference is a change of the format: it needs a new format
+/// version, unless nothing was released in the one before.
 /// </summary>
 public sealed unsafe class GoldenTests
 {
@@ -17,13 +17,15 @@ public sealed unsafe class GoldenTests
     public void Leaf_WithPrefix_AsInTheGoldenFile() => AssertNode("leaf-with-prefix", FormatImages.LeafWithPrefix());
 
     [Fact]
-    public void Leaf_WithOverflowValue_AsInTheGoldenFile() => AssertNode("leaf-with-overflow-value", FormatImages.LeafWithOverflowValue());
+    public void Leaf_WithOverflowValue_AsInTheGoldenFile() =>
+        AssertNode("leaf-with-overflow-value", FormatImages.LeafWithOverflowValue());
 
     [Fact]
     public void Branch_AsInTheGoldenFile() => AssertNode("branch", FormatImages.Branch());
 
     [Fact]
-    public void OverflowRun_AsInTheGoldenFile() => Golden.AssertBytes("overflow-run-header", FormatImages.OverflowHeader());
+    public void OverflowRun_AsInTheGoldenFile() =>
+        Golden.AssertBytes("overflow-run-header", FormatImages.OverflowHeader());
 
     [Fact]
     public void SpaceMap_AsInTheGoldenFiles()

@@ -35,7 +35,8 @@ public sealed class LogAndStoreTests
             damaged.FlipBits(segment, logOffset, 1);
             damaged.FlipBits(StoreFixture.StorePath, storeOffset, 1);
             string where = $"log byte {logOffset}, store byte {storeOffset}";
-            Assert.True(Record.Exception(() => Open(damaged).Dispose()) is LogDamagedException, $"The log opened: {where}");
+            Assert.True(
+                Record.Exception(() => Open(damaged).Dispose()) is LogDamagedException, $"The log opened: {where}");
             Exception? refused = Record.Exception(() => AssertHoldsCheckpoint(damaged, where));
             Assert.True(refused is null or StoreDamagedException, $"{where}: {refused}");
             both += refused is null ? 0 : 1;
@@ -60,7 +61,8 @@ public sealed class LogAndStoreTests
         disk.CapacityBytes = 1;
         if (refusesOverwrites)
         {
-            // Where overwriting takes new blocks the repair cannot be made: nothing is lost, and the next opening makes it.
+            // Where overwriting takes new blocks the repair cannot be made: nothing is lost, and the next opening makes
+            // it.
             disk.InjectFault(DiskOperationKind.Write, 1, DiskFault.DiskFull);
             Assert.Equal(path, Assert.Throws<DiskFullException>(() => Open(disk)).Path);
         }
@@ -109,7 +111,8 @@ public sealed class LogAndStoreTests
         List<DiskOperation> operations = [.. disk.Operations];
         int cut = operations.FindIndex(operation => operation.Kind == DiskOperationKind.SetLength);
         int growth = operations.FindIndex(cut, operation => operation.Kind == DiskOperationKind.Allocate);
-        int meta = operations.FindIndex(growth, operation => operation.Kind == DiskOperationKind.Write && operation.Offset <= 4_096);
+        int meta = operations.FindIndex(
+            growth, operation => operation.Kind == DiskOperationKind.Write && operation.Offset <= 4_096);
         Assert.True(cut >= 0 && growth > cut && meta > growth, $"cut {cut}, growth {growth}, meta page {meta}");
         Assert.Contains(operations[growth..meta], operation => operation.Kind == DiskOperationKind.Flush);
         store.Dispose();

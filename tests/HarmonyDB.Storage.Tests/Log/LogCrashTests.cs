@@ -5,11 +5,15 @@ using static HarmonyDB.Storage.Tests.Log.LogFixture;
 
 namespace HarmonyDB.Storage.Tests.Log;
 
-/// <summary>Power cuts and process crashes: what was flushed is there, the rest is a first part of what was appended, and the log works on.</summary>
+/// <summary>
+/// Power cuts and process crashes: what was flushed is there, the rest is a first part of what was appended, and the
+/// log works on.
+/// </summary>
 public sealed class LogCrashTests
 {
     private static readonly LogEntry[] Flushed = Entries(1, 6, 1, bytes: 90);
-    private static readonly LogEntry[] Unflushed = [.. Entries(7, 9, 2, bytes: 300), .. Entries(10, 12, 3, bytes: 700), .. Entries(13, 14, 3, bytes: 1_200)];
+    private static readonly LogEntry[] Unflushed =
+        [.. Entries(7, 9, 2, bytes: 300), .. Entries(10, 12, 3, bytes: 700), .. Entries(13, 14, 3, bytes: 1_200)];
 
     [Fact]
     public void W1_LastBatchCutAtEveryByte_OpensWithWhatCameBefore()
@@ -81,9 +85,13 @@ public sealed class LogCrashTests
             using var copy = disk.CrashedCopy(CrashKind.PowerLostTorn, seed);
             using var again = Open(copy);
             var found = ReadAll(again);
-            LogEntry[] expected = again.LastIndex == 6 && again.TermAt(6) == 1 ? Flushed : [.. Flushed[..3], .. replaced.Take(found.Count - 3)];
+            LogEntry[] expected = again.LastIndex == 6 && again.TermAt(6) == 1
+                ? Flushed
+                : [.. Flushed[..3], .. replaced.Take(found.Count - 3)];
             AssertEqual(expected, found, $"seed {seed}");
-            Assert.True(expected == Flushed || again.HardState == new LogHardState(5, 2, 0), $"entries without their term, seed {seed}");
+            Assert.True(
+                expected == Flushed || again.HardState == new LogHardState(5, 2, 0),
+                $"entries without their term, seed {seed}");
         }
     }
 
@@ -121,7 +129,8 @@ public sealed class LogCrashTests
         var start = ContentEnd(disk, path);
         log.Append(null, Unflushed[..3]);
         log.Append(null, Unflushed[3..]);
-        // With nothing left of the first batch, the next one is the same to the byte, and what followed it would follow it again.
+        // With nothing left of the first batch, the next one is the same to the byte, and what followed it would follow
+        // it again.
         Overwrite(disk, path, ((start + 7) & -8) + missing, new byte[16]);
         disk.Crash(CrashKind.ProcessKilled);
         var again = Open(disk);
@@ -249,7 +258,9 @@ public sealed class LogCrashTests
                     using var log = Open(disk);
                     for (var term = 1ul; term <= 12; term++)
                     {
-                        log.Append(new LogHardState(term, VoteOf(term), 0), Entries(log.LastIndex + 1, log.LastIndex + 2, term, bytes: 2_000));
+                        log.Append(
+                            new LogHardState(term, VoteOf(term), 0),
+                            Entries(log.LastIndex + 1, log.LastIndex + 2, term, bytes: 2_000));
                         log.Flush();
                         saved = term;
                     }
@@ -339,7 +350,10 @@ public sealed class LogCrashTests
         log.Flush();
     }
 
-    /// <summary>The log opens, has at least the flushed entries, then a first part of the others, and goes on working across another power cut.</summary>
+    /// <summary>
+    /// The log opens, has at least the flushed entries, then a first part of the others, and goes on working across
+    /// another power cut.
+    /// </summary>
     private static ulong AssertOpensWithPrefix(SimulatedDisk disk, int flushed, LogEntry[] appended, string because)
     {
         ulong last;

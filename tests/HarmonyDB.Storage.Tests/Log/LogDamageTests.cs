@@ -146,7 +146,8 @@ public sealed class LogDamageTests
         }
 
         disk.MakeUnreadable(path, 8);
-        Assert.Contains("cannot read", Assert.Throws<LogDamagedException>(() => ReadAll(log)).Finding, StringComparison.Ordinal);
+        Assert.Contains(
+            "cannot read", Assert.Throws<LogDamagedException>(() => ReadAll(log)).Finding, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -197,7 +198,10 @@ public sealed class LogDamageTests
         }
 
         var disk = new MapFaultDisk(inner) { Outage = TimeSpan.FromHours(1) };
-        Assert.Contains("pread failed", Assert.Throws<DeviceFailedException>(() => SegmentedLog.Open(disk, Folder, Options)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "pread failed",
+            Assert.Throws<DeviceFailedException>(() => SegmentedLog.Open(disk, Folder, Options)).Message,
+            StringComparison.Ordinal);
         disk.Outage = TimeSpan.FromSeconds(3);
         using var again = SegmentedLog.Open(disk, Folder, Options);
         AssertEqual(Entries(1, 8, 1, bytes: 1_000), ReadAll(again));
@@ -223,7 +227,10 @@ public sealed class LogDamageTests
 
         BitConverter.TryWriteBytes(header.AsSpan(HeaderBytes - 4), Crc32C.Compute(header.AsSpan(0, HeaderBytes - 4)));
         Overwrite(disk, path, 0, header);
-        Assert.Contains("format version 3", Assert.Throws<NotSupportedException>(() => Open(disk)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "format version 3",
+            Assert.Throws<NotSupportedException>(() => Open(disk)).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -265,7 +272,8 @@ public sealed class LogDamageTests
                 Assert.Equal(log.HardState, again.HardState);
             }
 
-            Assert.True(refusals == 1 || kind != DiskOperationKind.Write || step > 10, $"step {step} was never reached");
+            Assert.True(
+                refusals == 1 || kind != DiskOperationKind.Write || step > 10, $"step {step} was never reached");
         }
     }
 
@@ -366,7 +374,9 @@ public sealed class LogDamageTests
 
                 var acknowledged = log.DurableIndex;
                 Assert.Same(failure, Assert.Throws<DeviceFailedException>(log.Flush));
-                Assert.Same(failure, Assert.Throws<DeviceFailedException>(() => log.Append(null, [Entry(log.LastIndex + 1, 1)])));
+                Assert.Same(
+                    failure,
+                    Assert.Throws<DeviceFailedException>(() => log.Append(null, [Entry(log.LastIndex + 1, 1)])));
                 Assert.Equal(acknowledged, log.DurableIndex);
 
                 disk.Crash(kind);
@@ -374,10 +384,13 @@ public sealed class LogDamageTests
                 using (var again = Open(disk))
                 {
                     recovered = again.DurableIndex;
-                    Assert.True(recovered >= acknowledged, $"flush {step}, {kind}: {acknowledged} acknowledged, {recovered} found");
+                    Assert.True(
+                        recovered >= acknowledged,
+                        $"flush {step}, {kind}: {acknowledged} acknowledged, {recovered} found");
                 }
 
-                // What the failed flush dropped was still readable after a mere restart; calling it durable must have made it so.
+                // What the failed flush dropped was still readable after a mere restart; calling it durable must have
+                // made it so.
                 disk.Crash();
                 using var third = Open(disk);
                 AssertEqual(Entries(1, recovered, 1, bytes: 900), ReadAll(third), $"flush {step}, {kind}");
@@ -440,7 +453,9 @@ public sealed class LogDamageTests
                 AssertEqual(ReadAll(log)[..(int)again.LastIndex], ReadAll(again), $"seed {seed}");
             });
             var mustBeNoticed = offset + garbage.Length <= lastBatch;
-            Assert.True(exception is LogDamagedException || (exception is null && !mustBeNoticed), $"seed {seed}, byte {offset}: {exception}");
+            Assert.True(
+                exception is LogDamagedException || (exception is null && !mustBeNoticed),
+                $"seed {seed}, byte {offset}: {exception}");
         }
     }
 
@@ -449,7 +464,11 @@ public sealed class LogDamageTests
     {
         using var disk = CreateDisk();
         Open(disk).Dispose();
-        string[] foreign = ["lost+found", "0000000000000001.log", "000000000000000x-0000000000000001.log", "notes.txt", "0000000000000001-0000000000000001.log.bak"];
+        string[] foreign =
+        [
+            "lost+found", "0000000000000001.log", "000000000000000x-0000000000000001.log", "notes.txt",
+            "0000000000000001-0000000000000001.log.bak",
+        ];
         foreach (var name in foreign)
         {
             using var file = disk.Open(Path.Combine(Folder, name), DiskFileMode.CreateNew);
@@ -481,7 +500,9 @@ public sealed class LogDamageTests
             var before = copy.Counters;
             var damage = Record.Exception(() => Open(copy)) as LogDamagedException;
             Assert.True(damage is not null, $"a flip at byte {offset} went unnoticed");
-            Assert.True(damage.Path == path && damage.Offset <= offset, $"flip at {offset} reported at {damage.Offset} of {damage.Path}");
+            Assert.True(
+                damage.Path == path && damage.Offset <= offset,
+                $"flip at {offset} reported at {damage.Offset} of {damage.Path}");
             Assert.Equal(before, copy.Counters);
         }
     }

@@ -4,13 +4,16 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Log;
 
-/// <summary>What the log tests share: a simulated disk with small files, and entries whose content follows from index and term.</summary>
+/// <summary>
+/// What the log tests share: a simulated disk with small files, and entries whose content follows from index and term.
+/// </summary>
 internal static class LogFixture
 {
     public const string Folder = "/data/log";
     public const int HeaderBytes = 4096;
 
-    public static readonly LogOptions Options = new() { OwnerId = 0x1234, SegmentBytes = 16 << 10, MaximumEntryBytes = 8 << 10 };
+    public static readonly LogOptions Options =
+        new() { OwnerId = 0x1234, SegmentBytes = 16 << 10, MaximumEntryBytes = 8 << 10 };
 
     public static SimulatedDisk CreateDisk()
     {
@@ -47,14 +50,19 @@ internal static class LogFixture
         return entries;
     }
 
-    public static void AssertEqual(IReadOnlyList<LogEntry> expected, IReadOnlyList<LogEntry> actual, string because = "")
+    public static void AssertEqual(
+        IReadOnlyList<LogEntry> expected, IReadOnlyList<LogEntry> actual, string because = "")
     {
-        Assert.True(expected.Count == actual.Count, $"{expected.Count} entries expected, {actual.Count} found {because}");
+        Assert.True(
+            expected.Count == actual.Count, $"{expected.Count} entries expected, {actual.Count} found {because}");
         for (var i = 0; i < expected.Count; i++)
         {
-            var same = expected[i].Index == actual[i].Index && expected[i].Term == actual[i].Term && expected[i].Kind == actual[i].Kind
-                && expected[i].Payload.Span.SequenceEqual(actual[i].Payload.Span);
-            Assert.True(same, $"entry {expected[i].Index} of term {expected[i].Term} expected, {actual[i].Index} of term {actual[i].Term} found {because}");
+            var same = expected[i].Index == actual[i].Index && expected[i].Term == actual[i].Term
+                && expected[i].Kind == actual[i].Kind && expected[i].Payload.Span.SequenceEqual(actual[i].Payload.Span);
+            Assert.True(
+                same,
+                $"entry {expected[i].Index} of term {expected[i].Term} expected, "
+                    + $"{actual[i].Index} of term {actual[i].Term} found {because}");
         }
     }
 

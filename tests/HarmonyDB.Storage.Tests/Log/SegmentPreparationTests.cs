@@ -5,7 +5,10 @@ using static HarmonyDB.Storage.Tests.Log.LogFixture;
 
 namespace HarmonyDB.Storage.Tests.Log;
 
-/// <summary>The file of the next segment is made before an append needs it, and no crash, full disk or failure in between costs anything.</summary>
+/// <summary>
+/// The file of the next segment is made before an append needs it, and no crash, full disk or failure in between costs
+/// anything.
+/// </summary>
 public sealed class SegmentPreparationTests
 {
     private const int EntryBytes = 800;
@@ -29,7 +32,12 @@ public sealed class SegmentPreparationTests
         var names = disk.ListFiles(Folder).Select(name => Path.Combine(Folder, name)).ToArray();
         Assert.Equal(2, names.Length);
         Assert.Equal(
-            [(DiskOperationKind.Create, Spare), (DiskOperationKind.SetLength, Spare), (DiskOperationKind.Allocate, Spare), (DiskOperationKind.Flush, Spare)],
+            [
+                (DiskOperationKind.Create, Spare),
+                (DiskOperationKind.SetLength, Spare),
+                (DiskOperationKind.Allocate, Spare),
+                (DiskOperationKind.Flush, Spare),
+            ],
             prepared);
         Assert.Equal(
             [

@@ -30,7 +30,10 @@ public sealed class SegmentedLogTests
         log.Flush();
         log.Flush();
         Assert.Equal(100ul, log.DurableIndex);
-        Assert.Equal((1, 1, 0), (disk.Counters.Writes - before.Writes, disk.Counters.Flushes - before.Flushes, disk.Counters.DirectoryFlushes - before.DirectoryFlushes));
+        Assert.Equal((1, 1, 0), (
+            disk.Counters.Writes - before.Writes,
+            disk.Counters.Flushes - before.Flushes,
+            disk.Counters.DirectoryFlushes - before.DirectoryFlushes));
     }
 
     [Fact]

@@ -24,7 +24,10 @@ public sealed class ScrubberTests
 
         // Branches are verified once in each step.
         CheckReport check = store.Check();
-        Assert.InRange(scrubber.Report.VerifiedBytes, (check.UsedPageCount - 10) * 4096, (check.UsedPageCount + (4 * steps)) * 4096);
+        Assert.InRange(
+            scrubber.Report.VerifiedBytes,
+            (check.UsedPageCount - 10) * 4096,
+            (check.UsedPageCount + (4 * steps)) * 4096);
         Assert.True(steps > 10);
         Assert.Equal(1, scrubber.Report.PassCount);
         Assert.Empty(scrubber.Report.Damage);
@@ -81,7 +84,8 @@ public sealed class ScrubberTests
         ScrubReport report = await run;
         Assert.Equal(1, report.PassCount);
         Assert.True(waits > 3);
-        Assert.InRange(clock.Elapsed.TotalSeconds, (report.VerifiedBytes - 100_000) / 100_000.0, report.VerifiedBytes / 100_000.0);
+        Assert.InRange(
+            clock.Elapsed.TotalSeconds, (report.VerifiedBytes - 100_000) / 100_000.0, report.VerifiedBytes / 100_000.0);
     }
 
     [Fact]
@@ -104,7 +108,8 @@ public sealed class ScrubberTests
         }
 
         CheckReport check = store.Check();
-        Assert.InRange(scrubber.Report.VerifiedBytes, (check.UsedPageCount - 10) * 4096, (check.UsedPageCount + 20) * 4096);
+        Assert.InRange(
+            scrubber.Report.VerifiedBytes, (check.UsedPageCount - 10) * 4096, (check.UsedPageCount + 20) * 4096);
     }
 
     private static void Fill(Store store)
@@ -125,7 +130,9 @@ public sealed class ScrubberTests
     private static IEnumerable<ulong> Pages(SimulatedDisk disk, PageKind kind)
     {
         using StorePages pages = StorePages.Open(StoreFixture.StorePath, disk);
-        return [.. Enumerable.Range(0, (int)pages.Count).Select(page => pages.Describe(new PageId((ulong)page))).Where(page => page.Kind == kind)
+        return [.. Enumerable.Range(0, (int)pages.Count)
+            .Select(page => pages.Describe(new PageId((ulong)page)))
+            .Where(page => page.Kind == kind)
             .Select(page => page.Page.Value)];
     }
 

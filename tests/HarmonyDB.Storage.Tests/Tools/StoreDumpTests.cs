@@ -37,9 +37,13 @@ public sealed class StoreDumpTests
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         using Store store = StoreFixture.Open(disk);
-        StoreFixture.Put(store, Durability.Flushed, ([0, (byte)'a', (byte)'\\'], "x y"u8.ToArray()), ("b"u8.ToArray(), []));
+        StoreFixture.Put(
+            store, Durability.Flushed, ([0, (byte)'a', (byte)'\\'], "x y"u8.ToArray()), ("b"u8.ToArray(), []));
         string text = Encoding.ASCII.GetString(Dump(store, out _));
-        Assert.StartsWith("harmony-dump 1\npage-size 4096\nmark 0\ntree t 2\n\\00a\\5c x\\20y\nb \nend 1 2 ", text, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "harmony-dump 1\npage-size 4096\nmark 0\ntree t 2\n\\00a\\5c x\\20y\nb \nend 1 2 ",
+            text,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -57,7 +61,9 @@ public sealed class StoreDumpTests
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
 
             // The last line's own checksum is written in lower case; upper case is the same number.
-            if (!Encoding.ASCII.GetString(damaged).Equals(Encoding.ASCII.GetString(dump), StringComparison.OrdinalIgnoreCase) || bit / 8 < dump.Length - 9)
+            if (!Encoding.ASCII.GetString(damaged)
+                    .Equals(Encoding.ASCII.GetString(dump), StringComparison.OrdinalIgnoreCase)
+                || bit / 8 < dump.Length - 9)
             {
                 Assert.Throws<InvalidDataException>(() => StoreDump.Load(other, new MemoryStream(damaged)));
             }

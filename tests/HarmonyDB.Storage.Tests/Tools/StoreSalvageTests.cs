@@ -30,7 +30,8 @@ public sealed class StoreSalvageTests
         SalvageReport report = Salvage(file, out Dictionary<string, int> values);
         Assert.False(report.HasMeta);
         Assert.False(report.IsComplete);
-        Assert.Equal(["other", "t"], report.Trees.Select(static tree => System.Text.Encoding.ASCII.GetString(tree.Name)));
+        Assert.Equal(
+            ["other", "t"], report.Trees.Select(static tree => System.Text.Encoding.ASCII.GetString(tree.Name)));
         Assert.All(report.Trees, static tree => Assert.True(tree.IsComplete));
         Assert.Equal(4000, values.Count);
         Assert.All(values.Values, static version => Assert.Equal(2, version));
@@ -43,7 +44,8 @@ public sealed class StoreSalvageTests
     {
         byte[] file = CreateFile("t");
         int leaf = new DamagedFile(file).NewestLeaves()[3];
-        SalvageReport report = Salvage(file, out Dictionary<string, int> values, areMetasUnreadable ? [0, 1, leaf] : [leaf]);
+        SalvageReport report = Salvage(
+            file, out Dictionary<string, int> values, areMetasUnreadable ? [0, 1, leaf] : [leaf]);
         Assert.Equal(!areMetasUnreadable, report.HasMeta);
         Assert.False(report.IsComplete);
         Assert.InRange(values.Values.Count(static version => version == 2), 1900, 1999);
@@ -74,7 +76,8 @@ public sealed class StoreSalvageTests
 
         // What was not lost is there in its newest version; what was lost is missing, or there in an older one.
         Assert.Equal(report.Trees.Sum(static tree => tree.CopiedRecords + tree.OlderRecords), values.Count);
-        Assert.Equal(4000 - lost, values.Keys.Count(key => !report.Trees.Any(tree => tree.LostRanges.Any(range => IsIn(range, key, tree.Name)))));
+        Assert.Equal(4000 - lost, values.Keys.Count(key =>
+            !report.Trees.Any(tree => tree.LostRanges.Any(range => IsIn(range, key, tree.Name)))));
         foreach ((string key, int version) in values)
         {
             bool isLost = report.Trees.Any(tree => tree.LostRanges.Any(range => IsIn(range, key, tree.Name)));
@@ -88,7 +91,8 @@ public sealed class StoreSalvageTests
         byte[] file = CreateFile("t");
         CheckReport healthy = Check(file);
         Assert.True(healthy.IsHealthy);
-        int root = Enumerable.Range(2, (file.Length / 4096) - 2).Where(page => file[(page * 4096) + PageHeader.TypeOffset] == (byte)PageType.Branch)
+        int root = Enumerable.Range(2, (file.Length / 4096) - 2)
+            .Where(page => file[(page * 4096) + PageHeader.TypeOffset] == (byte)PageType.Branch)
             .MaxBy(page => BitConverter.ToUInt64(file, (page * 4096) + PageHeader.TxIdOffset));
         file[(root * 4096) + 100] ^= 4;
         CheckReport damaged = Check(file);
@@ -111,7 +115,8 @@ public sealed class StoreSalvageTests
         foreach (int page in Enumerable.Range(2, (file.Length / 4096) - 2))
         {
             Span<byte> bytes = file.AsSpan(page * 4096, 4096);
-            if (bytes[PageHeader.TypeOffset] == (byte)PageType.Leaf && BitConverter.ToUInt16(bytes[PageHeader.CountOffset..]) == 1)
+            if (bytes[PageHeader.TypeOffset] == (byte)PageType.Leaf
+                && BitConverter.ToUInt16(bytes[PageHeader.CountOffset..]) == 1)
             {
                 bytes[PageHeader.TxIdOffset] ^= 1;
             }
@@ -129,7 +134,9 @@ public sealed class StoreSalvageTests
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         using (Store store = StoreFixture.Open(disk))
         {
-            StoreFixture.Put(store, Durability.Flushed, ([1], StoreFixture.Bytes(70_000, 1)), ([2], StoreFixture.Bytes(70_000, 2)), ([3], [3]));
+            StoreFixture.Put(
+                store, Durability.Flushed, ([1], StoreFixture.Bytes(70_000, 1)), ([2], StoreFixture.Bytes(70_000, 2)),
+                ([3], [3]));
         }
 
         byte[] file = StoreCrashTests.ReadFile(disk);
@@ -183,7 +190,9 @@ public sealed class StoreSalvageTests
         }
     }
 
-    /// <summary>Two versions of 2,000 records in each tree, by some transactions; the second version is everywhere.</summary>
+    /// <summary>
+    /// Two versions of 2,000 records in each tree, by some transactions; the second version is everywhere.
+    /// </summary>
     private static byte[] CreateFile(params string[] trees)
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
@@ -222,7 +231,8 @@ public sealed class StoreSalvageTests
         return report;
     }
 
-    private static SalvageReport Salvage(byte[] file, out Dictionary<string, int> values, params ReadOnlySpan<int> unreadablePages)
+    private static SalvageReport Salvage(
+        byte[] file, out Dictionary<string, int> values, params ReadOnlySpan<int> unreadablePages)
     {
         using SimulatedDisk disk = StoreCrashTests.WithFile(file);
         foreach (int page in unreadablePages)

@@ -18,7 +18,9 @@ internal sealed unsafe class DamagedFile
 
     internal int PageCount => Bytes.Length / PageBytes;
 
-    /// <summary>A store with two levels of 400 entries; its newest transaction and its free list are in the file.</summary>
+    /// <summary>
+    /// A store with two levels of 400 entries; its newest transaction and its free list are in the file.
+    /// </summary>
     internal static DamagedFile Create()
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
@@ -39,7 +41,8 @@ internal sealed unsafe class DamagedFile
     internal int[] PagesOf(PageType type) =>
     [
         .. Enumerable.Range(2, PageCount - 2)
-            .Where(page => Page(page)[PageHeader.TypeOffset] == (byte)type && BitConverter.ToUInt64(Page(page)[PageHeader.PageIdOffset..]) == (ulong)page)
+            .Where(page => Page(page)[PageHeader.TypeOffset] == (byte)type
+                && BitConverter.ToUInt64(Page(page)[PageHeader.PageIdOffset..]) == (ulong)page)
             .OrderByDescending(Transaction),
     ];
 
@@ -49,7 +52,11 @@ internal sealed unsafe class DamagedFile
         using SimulatedDisk disk = OnDisk();
         using SalvageSource source = SalvageSource.TryOpen(StoreFixture.StorePath, disk)!;
         SalvageTrees.State state = SalvageTrees.Find(source, null, default).States[0];
-        return [.. state.Trees.Values.SelectMany(record => SalvageWalk.Run(source, record.Root, state.TxId).Leaves).Select(static page => (int)page)];
+        return
+        [
+            .. state.Trees.Values.SelectMany(record => SalvageWalk.Run(source, record.Root, state.TxId).Leaves)
+                .Select(static page => (int)page),
+        ];
     }
 
     /// <summary>Gives a page the right checksum for what it holds now.</summary>

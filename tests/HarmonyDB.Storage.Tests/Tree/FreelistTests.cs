@@ -47,11 +47,15 @@ public sealed class FreelistTests
         Assert.Equal(99_999, Load(file, next.Map, freelist.PageCount).UsedCount);
         Assert.Equal(100_000, Load(file, change.Map, freelist.PageCount).UsedCount);
 
-        // B2: a map that leads to a page of another kind, outside the file, or to a page that is older than it should be.
+        // B2: a map that leads to a page of another kind, outside the file, or to a page that is older than it should
+        // be.
         SpaceMap.Entry root = change.Map.Root;
-        Assert.Throws<StoreDamagedException>(() => SpaceMap.Read(file, Meta(new SpaceMap.Entry(2, 4), freelist.PageCount), new PageBitmap()));
-        Assert.Throws<StoreDamagedException>(() => SpaceMap.Read(file, Meta(root with { Page = PageCount + 5000 }, freelist.PageCount), new PageBitmap()));
-        Assert.Throws<StoreDamagedException>(() => SpaceMap.Read(file, Meta(root with { Transaction = 3 }, freelist.PageCount), new PageBitmap()));
+        Assert.Throws<StoreDamagedException>(
+            () => SpaceMap.Read(file, Meta(new SpaceMap.Entry(2, 4), freelist.PageCount), new PageBitmap()));
+        Assert.Throws<StoreDamagedException>(() =>
+            SpaceMap.Read(file, Meta(root with { Page = PageCount + 5000 }, freelist.PageCount), new PageBitmap()));
+        Assert.Throws<StoreDamagedException>(
+            () => SpaceMap.Read(file, Meta(root with { Transaction = 3 }, freelist.PageCount), new PageBitmap()));
         Assert.Throws<StoreDamagedException>(() => SpaceMap.Read(file, Meta(root, 32_512), new PageBitmap()));
     }
 

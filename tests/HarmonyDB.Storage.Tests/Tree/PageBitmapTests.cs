@@ -28,8 +28,11 @@ public sealed class PageBitmapTests
                 int length = random.Next(1, random.Next(2) == 0 ? 8 : 200);
                 int limit = random.Next(2) == 0 ? pageCount : random.Next(1, pageCount + 1);
                 int expected = FindRun(pages.AsSpan(0, limit), length);
-                bool isTaken = bitmap.TryTakeRun(length, limit == pageCount ? ulong.MaxValue : (ulong)limit, out ulong first);
-                Assert.True(isTaken ? expected == (int)first : expected < 0, $"Seed {seed}, step {step}: {length} before {limit}.");
+                bool isTaken = bitmap.TryTakeRun(
+                    length, limit == pageCount ? ulong.MaxValue : (ulong)limit, out ulong first);
+                Assert.True(
+                    isTaken ? expected == (int)first : expected < 0,
+                    $"Seed {seed}, step {step}: {length} before {limit}.");
                 pages.AsSpan(Math.Max(expected, 0), isTaken ? length : 0).Clear();
             }
 

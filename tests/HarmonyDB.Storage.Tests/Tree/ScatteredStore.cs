@@ -5,8 +5,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Storage.Tests.Tree;
 
 /// <summary>
-/// Spreads the pages of a store over a longer file, with free pages between them: what years of deleting leave behind, made in a moment and without
-/// writing the free pages.
+/// Spreads the pages of a store over a longer file, with free pages between them: what years of deleting leave behind,
+/// made in a moment and without writing the free pages.
 /// </summary>
 internal sealed unsafe class ScatteredStore
 {
@@ -25,7 +25,9 @@ internal sealed unsafe class ScatteredStore
         _target = target;
     }
 
-    /// <summary>Writes a store whose pages are so far apart. The source must have been closed, and must hold no large values.</summary>
+    /// <summary>
+    /// Writes a store whose pages are so far apart. The source must have been closed, and must hold no large values.
+    /// </summary>
     internal static void Write(SimulatedDisk disk, string sourcePath, int pageSizeBytes, int stride, string targetPath)
     {
         using IDiskFile source = disk.Open(sourcePath, DiskFileMode.ReadOnly);
@@ -57,7 +59,15 @@ internal sealed unsafe class ScatteredStore
         byte[] bytes = new byte[MetaPage.SizeBytes];
         for (int slot = 0; slot < 2; slot++)
         {
-            (meta with { Root = root, PageCount = pageCount, MapRoot = map.Map.Root.Page, MapTxId = map.Map.Root.Transaction, Listed = [] }).Write(bytes, slot);
+            (meta with
+            {
+                Root = root,
+                PageCount = pageCount,
+                MapRoot = map.Map.Root.Page,
+                MapTxId = map.Map.Root.Transaction,
+                Listed = [],
+            })
+                .Write(bytes, slot);
             _target.Write((long)slot * _pageSizeBytes, bytes);
         }
     }

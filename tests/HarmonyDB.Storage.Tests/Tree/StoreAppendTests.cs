@@ -6,7 +6,9 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
-/// <summary>Sorted input: full pages, no descents, and keys out of order refused where the caller asks for that.</summary>
+/// <summary>
+/// Sorted input: full pages, no descents, and keys out of order refused where the caller asks for that.
+/// </summary>
 public sealed class StoreAppendTests
 {
     private const double FillMinimum = 0.95;
@@ -91,7 +93,8 @@ public sealed class StoreAppendTests
             Assert.Throws<ArgumentException>(() => tree.Append([0], [1]));
             Assert.Throws<ArgumentOutOfRangeException>(() => tree.Append([], [1]));
             Assert.Throws<ArgumentOutOfRangeException>(() => tree.Append(new byte[store.KeyBytesMaximum + 1], [1]));
-            Assert.Throws<ArgumentOutOfRangeException>(() => tree.Append([0xFF], new byte[StoreLimits.ValueBytesMaximum + 1]));
+            Assert.Throws<ArgumentOutOfRangeException>(
+                () => tree.Append([0xFF], new byte[StoreLimits.ValueBytesMaximum + 1]));
             tree.Append(StoreFixture.Key(1000), [1]);
             Assert.Throws<ArgumentException>(() => tree.Append(StoreFixture.Key(1000), [2]));
             Assert.Throws<ArgumentException>(() => tree.Append(StoreFixture.Key(998), [2]));
@@ -236,7 +239,8 @@ public sealed class StoreAppendTests
         AssertFull(tree.LeafUsedBytes, tree.LeafPageCount, capacityBytes, "leaves");
 
         // The last page of a level is as full as it happens to be; with few pages it would decide.
-        AssertFull(tree.BranchUsedBytes, Math.Max(1, tree.BranchPageCount - tree.Levels + 1), capacityBytes, "branches");
+        AssertFull(
+            tree.BranchUsedBytes, Math.Max(1, tree.BranchPageCount - tree.Levels + 1), capacityBytes, "branches");
     }
 
     private static void AssertFull(long usedBytes, long pageCount, long capacityBytes, string what)

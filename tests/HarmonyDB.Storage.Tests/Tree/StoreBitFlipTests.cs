@@ -35,7 +35,9 @@ public sealed class StoreBitFlipTests
         }
 
         // Losing one meta page costs at most its state, never the store; each kind of page must have been there.
-        Assert.Equal(2 * 8L * MetaPage.SizeBytes, outcomes[PageKind.Meta].Older + outcomes[PageKind.Meta].Unharmed + outcomes[PageKind.Meta].Refused);
+        Assert.Equal(
+            2 * 8L * MetaPage.SizeBytes,
+            outcomes[PageKind.Meta].Older + outcomes[PageKind.Meta].Unharmed + outcomes[PageKind.Meta].Refused);
         Assert.True(outcomes[PageKind.Meta].Older > 0 && outcomes[PageKind.Meta].Unharmed > 0);
         Assert.True(outcomes[PageKind.Leaf].Refused >= 3 * 8 * 4096);
         Assert.True(outcomes[PageKind.Branch].Refused >= 8 * 4096);
@@ -56,7 +58,8 @@ public sealed class StoreBitFlipTests
             Assert.True(actual.Count == states[index].Count, $"At {where} entries are missing.");
             for (int i = 0; i < actual.Count; i++)
             {
-                bool isEqual = actual[i].Key.AsSpan().SequenceEqual(states[index][i].Key) && actual[i].Value.AsSpan().SequenceEqual(states[index][i].Value);
+                bool isEqual = actual[i].Key.AsSpan().SequenceEqual(states[index][i].Key)
+                    && actual[i].Value.AsSpan().SequenceEqual(states[index][i].Value);
                 Assert.True(isEqual, $"At {where} entry {i} is wrong.");
             }
 
@@ -68,7 +71,9 @@ public sealed class StoreBitFlipTests
         }
     }
 
-    /// <summary>Two durable states, with the marks 0 and 1: a branch, some leaves, a large value and a free list.</summary>
+    /// <summary>
+    /// Two durable states, with the marks 0 and 1: a branch, some leaves, a large value and a free list.
+    /// </summary>
     private static List<(byte[] Key, byte[] Value)>[] CreateFile(SimulatedDisk disk)
     {
         using Store store = StoreFixture.Open(disk);
@@ -95,7 +100,9 @@ public sealed class StoreBitFlipTests
         return states;
     }
 
-    /// <summary>The pages that reading the newest state touches, with the number of their bytes that something depends on.</summary>
+    /// <summary>
+    /// The pages that reading the newest state touches, with the number of their bytes that something depends on.
+    /// </summary>
     private static List<(ulong Page, PageKind Kind, int Bytes)> TouchedPages(SimulatedDisk disk)
     {
         using StorePages pages = StorePages.Open(StoreFixture.StorePath, disk);
@@ -114,7 +121,9 @@ public sealed class StoreBitFlipTests
                     touched.Add((id, info.Kind, pages.PageSizeBytes));
                     break;
                 case PageKind.Overflow when info.TxId.Value == newest:
-                    for (int at = OverflowRun.ValueOffset((int)info.UsedBytes) + (int)info.UsedBytes; at > 0; at -= pages.PageSizeBytes)
+                    for (int at = OverflowRun.ValueOffset((int)info.UsedBytes) + (int)info.UsedBytes;
+                        at > 0;
+                        at -= pages.PageSizeBytes)
                     {
                         touched.Add((id++, info.Kind, Math.Min(at, pages.PageSizeBytes)));
                     }

@@ -7,8 +7,8 @@ using Xunit;
 namespace HarmonyDB.Storage.Tests.Tree;
 
 /// <summary>
-/// Millions of operations against a model, with commits, aborts, checkpoints, reopening and crashes. The model is one number for each key
-/// that there could be: the version of its value, from which the value follows, or 0.
+/// Millions of operations against a model, with commits, aborts, checkpoints, reopening and crashes. The model is one
+/// number for each key that there could be: the version of its value, from which the value follows, or 0.
 /// </summary>
 public sealed class StoreCampaignTests
 {
@@ -25,7 +25,9 @@ public sealed class StoreCampaignTests
     public void Store_MillionsOfOperations_EqualsModel(int seed, int pageSizeBytes, int keyCount)
     {
         long operations = long.Parse(
-            Environment.GetEnvironmentVariable(OperationsVariable) ?? $"{OperationsPerSeed}", NumberStyles.None, CultureInfo.InvariantCulture);
+            Environment.GetEnvironmentVariable(OperationsVariable) ?? $"{OperationsPerSeed}",
+            NumberStyles.None,
+            CultureInfo.InvariantCulture);
         using SimulatedDisk disk = StoreFixture.CreateDisk((ulong)seed, 512L << 20);
         using var campaign = new Campaign(disk, seed, pageSizeBytes, keyCount);
         while (campaign.Operations < operations)
@@ -34,7 +36,9 @@ public sealed class StoreCampaignTests
         }
 
         campaign.AssertEqual();
-        Assert.True(campaign.Puts > operations / 5 && campaign.Reopened > 5, $"Seed {seed}: {campaign.Puts} puts, reopened {campaign.Reopened} times.");
+        Assert.True(
+            campaign.Puts > operations / 5 && campaign.Reopened > 5,
+            $"Seed {seed}: {campaign.Puts} puts, reopened {campaign.Reopened} times.");
     }
 
     private sealed class Campaign : IDisposable
@@ -137,8 +141,12 @@ public sealed class StoreCampaignTests
             {
                 if (_committed[i] != 0)
                 {
-                    Assert.True(cursor.Next() && cursor.Key.SequenceEqual(_keys[i]), $"{_name}, operation {Operations}: key {i} is not next.");
-                    Assert.True(cursor.Value.SequenceEqual(Value(i, _committed[i])), $"{_name}, operation {Operations}: key {i} has another value.");
+                    Assert.True(
+                        cursor.Next() && cursor.Key.SequenceEqual(_keys[i]),
+                        $"{_name}, operation {Operations}: key {i} is not next.");
+                    Assert.True(
+                        cursor.Value.SequenceEqual(Value(i, _committed[i])),
+                        $"{_name}, operation {Operations}: key {i} has another value.");
                 }
             }
 
@@ -156,7 +164,9 @@ public sealed class StoreCampaignTests
             }
             else if (_random.NextDouble() < deleteShare)
             {
-                Assert.True(tree.Delete(_keys[key]) == (state[key] != 0), $"{_name}, operation {Operations}: key {key} is deleted wrongly.");
+                Assert.True(
+                    tree.Delete(_keys[key]) == (state[key] != 0),
+                    $"{_name}, operation {Operations}: key {key} is deleted wrongly.");
                 state[key] = 0;
             }
             else
@@ -189,7 +199,13 @@ public sealed class StoreCampaignTests
 
         private ReadOnlySpan<byte> Value(int key, int version)
         {
-            int length = (version % 97) switch { 0 => 0, 1 => 4000 + (version % 16_000), < 8 => 600 + (key % 600), _ => 4 + ((key + version) % 120) };
+            int length = (version % 97) switch
+            {
+                0 => 0,
+                1 => 4000 + (version % 16_000),
+                < 8 => 600 + (key % 600),
+                _ => 4 + ((key + version) % 120),
+            };
             Span<byte> value = _value.AsSpan(0, length);
             value.Fill((byte)key);
             if (length >= 8)

@@ -18,8 +18,11 @@ public sealed class StoreCompactionTests
         Assert.True(progress.IsFinished);
         Assert.True(reports.Count > 5);
         StoreStatistics statistics = store.Statistics;
-        Assert.True(statistics.FileBytes < (statistics.UsedPageCount + 60) * 4096, $"{before} became {statistics.FileBytes} bytes for {statistics.UsedPageCount} pages.");
-        Assert.True(statistics.PageCount < statistics.UsedPageCount + (statistics.UsedPageCount / 4) + 40, $"{statistics}");
+        Assert.True(
+            statistics.FileBytes < (statistics.UsedPageCount + 60) * 4096,
+            $"{before} became {statistics.FileBytes} bytes for {statistics.UsedPageCount} pages.");
+        Assert.True(
+            statistics.PageCount < statistics.UsedPageCount + (statistics.UsedPageCount / 4) + 40, $"{statistics}");
         AssertContents(store, expected);
         StoreFixture.AssertHealthy(store);
 
@@ -40,7 +43,10 @@ public sealed class StoreCompactionTests
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         using Store store = StoreFixture.Open(disk);
         StoreFixture.Fill(store, 0, 4000, 300);
-        StoreFixture.Put(store, Durability.Flushed, [.. Enumerable.Range(5000, 40).Select(i => (StoreFixture.Key(i), StoreFixture.Bytes(30_000, (byte)i)))]);
+        StoreFixture.Put(
+            store,
+            Durability.Flushed,
+            [.. Enumerable.Range(5000, 40).Select(i => (StoreFixture.Key(i), StoreFixture.Bytes(30_000, (byte)i)))]);
         using (WriteTransaction transaction = store.BeginWrite())
         {
             transaction.OpenTree(StoreFixture.TreeName).DeleteRange(StoreFixture.Key(0), StoreFixture.Key(4000));
@@ -55,7 +61,9 @@ public sealed class StoreCompactionTests
         }
         while (!progress.IsFinished);
 
-        Assert.All(Enumerable.Range(5000, 40), i => Assert.Equal(StoreFixture.Bytes(30_000, (byte)i), StoreFixture.Get(store, StoreFixture.Key(i))));
+        Assert.All(
+            Enumerable.Range(5000, 40),
+            i => Assert.Equal(StoreFixture.Bytes(30_000, (byte)i), StoreFixture.Get(store, StoreFixture.Key(i))));
         Assert.True(store.Statistics.PageCount < 40 * (ValuePages + 2));
         StoreFixture.AssertHealthy(store);
     }
@@ -75,7 +83,8 @@ public sealed class StoreCompactionTests
         CompactionProgress progress = store.Compact(128);
         Assert.False(progress.IsFinished);
         Assert.Equal(before, store.Statistics.FileBytes);
-        Assert.Equal(earlyContents.Select(entry => entry.Value), StoreFixture.ReadAll(early).Select(entry => entry.Value));
+        Assert.Equal(
+            earlyContents.Select(entry => entry.Value), StoreFixture.ReadAll(early).Select(entry => entry.Value));
         Assert.Equal(expected.Select(entry => entry.Value), StoreFixture.ReadAll(late).Select(entry => entry.Value));
 
         // Who goes on by steps can tell that only the readers are waited for.
@@ -115,7 +124,8 @@ public sealed class StoreCompactionTests
         Assert.NotEqual(0, store.CompactStep(128, isFirst: true).MovedPages);
     }
 
-    // A restore puts the space map behind everything else, and a file of more than one chunk has parts of it that no commit of the compaction would change.
+    // A restore puts the space map behind everything else, and a file of more than one chunk has parts of it that no
+    // commit of the compaction would change.
     [Fact]
     public void Compact_AfterARestore_TakesTheSpaceMapFromTheEndToo()
     {
@@ -186,7 +196,8 @@ public sealed class StoreCompactionTests
         reader.Start();
         for (int round = 0; round < 150; round++)
         {
-            StoreFixture.Fill(store, 0, 500, 100 + (round % 50), round % 3 == 0 ? Durability.Flushed : Durability.Deferred);
+            StoreFixture.Fill(
+                store, 0, 500, 100 + (round % 50), round % 3 == 0 ? Durability.Flushed : Durability.Deferred);
             store.CompactStep(20);
         }
 
@@ -204,7 +215,8 @@ public sealed class StoreCompactionTests
         string directory = Directory.CreateTempSubdirectory("harmony-compact-").FullName;
         try
         {
-            using Store store = Store.Open(Path.Combine(directory, "store.hdb"), new StoreOptions { Disk = new SystemDisk() });
+            using Store store = Store.Open(
+                Path.Combine(directory, "store.hdb"), new StoreOptions { Disk = new SystemDisk() });
             List<(byte[] Key, byte[] Value)> expected = FillWithGaps(store);
             long before = new FileInfo(store.Path).Length;
             Assert.True(store.Compact().IsFinished);
@@ -266,10 +278,12 @@ public sealed class StoreCompactionTests
         {
             byte[] damaged = (byte[])backup.Clone();
             damaged[random.Next(backup.Length)] ^= (byte)(1 << random.Next(8));
-            Exception? flip = Record.Exception(() => StoreBackup.Restore(new MemoryStream(damaged), "/data/restored.hdb", disk));
+            Exception? flip = Record.Exception(
+                () => StoreBackup.Restore(new MemoryStream(damaged), "/data/restored.hdb", disk));
             Assert.True(flip is InvalidDataException, $"Seed {Seed}, flip {i}: {flip}");
             byte[] cut = backup[..random.Next(backup.Length)];
-            Assert.Throws<InvalidDataException>(() => StoreBackup.Restore(new MemoryStream(cut), "/data/restored.hdb", disk));
+            Assert.Throws<InvalidDataException>(
+                () => StoreBackup.Restore(new MemoryStream(cut), "/data/restored.hdb", disk));
             Assert.False(disk.FileExists("/data/restored.hdb"));
         }
 
@@ -292,9 +306,12 @@ public sealed class StoreCompactionTests
 
         long unflushed = 0;
         int flushes = 0;
-        foreach (DiskOperation operation in disk.Operations.Where(o => o.Kind is DiskOperationKind.Write or DiskOperationKind.Flush))
+        foreach (DiskOperation operation in disk.Operations.Where(
+            o => o.Kind is DiskOperationKind.Write or DiskOperationKind.Flush))
         {
-            (unflushed, flushes) = operation.Kind == DiskOperationKind.Flush ? (0, flushes + 1) : (unflushed + operation.LengthBytes, flushes);
+            (unflushed, flushes) = operation.Kind == DiskOperationKind.Flush
+                ? (0, flushes + 1)
+                : (unflushed + operation.LengthBytes, flushes);
             Assert.True(unflushed < 2 * SteadyWriter.StepBytes, $"{unflushed} bytes wait for a flush.");
         }
 
@@ -340,7 +357,8 @@ public sealed class StoreCompactionTests
         StoreFixture.Fill(store, 0, 200, 100);
         using ReadTransaction state = store.BeginRead("state");
         var storeId = new Guid(7, 0, 0, new byte[8]);
-        BackupSummary summary = StoreBackup.Restore(new MemoryStream(Backup(store, state)), "/data/restored.hdb", disk, storeId);
+        BackupSummary summary = StoreBackup.Restore(
+            new MemoryStream(Backup(store, state)), "/data/restored.hdb", disk, storeId);
         using Store copy = Store.Open("/data/restored.hdb", new StoreOptions { Disk = disk });
         Assert.Equal((store.StoreId, storeId), (summary.StoreId, copy.StoreId));
         StoreFixture.AssertHealthy(copy);

@@ -22,7 +22,8 @@ public sealed class StoreCrashTests
             // W16: every fourth crash comes at once, during or right after recovery from the one before.
             disk.InjectFault(null, crash % 4 == 3 ? random.Next(1, 12) : random.Next(1, 250), DiskFault.PowerCut);
             Exception? exception = Record.Exception(() => run.WorkUntilPowerCut(disk, random));
-            Assert.True(exception is PowerCutException or StoreFailedException, $"Seed {seed}, crash {crash}: {exception}");
+            Assert.True(
+                exception is PowerCutException or StoreFailedException, $"Seed {seed}, crash {crash}: {exception}");
             disk.Crash(kind);
             run.AssertRecovered(disk, $"seed {seed}, crash {crash}");
         }

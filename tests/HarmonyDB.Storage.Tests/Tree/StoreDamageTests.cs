@@ -25,10 +25,13 @@ public sealed class StoreDamageTests
                 using ReadTransaction reader = store.BeginRead();
                 List<(byte[] Key, byte[] Value)> actual = StoreFixture.ReadAll(reader);
                 bool isOlder = reader.TxId != new TxId(4);
-                Assert.True(isOlder || actual.Count == expected.Count, $"Seed {Seed}, flip {i} at {offset}: entries are missing.");
+                Assert.True(
+                    isOlder || actual.Count == expected.Count,
+                    $"Seed {Seed}, flip {i} at {offset}: entries are missing.");
                 for (int j = 0; j < actual.Count && !isOlder; j++)
                 {
-                    Assert.True(actual[j].Key.AsSpan().SequenceEqual(expected[j].Key) && actual[j].Value.AsSpan().SequenceEqual(expected[j].Value));
+                    Assert.True(actual[j].Key.AsSpan().SequenceEqual(expected[j].Key)
+                        && actual[j].Value.AsSpan().SequenceEqual(expected[j].Value));
                 }
             }
             catch (StoreDamagedException)
@@ -80,7 +83,10 @@ public sealed class StoreDamageTests
         disk.MakeUnreadable(StoreFixture.StorePath, 0);
         StoreFixture.Open(disk, readOnly: true, checks: false).Dispose();
         disk.MakeUnreadable(StoreFixture.StorePath, 4096 / 512);
-        Assert.Contains("neither meta page", Assert.Throws<StoreDamagedException>(() => StoreFixture.Open(disk, checks: false)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "neither meta page",
+            Assert.Throws<StoreDamagedException>(() => StoreFixture.Open(disk, checks: false)).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -97,7 +103,8 @@ public sealed class StoreDamageTests
         using (Store store = StoreFixture.Open(disk, checks: false))
         {
             txId = store.Statistics.DurableTxId.Value;
-            DiskOperation first = disk.Operations.First(o => o.Kind == DiskOperationKind.Write && o.Offset / 4096 == slot);
+            DiskOperation first = disk.Operations.First(
+                o => o.Kind == DiskOperationKind.Write && o.Offset / 4096 == slot);
             Assert.Equal((slot * 4096L, 4096L), (first.Offset, first.LengthBytes));
             Assert.Equal(DiskOperationKind.Flush, disk.Operations[^1].Kind);
             disk.Crash();
@@ -218,15 +225,18 @@ public sealed class StoreDamageTests
         return StoreCrashTests.ReadFile(disk);
     }
 
-    private static void Seal(Span<byte> page) => BitConverter.TryWriteBytes(page, Crc32C.Compute(page[PageHeader.TypeOffset..]));
+    private static void Seal(Span<byte> page) =>
+        BitConverter.TryWriteBytes(page, Crc32C.Compute(page[PageHeader.TypeOffset..]));
 
     private static int FindLeaf(byte[] file, int from)
     {
         for (int page = from; page >= 2; page--)
         {
             Span<byte> bytes = file.AsSpan(page * 4096, 4096);
-            if (bytes[PageHeader.TypeOffset] == (byte)PageType.Leaf && BitConverter.ToUInt64(bytes[PageHeader.PageIdOffset..]) == (ulong)page
-                && BitConverter.ToUInt16(bytes[PageHeader.CountOffset..]) > 20 && BitConverter.ToUInt64(bytes[PageHeader.TxIdOffset..]) == 3)
+            if (bytes[PageHeader.TypeOffset] == (byte)PageType.Leaf
+                && BitConverter.ToUInt64(bytes[PageHeader.PageIdOffset..]) == (ulong)page
+                && BitConverter.ToUInt16(bytes[PageHeader.CountOffset..]) > 20
+                && BitConverter.ToUInt64(bytes[PageHeader.TxIdOffset..]) == 3)
             {
                 return page;
             }

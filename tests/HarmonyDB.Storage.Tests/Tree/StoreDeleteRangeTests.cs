@@ -13,7 +13,8 @@ public sealed class StoreDeleteRangeTests
     [InlineData(73, 4096, 60_000, 4)]
     [InlineData(74, 16384, 20_000, 10)]
     [InlineData(75, 4096, 300, 60)]
-    public void DeleteRange_MixedWithPutsAndAborts_EqualsSortedDictionary(int seed, int pageSizeBytes, int keyCount, int rounds)
+    public void DeleteRange_MixedWithPutsAndAborts_EqualsSortedDictionary(
+        int seed, int pageSizeBytes, int keyCount, int rounds)
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk((ulong)seed, 512L << 20);
         using Store store = StoreFixture.Open(disk, pageSizeBytes);
@@ -38,8 +39,11 @@ public sealed class StoreDeleteRangeTests
                 for (int i = 0; i < ranges; i++)
                 {
                     (byte[] start, byte[] end) = NextRange(model, random);
-                    List<byte[]> doomed = [.. model.Uncommitted.Keys.Where(key =>
-                        key.AsSpan().SequenceCompareTo(start) >= 0 && (end.Length == 0 || key.AsSpan().SequenceCompareTo(end) < 0))];
+                    List<byte[]> doomed =
+                    [
+                        .. model.Uncommitted.Keys.Where(key => key.AsSpan().SequenceCompareTo(start) >= 0
+                            && (end.Length == 0 || key.AsSpan().SequenceCompareTo(end) < 0)),
+                    ];
                     doomed.ForEach(key => model.Uncommitted.Remove(key));
                     Assert.True(doomed.Count == tree.DeleteRange(start, end), context);
                     Assert.True(model.Uncommitted.Count == tree.Count, context);
@@ -63,8 +67,11 @@ public sealed class StoreDeleteRangeTests
             if (reader is not null)
             {
                 List<(byte[] Key, byte[] Value)> now = StoreFixture.ReadAll(reader);
-                Assert.True(snapshot!.Zip(now).All(static pair => pair.First.Key.AsSpan().SequenceEqual(pair.Second.Key)
-                    && pair.First.Value.AsSpan().SequenceEqual(pair.Second.Value)) && snapshot!.Count == now.Count, context);
+                Assert.True(
+                    snapshot!.Zip(now).All(static pair => pair.First.Key.AsSpan().SequenceEqual(pair.Second.Key)
+                            && pair.First.Value.AsSpan().SequenceEqual(pair.Second.Value))
+                        && snapshot!.Count == now.Count,
+                    context);
                 reader.Dispose();
             }
 
@@ -128,7 +135,8 @@ public sealed class StoreDeleteRangeTests
         }
 
         report = Assert.Single(store.Check().Trees);
-        Assert.Equal((0L, 0, 0L, 0L), (report.EntryCount, report.Levels, report.LeafPageCount, report.OverflowPageCount));
+        Assert.Equal(
+            (0L, 0, 0L, 0L), (report.EntryCount, report.Levels, report.LeafPageCount, report.OverflowPageCount));
         Assert.Equal(1, store.Check().UsedPageCount);
     }
 
@@ -208,7 +216,10 @@ public sealed class StoreDeleteRangeTests
         using IEnumerator<KeyValuePair<byte[], byte[]>> next = expected.GetEnumerator();
         foreach (KeyRange.Entry entry in tree.Range(default, default))
         {
-            Assert.True(next.MoveNext() && entry.Key.SequenceEqual(next.Current.Key) && entry.Value.SequenceEqual(next.Current.Value), context);
+            Assert.True(
+                next.MoveNext() && entry.Key.SequenceEqual(next.Current.Key)
+                    && entry.Value.SequenceEqual(next.Current.Value),
+                context);
         }
 
         Assert.False(next.MoveNext(), context);

@@ -20,7 +20,9 @@ internal static class StoreFixture
         return disk;
     }
 
-    /// <summary>Opens a store that checks itself when it is disposed, unless told otherwise: where damage is the point.</summary>
+    /// <summary>
+    /// Opens a store that checks itself when it is disposed, unless told otherwise: where damage is the point.
+    /// </summary>
     internal static Store Open(
         Disk disk,
         int pageSizeBytes = 4096,
@@ -39,7 +41,8 @@ internal static class StoreFixture
                 MaxDirtyBytes = maxDirtyBytes,
             });
 
-    internal static byte[] Key(int number) => Encoding.UTF8.GetBytes(number.ToString("D8", CultureInfo.InvariantCulture));
+    internal static byte[] Key(int number) =>
+        Encoding.UTF8.GetBytes(number.ToString("D8", CultureInfo.InvariantCulture));
 
     internal static byte[] Bytes(int length, byte fill)
     {
@@ -75,7 +78,9 @@ internal static class StoreFixture
     internal static byte[]? Get(Store store, byte[] key)
     {
         using ReadTransaction transaction = store.BeginRead();
-        return transaction.TryOpenTree(TreeName, out TreeReader tree) && tree.TryGet(key, out ReadOnlySpan<byte> value) ? value.ToArray() : null;
+        return transaction.TryOpenTree(TreeName, out TreeReader tree) && tree.TryGet(key, out ReadOnlySpan<byte> value)
+            ? value.ToArray()
+            : null;
     }
 
     internal static List<(byte[] Key, byte[] Value)> ReadAll(ReadTransaction transaction)

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
-/// <summary>B13: a store with a hundred thousand free pages in thousands of places works, and commits cost what they change.</summary>
+/// <summary>
+/// B13: a store with a hundred thousand free pages in thousands of places works, and commits cost what they change.
+/// </summary>
 public sealed class StoreFreePagesTests
 {
     private const string ScatteredPath = "/data/scattered.hdb";
@@ -63,7 +65,8 @@ public sealed class StoreFreePagesTests
         }
     }
 
-    private static Store Open(SimulatedDisk disk) => Store.Open(ScatteredPath, new StoreOptions { Disk = disk, ChecksOnDispose = true });
+    private static Store Open(SimulatedDisk disk) =>
+        Store.Open(ScatteredPath, new StoreOptions { Disk = disk, ChecksOnDispose = true });
 
     private static void PutOne(TreeWriter tree) => tree.Put("one"u8, [1]);
 
@@ -74,7 +77,8 @@ public sealed class StoreFreePagesTests
         transaction.Commit(Durability.Flushed);
     }
 
-    private static void AssertCommitWrites(SimulatedDisk disk, Store store, Action<TreeWriter> change, Durability durability, int pagesMaximum)
+    private static void AssertCommitWrites(
+        SimulatedDisk disk, Store store, Action<TreeWriter> change, Durability durability, int pagesMaximum)
     {
         long before = disk.Counters.WrittenBytes;
         using (WriteTransaction transaction = store.BeginWrite())

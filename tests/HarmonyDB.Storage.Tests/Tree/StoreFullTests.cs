@@ -4,7 +4,9 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
-/// <summary>B22: a store at its limit, whichever that is, can be emptied as soon as no reader is left, and used again.</summary>
+/// <summary>
+/// B22: a store at its limit, whichever that is, can be emptied as soon as no reader is left, and used again.
+/// </summary>
 public sealed class StoreFullTests
 {
     public static TheoryData<int, bool> Seeds
@@ -108,7 +110,8 @@ public sealed class StoreFullTests
         for (int left = deletesPerTransaction * KeysPerLeaf; left < 2000; left += 100)
         {
             using SimulatedDisk disk = StoreFixture.CreateDisk();
-            using Store store = Store.Open(StoreFixture.StorePath, new StoreOptions { Disk = disk, ReserveBytes = reserveBytes });
+            using Store store = Store.Open(
+                StoreFixture.StorePath, new StoreOptions { Disk = disk, ReserveBytes = reserveBytes });
             StoreFixture.Fill(store, 0, 4000, 200);
             using (WriteTransaction transaction = store.BeginWrite())
             {
@@ -171,7 +174,9 @@ public sealed class StoreFullTests
     private static Store Open(SimulatedDisk disk, int pages, bool isDiskFull)
     {
         disk.CapacityBytes = isDiskFull ? pages * 4096L : long.MaxValue;
-        return Store.Open(StoreFixture.StorePath, new StoreOptions { Disk = disk, MaximumBytes = isDiskFull ? long.MaxValue : pages * 4096L });
+        return Store.Open(
+            StoreFixture.StorePath,
+            new StoreOptions { Disk = disk, MaximumBytes = isDiskFull ? long.MaxValue : pages * 4096L });
     }
 
     private static bool Step(Store store, Random random, List<ReadTransaction> readers, int keyCount)
@@ -226,7 +231,9 @@ public sealed class StoreFullTests
         {
             using WriteTransaction transaction = store.BeginWrite();
             TreeWriter tree = transaction.OpenTree(StoreFixture.TreeName);
-            bool isDeleted = deletesRanges ? tree.DeleteRange(StoreFixture.Key(i), StoreFixture.Key(i + 100)) > 0 : tree.Delete(StoreFixture.Key(i));
+            bool isDeleted = deletesRanges
+                ? tree.DeleteRange(StoreFixture.Key(i), StoreFixture.Key(i + 100)) > 0
+                : tree.Delete(StoreFixture.Key(i));
             if (isDeleted)
             {
                 transaction.Commit(random.Next(2) == 0 ? Durability.Flushed : Durability.Deferred);

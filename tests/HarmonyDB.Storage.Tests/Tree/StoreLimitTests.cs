@@ -87,7 +87,9 @@ public sealed class StoreLimitTests
         }
 
         StoreStatistics after = store.Statistics;
-        Assert.Equal((before.PageCount, before.FreePageCount, before.PendingPageCount), (after.PageCount, after.FreePageCount, after.PendingPageCount));
+        Assert.Equal(
+            (before.PageCount, before.FreePageCount, before.PendingPageCount),
+            (after.PageCount, after.FreePageCount, after.PendingPageCount));
         StoreFixture.AssertHealthy(store);
         Assert.Equal(2001, store.Check().EntryCount);
     }
@@ -100,7 +102,10 @@ public sealed class StoreLimitTests
         using (WriteTransaction transaction = store.BeginWrite())
         {
             transaction.OpenTree(StoreFixture.TreeName).Put([1], [1]);
-            Assert.Contains("nest", Assert.Throws<InvalidOperationException>(() => store.BeginWrite()).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "nest",
+                Assert.Throws<InvalidOperationException>(() => store.BeginWrite()).Message,
+                StringComparison.Ordinal);
             Assert.Throws<InvalidOperationException>(() => store.CompactStep(10));
             transaction.Commit(Durability.Flushed);
             Assert.Throws<ObjectDisposedException>(() => transaction.Commit(Durability.Flushed));
@@ -140,7 +145,9 @@ public sealed class StoreLimitTests
     }
 
     private static Store Open(SimulatedDisk disk, long maximumBytes, long reserveBytes) =>
-        Store.Open(StoreFixture.StorePath, new StoreOptions { Disk = disk, MaximumBytes = maximumBytes, ReserveBytes = reserveBytes });
+        Store.Open(
+            StoreFixture.StorePath,
+            new StoreOptions { Disk = disk, MaximumBytes = maximumBytes, ReserveBytes = reserveBytes });
 
     private static int FillUntil<TException>(Store store)
         where TException : Exception

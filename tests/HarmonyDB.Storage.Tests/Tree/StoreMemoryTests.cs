@@ -14,7 +14,8 @@ public sealed class StoreMemoryTests
     [InlineData(82, true)]
     [InlineData(83, false)]
     [InlineData(84, false)]
-    public unsafe void Commit_MoreUnwrittenThanAllowed_IsWrittenAndGivenBackWhileReadersGoOn(int seed, bool mapsBeyondEnd)
+    public unsafe void Commit_MoreUnwrittenThanAllowed_IsWrittenAndGivenBackWhileReadersGoOn(
+        int seed, bool mapsBeyondEnd)
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         using Store store = Open(mapsBeyondEnd ? disk : new MapFaultDisk(disk));
@@ -64,7 +65,8 @@ public sealed class StoreMemoryTests
             Assert.Equal(0, reopened.Check().EntryCount);
         }
 
-        // After a checkpoint nothing is left that a check would have to take on trust; what nobody needs any more goes when the next transaction begins.
+        // After a checkpoint nothing is left that a check would have to take on trust; what nobody needs any more goes
+        // when the next transaction begins.
         store.Checkpoint();
         store.BeginWrite().Dispose();
         for (ulong page = PageHeader.FirstPageId; page < (ulong)store.Statistics.PageCount; page++)
@@ -108,10 +110,13 @@ public sealed class StoreMemoryTests
         Assert.Equal(disk.Started.Count, disk.Started.Select(part => part.Offset).Distinct().Count());
     }
 
-    private static int CountWrites(SimulatedDisk disk) => disk.Operations.Count(static operation => operation.Kind == DiskOperationKind.Write);
+    private static int CountWrites(SimulatedDisk disk) =>
+        disk.Operations.Count(static operation => operation.Kind == DiskOperationKind.Write);
 
-    private static Store Open(Disk disk) => Store.Open(
-        StoreFixture.StorePath, new StoreOptions { Disk = disk, MaximumUnwrittenBytes = AllowedPages * 4096, ChecksOnDispose = true });
+    private static Store Open(Disk disk) =>
+        Store.Open(
+            StoreFixture.StorePath,
+            new StoreOptions { Disk = disk, MaximumUnwrittenBytes = AllowedPages * 4096, ChecksOnDispose = true });
 
     private static void AssertReads(ReadTransaction reader, byte[]?[] expected, int seed, int round)
     {
@@ -119,7 +124,9 @@ public sealed class StoreMemoryTests
         for (int i = 0; i < expected.Length; i++)
         {
             bool found = tree.TryGet(StoreFixture.Key(i), out ReadOnlySpan<byte> value);
-            Assert.True(found == expected[i] is not null && value.SequenceEqual(expected[i]), $"Seed {seed}, round {round}, key {i}.");
+            Assert.True(
+                found == expected[i] is not null && value.SequenceEqual(expected[i]),
+                $"Seed {seed}, round {round}, key {i}.");
         }
     }
 }

@@ -7,7 +7,8 @@ namespace HarmonyDB.Storage.Tests.Tree;
 /// <summary>Drives a store and a sorted dictionary with the same random operations.</summary>
 internal sealed class StoreModel
 {
-    private static readonly IComparer<byte[]> Order = Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b));
+    private static readonly IComparer<byte[]> Order = Comparer<byte[]>.Create(
+        static (a, b) => a.AsSpan().SequenceCompareTo(b));
 
     private readonly Random _random;
     private readonly int _keyCount;
@@ -46,7 +47,12 @@ internal sealed class StoreModel
         {
             0 or 1 or 2 => Encoding.UTF8.GetBytes($"key{number}"),
             3 or 4 => Encoding.UTF8.GetBytes($"/registry/pods/default/some-rather-long-common-prefix/{number:D6}"),
-            5 => [.. Encoding.UTF8.GetBytes(new string((char)('a' + (number % 3)), 100 + (number % 900))), (byte)(number >> 8), (byte)number],
+            5 =>
+            [
+                .. Encoding.UTF8.GetBytes(new string((char)('a' + (number % 3)), 100 + (number % 900))),
+                (byte)(number >> 8),
+                (byte)number,
+            ],
             6 => [0, (byte)(number >> 8), .. new byte[number % 5]],
             _ => [(byte)number, (byte)(number >> 8)],
         };
@@ -92,7 +98,8 @@ internal sealed class StoreModel
         Assert.Equal(Uncommitted.Count, tree.Count);
     }
 
-    // A put that follows goes on from there if it is of the same key. One of another key must not, nor one after a delete.
+    // A put that follows goes on from there if it is of the same key. One of another key must not, nor one after a
+    // delete.
     private void AssertSought(TreeWriter tree, byte[] key)
     {
         bool isExpected = Uncommitted.TryGetValue(key, out byte[]? expected);

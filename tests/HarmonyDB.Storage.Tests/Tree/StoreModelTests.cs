@@ -76,11 +76,13 @@ public sealed class StoreModelTests
                     continue;
                 case 1:
                     cursor.SeekCeiling(key);
-                    position = model.Uncommitted.Keys.FirstOrDefault(other => other.AsSpan().SequenceCompareTo(key) >= 0);
+                    position = model.Uncommitted.Keys.FirstOrDefault(
+                        other => other.AsSpan().SequenceCompareTo(key) >= 0);
                     break;
                 case 2:
                     cursor.SeekFloor(key);
-                    position = model.Uncommitted.Keys.LastOrDefault(other => other.AsSpan().SequenceCompareTo(key) <= 0);
+                    position = model.Uncommitted.Keys.LastOrDefault(
+                        other => other.AsSpan().SequenceCompareTo(key) <= 0);
                     break;
                 case 3 or 4 when position is not null:
                     cursor.Next();

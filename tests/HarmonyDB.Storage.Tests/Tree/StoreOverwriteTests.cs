@@ -27,7 +27,9 @@ public sealed class StoreOverwriteTests
             }
 
             StoreFixture.Put(store, Durability.Deferred, [.. keys.Select(key => (StoreFixture.Key(key), values[key]))]);
-            Assert.True(values.All(pair => pair.Value.SequenceEqual(StoreFixture.Get(store, StoreFixture.Key(pair.Key))!)), $"Round {round} of seed {Seed}");
+            Assert.True(
+                values.All(pair => pair.Value.SequenceEqual(StoreFixture.Get(store, StoreFixture.Key(pair.Key))!)),
+                $"Round {round} of seed {Seed}");
         }
 
         store.Checkpoint();

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
-/// <summary>Whatever the store calls free is overwritten with noise at once, so that a page which somebody still needed shows.</summary>
+/// <summary>
+/// Whatever the store calls free is overwritten with noise at once, so that a page which somebody still needed shows.
+/// </summary>
 public sealed class StorePoisonTests
 {
     [Theory]
@@ -69,7 +71,11 @@ public sealed class StorePoisonTests
     }
 
     private static void ChurnReaders(
-        Store store, StoreModel model, Random random, List<(ReadTransaction Reader, SortedDictionary<byte[], byte[]> State)> readers, string where)
+        Store store,
+        StoreModel model,
+        Random random,
+        List<(ReadTransaction Reader, SortedDictionary<byte[], byte[]> State)> readers,
+        string where)
     {
         if (random.Next(2) == 0)
         {
@@ -79,7 +85,8 @@ public sealed class StorePoisonTests
         while (readers.Count > 12 || (readers.Count > 0 && random.Next(4) == 0))
         {
             int index = random.Next(readers.Count);
-            Exception? failure = Record.Exception(() => StoreModel.AssertEqual(readers[index].State, StoreFixture.ReadAll(readers[index].Reader)));
+            Exception? failure = Record.Exception(
+                () => StoreModel.AssertEqual(readers[index].State, StoreFixture.ReadAll(readers[index].Reader)));
             Assert.True(failure is null, $"A reader did not see its state ({where}): {failure}");
             readers[index].Reader.Dispose();
             readers.RemoveAt(index);

@@ -39,7 +39,8 @@ public sealed class StoreRangeTests : IDisposable
         {
             byte[] start = random.Next(6) == 0 ? [] : model.NextKey();
             byte[] end = random.Next(6) == 0 ? [] : model.NextKey();
-            List<byte[]> expected = keys.FindAll(key => key.AsSpan().SequenceCompareTo(start) >= 0 && (end.Length == 0 || key.AsSpan().SequenceCompareTo(end) < 0));
+            List<byte[]> expected = keys.FindAll(key => key.AsSpan().SequenceCompareTo(start) >= 0
+                && (end.Length == 0 || key.AsSpan().SequenceCompareTo(end) < 0));
             string context = $"Seed {seed}, range {i}.";
             AssertKeys(expected, tree.Range(start, end), model, context);
             AssertKeys(expected, writerTree.Range(start, end), model, context);
@@ -59,7 +60,9 @@ public sealed class StoreRangeTests : IDisposable
     [Fact]
     public void Prefix_NothingButTopBytes_HasNoEnd()
     {
-        StoreFixture.Put(_store, Durability.Deferred, ([0xFE, 0xFF], [1]), ([0xFF], [2]), ([0xFF, 0xFF], [3]), ([0xFF, 0xFF, 1], [4]));
+        StoreFixture.Put(
+            _store, Durability.Deferred, ([0xFE, 0xFF], [1]), ([0xFF], [2]), ([0xFF, 0xFF], [3]),
+            ([0xFF, 0xFF, 1], [4]));
         using ReadTransaction reader = _store.BeginRead();
         Assert.True(reader.TryOpenTree(StoreFixture.TreeName, out TreeReader tree));
         Assert.Equal("2,3,4", Values(tree.Prefix([0xFF])));
@@ -72,8 +75,10 @@ public sealed class StoreRangeTests : IDisposable
     {
         // Heads are filled up with zeros, so all of these have equal heads.
         var random = new Random(5);
-        byte[][] keys = [.. Enumerable.Range(1, 400).Select(static length => new byte[length]).OrderBy(_ => random.Next())];
-        StoreFixture.Put(_store, Durability.Deferred, [.. keys.Select(static key => (key, BitConverter.GetBytes(key.Length)))]);
+        byte[][] keys =
+            [.. Enumerable.Range(1, 400).Select(static length => new byte[length]).OrderBy(_ => random.Next())];
+        StoreFixture.Put(
+            _store, Durability.Deferred, [.. keys.Select(static key => (key, BitConverter.GetBytes(key.Length)))]);
         using ReadTransaction reader = _store.BeginRead();
         Assert.True(reader.TryOpenTree(StoreFixture.TreeName, out TreeReader tree));
         int length = 0;
@@ -99,7 +104,8 @@ public sealed class StoreRangeTests : IDisposable
         Assert.True(reader.TryOpenTree(StoreFixture.TreeName, out TreeReader tree));
         foreach (int count in new[] { 0, 1, 15, 16, 17, 1000 })
         {
-            ReadOnlyMemory<byte>[] keys = [.. Enumerable.Range(0, count).Select(_ => (ReadOnlyMemory<byte>)model.NextKey())];
+            ReadOnlyMemory<byte>[] keys =
+                [.. Enumerable.Range(0, count).Select(_ => (ReadOnlyMemory<byte>)model.NextKey())];
             var values = new ValueReference[count];
             int found = tree.GetMany(keys, values);
             Assert.Equal(keys.Count(key => model.Committed.ContainsKey(key.ToArray())), found);
@@ -143,8 +149,11 @@ public sealed class StoreRangeTests : IDisposable
             TreeWriter tree = transaction.OpenTree(StoreFixture.TreeName);
             byte[] start = round == 11 || random.Next(4) == 0 ? [] : model.NextKey();
             byte[] end = round == 11 || random.Next(4) == 0 ? [] : model.NextKey();
-            List<byte[]> doomed = [.. model.Uncommitted.Keys.Where(key =>
-                key.AsSpan().SequenceCompareTo(start) >= 0 && (end.Length == 0 || key.AsSpan().SequenceCompareTo(end) < 0))];
+            List<byte[]> doomed =
+            [
+                .. model.Uncommitted.Keys.Where(key => key.AsSpan().SequenceCompareTo(start) >= 0
+                    && (end.Length == 0 || key.AsSpan().SequenceCompareTo(end) < 0)),
+            ];
             doomed.ForEach(key => model.Uncommitted.Remove(key));
             Assert.Equal(doomed.Count, tree.DeleteRange(start, end));
             Assert.Equal(model.Uncommitted.Count, tree.Count);
@@ -178,7 +187,9 @@ public sealed class StoreRangeTests : IDisposable
 
         int entryBytes = NodePage.LeafSlotBytes + NodePage.LeafCellBytes + key.Length - KeyHead.SizeBytes + 100;
         long usedBytes = _store.Check().UsedPageCount * 4096;
-        Assert.True((long)Count * entryBytes > usedBytes * 0.76, $"{Count} entries of {entryBytes} bytes take {usedBytes} bytes.");
+        Assert.True(
+            (long)Count * entryBytes > usedBytes * 0.76,
+            $"{Count} entries of {entryBytes} bytes take {usedBytes} bytes.");
     }
 
     [Fact]

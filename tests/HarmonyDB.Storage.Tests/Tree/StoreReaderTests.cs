@@ -21,7 +21,8 @@ public sealed class StoreReaderTests
         StoreStatistics statistics = store.Statistics;
         Assert.Equal(2, statistics.Readers.Select(reader => reader.Id).Distinct().Count());
         ReaderInfo oldest = statistics.OldestReader!.Value;
-        Assert.Equal(("old", old.TxId, TimeSpan.FromSeconds(6), false), (oldest.Name, oldest.TxId, oldest.Age, oldest.IsOusted));
+        Assert.Equal(
+            ("old", old.TxId, TimeSpan.FromSeconds(6), false), (oldest.Name, oldest.TxId, oldest.Age, oldest.IsOusted));
         Assert.Equal(TimeSpan.FromSeconds(1), Assert.Single(statistics.Readers, reader => reader.Name == "young").Age);
     }
 
@@ -89,7 +90,8 @@ public sealed class StoreReaderTests
     {
         var time = new ManualTime();
         using SimulatedDisk disk = StoreFixture.CreateDisk();
-        using Store store = Open(disk, new StoreOptions { Disk = disk, TimeProvider = time, MaximumReaderAge = TimeSpan.FromMinutes(1) });
+        using Store store = Open(
+            disk, new StoreOptions { Disk = disk, TimeProvider = time, MaximumReaderAge = TimeSpan.FromMinutes(1) });
         StoreFixture.Fill(store, 0, 10, 10);
         using ReadTransaction reader = store.BeginRead();
         time.Advance(TimeSpan.FromMinutes(1));
@@ -113,7 +115,8 @@ public sealed class StoreReaderTests
         ReadTransaction reader = store.BeginRead();
         for (int round = 0; round < 60; round++)
         {
-            StoreFixture.Fill(store, round % 30 * 100, (round % 30 * 100) + 400, 100 + (round % 3), Durability.Deferred);
+            StoreFixture.Fill(
+                store, round % 30 * 100, (round % 30 * 100) + 400, 100 + (round % 3), Durability.Deferred);
             try
             {
                 Assert.NotEmpty(StoreFixture.ReadAll(reader));
@@ -128,7 +131,9 @@ public sealed class StoreReaderTests
 
         reader.Dispose();
         Assert.InRange(ousted, 2, 40);
-        Assert.True(store.Statistics.PageCount < (3 * treePages) + 400, $"{store.Statistics.PageCount} pages for a tree of {treePages}.");
+        Assert.True(
+            store.Statistics.PageCount < (3 * treePages) + 400,
+            $"{store.Statistics.PageCount} pages for a tree of {treePages}.");
         StoreFixture.AssertHealthy(store);
     }
 

@@ -30,7 +30,8 @@ public sealed class StoreReadsNothingTests
         Assert.Throws<StoreDamagedException>(() => StoreFixture.Open(failing, readOnly: true));
         Assert.Throws<LogDamagedException>(() => SegmentedLog.Open(failing, LogFixture.Folder, LogFixture.Options));
         AssertRefusesOrReports(() => Assert.False(StoreFileCheck.Run(StoreFixture.StorePath, failing).IsHealthy));
-        AssertRefusesOrReports(() => Assert.False(StoreSalvage.Run(StoreFixture.StorePath, "/data/salvaged.hdb", failing).HasMeta));
+        AssertRefusesOrReports(
+            () => Assert.False(StoreSalvage.Run(StoreFixture.StorePath, "/data/salvaged.hdb", failing).HasMeta));
 
         failing.ReadsNothing = false;
         using Store again = StoreFixture.Open(failing);
@@ -58,7 +59,8 @@ public sealed class StoreReadsNothingTests
         }
 
         StoreBackup.Restore(pieces, "/data/restored.hdb", disk);
-        using Store restored = Store.Open("/data/restored.hdb", new StoreOptions { Disk = disk, ChecksOnDispose = true });
+        using Store restored = Store.Open(
+            "/data/restored.hdb", new StoreOptions { Disk = disk, ChecksOnDispose = true });
         Assert.Equal(StoreFixture.Bytes(100, 42), StoreFixture.Get(restored, StoreFixture.Key(42)));
     }
 
@@ -81,7 +83,8 @@ public sealed class StoreReadsNothingTests
             using var backup = new MemoryStream();
             bool isReplaced = false;
 
-            // As a rewrite of the file by another process does it: the name then belongs to another file, and what is open stays what it was.
+            // As a rewrite of the file by another process does it: the name then belongs to another file, and what is
+            // open stays what it was.
             var destination = new ObservedStream(backup, () =>
             {
                 if (!isReplaced && backup.Length > 100_000)
@@ -121,7 +124,11 @@ public sealed class StoreReadsNothingTests
 
         public override long Length => throw new NotSupportedException("It only reads.");
 
-        public override long Position { get => throw new NotSupportedException("It only reads."); set => throw new NotSupportedException("It only reads."); }
+        public override long Position
+        {
+            get => throw new NotSupportedException("It only reads."); set =>
+            throw new NotSupportedException("It only reads.");
+        }
 
         public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
@@ -135,6 +142,7 @@ public sealed class StoreReadsNothingTests
 
         public override void SetLength(long value) => throw new NotSupportedException("It only reads.");
 
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException("It only reads.");
+        public override void Write(byte[] buffer, int offset, int count) =>
+            throw new NotSupportedException("It only reads.");
     }
 }

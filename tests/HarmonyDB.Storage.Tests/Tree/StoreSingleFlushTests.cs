@@ -4,7 +4,9 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
-/// <summary>A small flushed commit flushes once; whatever subset of its sectors survives a power cut, the store opens whole.</summary>
+/// <summary>
+/// A small flushed commit flushes once; whatever subset of its sectors survives a power cut, the store opens whole.
+/// </summary>
 public sealed class StoreSingleFlushTests
 {
     [Fact]
@@ -56,7 +58,9 @@ public sealed class StoreSingleFlushTests
         {
             int arrived = subset;
             using SimulatedDisk crashed = disk.CrashedCopy(
-                StoreFixture.StorePath, sector => (arrived >> IndexOf(sectors, sector) & 1) != 0, lengthArrives: (subset & 1) == 0);
+                StoreFixture.StorePath,
+                sector => (arrived >> IndexOf(sectors, sector) & 1) != 0,
+                lengthArrives: (subset & 1) == 0);
             int found = AssertWhole(crashed, oldBytes, newBytes, $"subset {subset:X} of {sectors.Count} sectors");
             newStates += found == newBytes ? 1 : 0;
         }
@@ -77,18 +81,22 @@ public sealed class StoreSingleFlushTests
         for (int subset = 0; subset < 1 << sectors.Count; subset += 1 + (subset % 3))
         {
             int arrived = subset;
-            using SimulatedDisk crashed = disk.CrashedCopy(StoreFixture.StorePath, sector => (arrived >> IndexOf(sectors, sector) & 1) != 0, lengthArrives: true);
+            using SimulatedDisk crashed = disk.CrashedCopy(
+                StoreFixture.StorePath, sector => (arrived >> IndexOf(sectors, sector) & 1) != 0, lengthArrives: true);
             using Store recovered = StoreFixture.Open(crashed);
             int oldBytes = StoreFixture.Get(recovered, StoreFixture.Key(0))!.Length;
 
-            // W17: the first commit after the repair, cut short in its turn. It has the number of the one that was lost.
+            // W17: the first commit after the repair, cut short in its turn. It has the number of the one that was
+            // lost.
             int secondBytes = CommitUntilFlush(crashed, recovered, 20);
             IReadOnlyList<long> secondSectors = crashed.ListUnflushedSectors(StoreFixture.StorePath);
             for (int i = 0; i < 6; i++)
             {
                 int mask = (subset * 31) + (i * 977);
                 using SimulatedDisk again = crashed.CrashedCopy(
-                    StoreFixture.StorePath, sector => (mask >> (IndexOf(secondSectors, sector) % 12) & 1) != 0, lengthArrives: true);
+                    StoreFixture.StorePath,
+                    sector => (mask >> (IndexOf(secondSectors, sector) % 12) & 1) != 0,
+                    lengthArrives: true);
                 AssertWhole(again, oldBytes, secondBytes, $"subset {subset:X}, then mask {mask:X}; {newBytes}");
             }
         }
@@ -108,14 +116,18 @@ public sealed class StoreSingleFlushTests
             }
 
             CommitUntilFlush(disk, store);
-            foreach (long page in disk.ListUnflushedSectors(StoreFixture.StorePath).Select(sector => sector / SectorsPerPage).Distinct())
+            foreach (long page in
+                disk.ListUnflushedSectors(StoreFixture.StorePath).Select(sector => sector / SectorsPerPage).Distinct())
             {
-                // The next commit has the number of the lost one, and where it writes the same, of the use of pages for instance, a page is like the missing one.
-                using SimulatedDisk crashed = disk.CrashedCopy(StoreFixture.StorePath, sector => sector / SectorsPerPage != page, lengthArrives: true);
+                // The next commit has the number of the lost one, and where it writes the same, of the use of pages for
+                // instance, a page is like the missing one.
+                using SimulatedDisk crashed = disk.CrashedCopy(
+                    StoreFixture.StorePath, sector => sector / SectorsPerPage != page, lengthArrives: true);
                 using Store recovered = StoreFixture.Open(crashed);
                 int oldBytes = StoreFixture.Get(recovered, StoreFixture.Key(0))!.Length;
                 int nextBytes = CommitUntilFlush(crashed, recovered, 20);
-                using SimulatedDisk again = crashed.CrashedCopy(StoreFixture.StorePath, sector => sector / SectorsPerPage == page, lengthArrives: true);
+                using SimulatedDisk again = crashed.CrashedCopy(
+                    StoreFixture.StorePath, sector => sector / SectorsPerPage == page, lengthArrives: true);
                 AssertWhole(again, oldBytes, nextBytes, $"page {page} after {commitsBefore} commits");
             }
         }
@@ -155,8 +167,8 @@ public sealed class StoreSingleFlushTests
         disk.Crash(CrashKind.ProcessKilled);
         store.Dispose();
 
-        // The commit is whole in the cache, so it counts; but nothing of it is on the device. The next commit overwrites the older meta page
-        // and must not do so before that is.
+        // The commit is whole in the cache, so it counts; but nothing of it is on the device. The next commit
+        // overwrites the older meta page and must not do so before that is.
         for (int operation = 1; operation < 40; operation++)
         {
             using SimulatedDisk copy = disk.CrashedCopy(CrashKind.ProcessKilled, (ulong)operation);

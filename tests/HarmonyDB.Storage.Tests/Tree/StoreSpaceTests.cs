@@ -27,7 +27,9 @@ public sealed class StoreSpaceTests
         }
 
         // The durable state, the newest, and what one batch writes.
-        Assert.True(store.Statistics.PageCount < (3 * treePages) + 100, $"{store.Statistics.PageCount} pages for a tree of {treePages}.");
+        Assert.True(
+            store.Statistics.PageCount < (3 * treePages) + 100,
+            $"{store.Statistics.PageCount} pages for a tree of {treePages}.");
         StoreFixture.AssertHealthy(store);
         store.Checkpoint();
         StoreFixture.AssertHealthy(store);
@@ -115,8 +117,10 @@ public sealed class StoreSpaceTests
         disk.CapacityBytes = 256 * 1024;
         for (int i = 0; i < 3; i++)
         {
-            Assert.Throws<DiskFullException>(() => StoreFixture.Fill(store, 500, 20_000, 100, i == 1 ? Durability.Flushed : Durability.Deferred));
-            Assert.Throws<DiskFullException>(() => StoreFixture.Put(store, Durability.Flushed, ([1], new byte[1 << 20])));
+            Assert.Throws<DiskFullException>(
+                () => StoreFixture.Fill(store, 500, 20_000, 100, i == 1 ? Durability.Flushed : Durability.Deferred));
+            Assert.Throws<DiskFullException>(
+                () => StoreFixture.Put(store, Durability.Flushed, ([1], new byte[1 << 20])));
             StoreFixture.AssertHealthy(store);
             Assert.Null(StoreFixture.Get(store, StoreFixture.Key(600)));
             StoreFixture.Put(store, Durability.Flushed, (StoreFixture.Key(i), [1]));
@@ -175,7 +179,8 @@ public sealed class StoreSpaceTests
         readerThread.Start();
         for (int round = 0; round < 400; round++)
         {
-            StoreFixture.Fill(store, 0, 500, 50 + (round % 60), round % 9 == 0 ? Durability.Flushed : Durability.Deferred);
+            StoreFixture.Fill(
+                store, 0, 500, 50 + (round % 60), round % 9 == 0 ? Durability.Flushed : Durability.Deferred);
         }
 
         stop.Cancel();

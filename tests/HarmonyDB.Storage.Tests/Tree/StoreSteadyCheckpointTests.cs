@@ -31,7 +31,8 @@ public sealed class StoreSteadyCheckpointTests : IDisposable
         _store.CheckpointSteadily(_rests.Add, Patience);
         long parts = (_store.Statistics.FileBytes + (1 << 20) - 1) >> 20;
         Assert.True(parts > 3);
-        Assert.Equal(rests is null ? [] : Enumerable.Repeat(TimeSpan.FromMilliseconds(rests.Value), (int)parts), _rests);
+        Assert.Equal(
+            rests is null ? [] : Enumerable.Repeat(TimeSpan.FromMilliseconds(rests.Value), (int)parts), _rests);
         using SimulatedDisk durable = _inner.CrashedCopy(CrashKind.PowerLost, 1);
         using Store recovered = StoreFixture.Open(durable);
         Assert.Equal(_store.Statistics.TxId, recovered.Statistics.TxId);

@@ -171,7 +171,9 @@ public sealed class StoreTests : IDisposable
         TreeWriter tree = transaction.OpenTree(StoreFixture.TreeName);
         Cursor cursor = tree.OpenCursor();
         int visited = 0;
-        for (bool more = forward ? cursor.SeekFirst() : cursor.SeekLast(); more; more = forward ? cursor.Next() : cursor.Previous())
+        for (bool more = forward ? cursor.SeekFirst() : cursor.SeekLast();
+            more;
+            more = forward ? cursor.Next() : cursor.Previous())
         {
             Assert.True(cursor.Key.SequenceEqual(StoreFixture.Key(forward ? visited : 1499 - visited)));
             visited++;
@@ -267,7 +269,8 @@ public sealed class StoreTests : IDisposable
         byte[] key = StoreFixture.Key(4321);
         long allocated = long.MaxValue;
 
-        // While the runtime still recompiles what runs here, it may allocate on this thread; the store never does, so one round shows it.
+        // While the runtime still recompiles what runs here, it may allocate on this thread; the store never does, so
+        // one round shows it.
         for (int round = 0; round < 10 && allocated != 0; round++)
         {
             long before = GC.GetAllocatedBytesForCurrentThread();
@@ -315,7 +318,8 @@ public sealed class StoreTests : IDisposable
         for (int i = 0; i < count; i++)
         {
             using ReadTransaction reader = _store.BeginRead("allocation test");
-            if (reader.TryOpenTree(StoreFixture.TreeName, out TreeReader tree) && tree.TryGet(key, out ReadOnlySpan<byte> value) && value.Length == 60)
+            if (reader.TryOpenTree(StoreFixture.TreeName, out TreeReader tree)
+                && tree.TryGet(key, out ReadOnlySpan<byte> value) && value.Length == 60)
             {
                 found++;
             }

@@ -6,8 +6,8 @@ using Xunit;
 namespace HarmonyDB.Storage.Tests.Tree;
 
 /// <summary>
-/// B19, B31: every public member of what a store hands out throws once that has ended. Reflection lists the members, so that a new one cannot be
-/// forgotten; spans cannot pass through reflection, so that each has its call here.
+/// B19, B31: every public member of what a store hands out throws once that has ended. Reflection lists the members, so
+/// that a new one cannot be forgotten; spans cannot pass through reflection, so that each has its call here.
 /// </summary>
 public sealed class StoreUseAfterEndTests : IDisposable
 {
@@ -36,7 +36,11 @@ public sealed class StoreUseAfterEndTests : IDisposable
         _store.Dispose();
 
         // What was told when it was opened stays true.
-        string[] facts = ["Path", "StoreId", "PageSizeBytes", "KeyBytesMaximum", "DurableMark", "OlderDurableMark", "DiscardedTxId", "Dispose"];
+        string[] facts =
+        [
+            "Path", "StoreId", "PageSizeBytes", "KeyBytesMaximum", "DurableMark", "OlderDurableMark", "DiscardedTxId",
+            "Dispose",
+        ];
         AssertThrow(typeof(Store), facts, new Dictionary<string, Action>
         {
             ["Statistics"] = () => _ = _store.Statistics,
@@ -132,7 +136,8 @@ public sealed class StoreUseAfterEndTests : IDisposable
 
         // Until then the answer is that a transaction is open already.
         SpinWait.SpinUntil(() => Record.Exception(() => store.BeginWrite()) is ObjectDisposedException);
-        Assert.False(disposer.Join(TimeSpan.FromMilliseconds(100)), "The store was disposed in the middle of a change.");
+        Assert.False(
+            disposer.Join(TimeSpan.FromMilliseconds(100)), "The store was disposed in the middle of a change.");
         goesOn.Set();
         writer.Join();
         disposer.Join();
@@ -262,6 +267,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
         IEnumerable<string> members = type.GetMembers(Declared)
             .Where(static member => member is PropertyInfo or MethodInfo { IsSpecialName: false })
             .Select(static member => member.Name);
-        Assert.Equal(members.Distinct().Order(StringComparer.Ordinal), exceptions.Concat(called).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            members.Distinct().Order(StringComparer.Ordinal), exceptions.Concat(called).Order(StringComparer.Ordinal));
     }
 }

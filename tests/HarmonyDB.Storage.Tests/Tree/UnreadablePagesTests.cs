@@ -54,12 +54,15 @@ public sealed class UnreadablePagesTests
         Assert.True(TryGet(store, 7));
         Assert.True(disk.Outage <= TimeSpan.Zero);
 
-        // Nobody can tell while the store is open whether the device reads other pages: what the system has of them would answer.
+        // Nobody can tell while the store is open whether the device reads other pages: what the system has of them
+        // would answer.
         disk.Outage = TimeSpan.FromHours(1);
-        StoreDamagedException damage = Assert.Throws<StoreDamagedException>(() => StoreFixture.Get(store, StoreFixture.Key(Records - 1)));
+        StoreDamagedException damage = Assert.Throws<StoreDamagedException>(
+            () => StoreFixture.Get(store, StoreFixture.Key(Records - 1)));
         Assert.True(damage.IsUnreadable);
         store.Dispose();
-        Assert.Throws<DeviceFailedException>(() => StoreFileCheck.IsReadable(StoreFixture.StorePath, disk, damage.Page));
+        Assert.Throws<DeviceFailedException>(
+            () => StoreFileCheck.IsReadable(StoreFixture.StorePath, disk, damage.Page));
         disk.Outage = TimeSpan.Zero;
         Assert.True(StoreFileCheck.IsReadable(StoreFixture.StorePath, disk, damage.Page));
         inner.MakeUnreadable(StoreFixture.StorePath, (long)damage.Page.Value * 8);
@@ -74,7 +77,9 @@ public sealed class UnreadablePagesTests
         using SimulatedDisk disk = StoreCrashTests.WithFile(file);
         disk.MakeUnreadable(StoreFixture.StorePath, leaf * 8);
         using Store store = StoreFixture.Open(disk, checks: false);
-        Assert.Contains(store.Check().Problems, problem => problem.Contains($"{leaf}", StringComparison.Ordinal) && problem.Contains("cannot read", StringComparison.Ordinal));
+        Assert.Contains(store.Check().Problems, problem =>
+            problem.Contains($"{leaf}", StringComparison.Ordinal)
+            && problem.Contains("cannot read", StringComparison.Ordinal));
         var scrubber = new Scrubber(store);
         while (scrubber.Step(1 << 20))
         {
@@ -97,7 +102,8 @@ public sealed class UnreadablePagesTests
         }
     }
 
-    private static byte[] ValueOf(int record) => StoreFixture.Bytes(record == LargeRecord ? LargeValueBytes : 100, (byte)record);
+    private static byte[] ValueOf(int record) =>
+        StoreFixture.Bytes(record == LargeRecord ? LargeValueBytes : 100, (byte)record);
 
     /// <summary>Two levels of records, and one with pages of its own.</summary>
     private static byte[] CreateFile()

@@ -17,8 +17,9 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// When two systems connect to each other at the same moment, Akka.Remote can forget a connection that it has opened. That stays open, has heartbeats, and carries nothing. Here a socket
-/// of the test's plays it, between two systems that are configured as nodes are.
+/// When two systems connect to each other at the same moment, Akka.Remote can forget a connection that it has opened.
+/// That stays open, has heartbeats, and carries nothing. Here a socket of the test's plays it, between two systems that
+/// are configured as nodes are.
 /// </summary>
 public sealed class AbandonedConnectionTests : TestKit
 {
@@ -50,7 +51,8 @@ public sealed class AbandonedConnectionTests : TestKit
         Sys.EventStream.Subscribe(taken, typeof(AssociatedEvent));
         peer.EventStream.Subscribe(taken, typeof(DisassociatedEvent));
         using var abandoned = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        await abandoned.ConnectAsync(IPAddress.Loopback, ((ExtendedActorSystem)Sys).Provider.DefaultAddress.Port!.Value);
+        await abandoned.ConnectAsync(
+            IPAddress.Loopback, ((ExtendedActorSystem)Sys).Provider.DefaultAddress.Port!.Value);
         abandoned.Send(Frame(Command.Associate, HandshakeOf(peer)));
         AssociationEvent connection = await taken.ExpectMsgAsync<AssociationEvent>(Limit);
         Assert.Contains(peer.Provider.DefaultAddress, (Address[])[connection.LocalAddress, connection.RemoteAddress]);

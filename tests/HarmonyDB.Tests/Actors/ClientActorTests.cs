@@ -47,7 +47,8 @@ public sealed class ClientActorTests : ClientScenario
     {
         Submit("a");
         Pass(Timeout);
-        RequestTimeoutException failure = Assert.IsType<RequestTimeoutException>(User.ExpectMsg<CommandAnswer>().Failure);
+        RequestTimeoutException failure = Assert.IsType<RequestTimeoutException>(
+            User.ExpectMsg<CommandAnswer>().Failure);
         Assert.False(failure.MayHaveHappened);
         Peer.ExpectNoMsg(TimeSpan.Zero);
     }
@@ -59,7 +60,8 @@ public sealed class ClientActorTests : ClientScenario
         Submit("a");
         Peer.ExpectMsg<ForwardedBatch>();
         Follow(term: 3);
-        OutcomeUnknownException failure = Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure);
+        OutcomeUnknownException failure = Assert.IsType<OutcomeUnknownException>(
+            User.ExpectMsg<CommandAnswer>().Failure);
         Assert.True(failure.MayHaveHappened);
         Peer.ExpectNoMsg(TimeSpan.Zero);
     }
@@ -333,8 +335,14 @@ public sealed class ClientActorTests : ClientScenario
         Lead();
         Client.Tell(new ForwardedBatch(ClusterId, 5, Batch("a", "b")), User.Ref);
         ProposeBatch batch = Raft.ExpectMsg<ProposeBatch>();
-        var large = new CommandResult { Revision = 2, Deleted = 1, Previous = { new StoredKeyValue { Value = ByteString.CopyFrom(new byte[4 << 20]) } } };
-        Raft.Reply(new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, [large, new CommandResult { Revision = 3 }]));
+        var large = new CommandResult
+        {
+            Revision = 2,
+            Deleted = 1,
+            Previous = { new StoredKeyValue { Value = ByteString.CopyFrom(new byte[4 << 20]) } },
+        };
+        Raft.Reply(
+            new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, [large, new CommandResult { Revision = 3 }]));
         ForwardedBatchAnswer answer = User.ExpectMsg<ForwardedBatchAnswer>();
         Assert.Equal([true, false], answer.Results.Select(r => r.PreviousLeftOut));
         Assert.Equal([2L, 3L], answer.Results.Select(r => r.Revision));
@@ -344,9 +352,12 @@ public sealed class ClientActorTests : ClientScenario
     [Fact]
     public void A1_FitToTravel_LargeAnswerComesFirst_DoesNotTakeTheRoomOfSmallOnes()
     {
-        var large = new CommandResult { Previous = { new StoredKeyValue { Value = ByteString.CopyFrom(new byte[900]) } } };
+        var large =
+            new CommandResult { Previous = { new StoredKeyValue { Value = ByteString.CopyFrom(new byte[900]) } } };
         var small = new CommandResult { Txn = new TxnCommandResult { Succeeded = true } };
-        Assert.Equal([true, false, false], WriteOutcomes.FitToTravel([large, small, small], bytesMaximum: 920).Select(r => r.PreviousLeftOut));
+        Assert.Equal(
+            [true, false, false],
+            WriteOutcomes.FitToTravel([large, small, small], bytesMaximum: 920).Select(r => r.PreviousLeftOut));
     }
 
     [Theory]
@@ -365,8 +376,10 @@ public sealed class ClientActorTests : ClientScenario
         Follow(term: 2);
         Submit("a");
         ForwardedBatch batch = Peer.ExpectMsg<ForwardedBatch>();
-        Peer.Reply(new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9, PreviousLeftOut = true }]));
-        OutcomeUnknownException failure = Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure);
+        Peer.Reply(new ForwardedBatchAnswer(
+            batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9, PreviousLeftOut = true }]));
+        OutcomeUnknownException failure = Assert.IsType<OutcomeUnknownException>(
+            User.ExpectMsg<CommandAnswer>().Failure);
         Assert.Contains("applied at revision 9", failure.Message, StringComparison.Ordinal);
     }
 
@@ -386,7 +399,8 @@ public sealed class ClientActorTests : ClientScenario
     public void Forwarded_BatchWithWhatThisVersionDoesNotKnow_IsNotTaken()
     {
         Lead();
-        // A field 15 behind the commands: no member of this version could apply the entry, so it must not enter the log.
+        // A field 15 behind the commands: no member of this version could apply the entry, so it must not enter the
+        // log.
         Client.Tell(new ForwardedBatch(ClusterId, 5, (byte[])[.. Batch("a"), 15 << 3, 1]), User.Ref);
         Assert.Equal((5ul, BatchOutcome.Invalid), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
         Raft.ExpectNoMsg(TimeSpan.Zero);
@@ -451,5 +465,6 @@ public sealed class ClientActorTests : ClientScenario
     }
 
     private void AnswerApplied(IActorRef client, ProposeBatch batch) =>
-        Raft.Send(client, new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, [.. Keys(batch.Payload).Select(_ => new CommandResult())]));
+        Raft.Send(client, new AnswerBatchEffect(
+            batch.BatchId, BatchOutcome.Applied, [.. Keys(batch.Payload).Select(_ => new CommandResult())]));
 }

@@ -11,7 +11,10 @@ using HarmonyDB.Requests;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>The front door with a probe for RaftActor and one for the ClientActor of the node that leads; the clock moves when the test says so.</summary>
+/// <summary>
+/// The front door with a probe for RaftActor and one for the ClientActor of the node that leads; the clock moves when
+/// the test says so.
+/// </summary>
 public abstract class ClientScenario : TestKit
 {
     internal const ulong ClusterId = 0xC1;
@@ -51,17 +54,22 @@ public abstract class ClientScenario : TestKit
         }
         """));
 
-    internal static (ulong BatchId, BatchOutcome Outcome) Outcome(ForwardedBatchAnswer answer) => (answer.BatchId, answer.Outcome);
+    internal static (ulong BatchId, BatchOutcome Outcome) Outcome(ForwardedBatchAnswer answer) =>
+        (answer.BatchId, answer.Outcome);
 
-    internal static Command Put(string key, int valueBytes = 0) =>
-        new() { Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFrom(new byte[valueBytes]) } };
+    internal static Command Put(string key, int valueBytes = 0) => new()
+    {
+        Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFrom(new byte[valueBytes]) },
+    };
 
-    internal static byte[] Batch(params string[] keys) => new CommandBatch { Commands = { keys.Select(k => Put(k)) } }.ToByteArray();
+    internal static byte[] Batch(params string[] keys) =>
+        new CommandBatch { Commands = { keys.Select(k => Put(k)) } }.ToByteArray();
 
     internal static IEnumerable<string> Keys(ReadOnlyMemory<byte> payload) =>
         CommandBatch.Parser.ParseFrom(payload.Span).Commands.Select(c => c.Put.Key.ToStringUtf8());
 
-    internal IActorRef Create(HarmonySettings settings) => Sys.ActorOf(ClientActor.Props(settings, () => ClusterId, () => Time, _ => Peer.Ref, () => WasFoundCorrupt));
+    internal IActorRef Create(HarmonySettings settings) =>
+        Sys.ActorOf(ClientActor.Props(settings, () => ClusterId, () => Time, _ => Peer.Ref, () => WasFoundCorrupt));
 
     internal void Lead() => Client.Tell(new LeaderKnown(true, "127.0.0.1:4053", new Term(2)), Raft.Ref);
 
@@ -70,9 +78,11 @@ public abstract class ClientScenario : TestKit
     /// <summary>Nobody leads in this term yet.</summary>
     internal void Miss(ulong term) => Client.Tell(new LeaderKnown(false, null, new Term(term)), Raft.Ref);
 
-    internal void Submit(string key, int valueBytes = 0) => Client.Tell(new SubmitCommand(Put(key, valueBytes), Timeout), User.Ref);
+    internal void Submit(string key, int valueBytes = 0) =>
+        Client.Tell(new SubmitCommand(Put(key, valueBytes), Timeout), User.Ref);
 
-    internal void SubmitOnce(string key) => Client.Tell(new SubmitCommand(Put(key), Timeout) { UsesSession = true }, User.Ref);
+    internal void SubmitOnce(string key) =>
+        Client.Tell(new SubmitCommand(Put(key), Timeout) { UsesSession = true }, User.Ref);
 
     internal void Read() => Client.Tell(new SubmitRead(Timeout), User.Ref);
 

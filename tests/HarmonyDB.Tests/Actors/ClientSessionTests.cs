@@ -60,7 +60,8 @@ public sealed class ClientSessionTests : ClientScenario
         Lead();
         SubmitOnce("a");
         ProposeBatch registration = Raft.ExpectMsg<ProposeBatch>();
-        Raft.Reply(new AnswerBatchEffect(registration.BatchId, BatchOutcome.Applied, [new CommandResult { SessionId = SessionId }]));
+        Raft.Reply(new AnswerBatchEffect(
+            registration.BatchId, BatchOutcome.Applied, [new CommandResult { SessionId = SessionId }]));
         ProposeBatch lost = Raft.ExpectMsg<ProposeBatch>();
         Raft.Reply(new AnswerBatchEffect(lost.BatchId, BatchOutcome.Unknown, []));
 
@@ -143,8 +144,10 @@ public sealed class ClientSessionTests : ClientScenario
     public void BatchGetsLost_CountsOnceAndIsLetGoWhenItsRequestsAreAnswered()
     {
         var leader = new LeaderKnown(false, "127.0.0.1:4063", new Term(2));
-        var writes = new PendingWrites(new PendingWriteLimits(RequestsMaximum: 2, 1 << 20, 100, 1 << 20, 1 << 20, RepeatAfter));
-        void Add(string key) => writes.Add(new PendingCommand(Put(key), 10, User.Ref, TimeSpan.FromHours(1)) { UsesSession = true });
+        var writes = new PendingWrites(
+            new PendingWriteLimits(RequestsMaximum: 2, 1 << 20, 100, 1 << 20, 1 << 20, RepeatAfter));
+        void Add(string key) =>
+            writes.Add(new PendingCommand(Put(key), 10, User.Ref, TimeSpan.FromHours(1)) { UsesSession = true });
         Add("a");
         Assert.True(writes.TryTakeBatch(leader, TimeSpan.Zero, out ulong registration, out _, out _));
         writes.Complete(registration, BatchOutcome.Applied, [new CommandResult { SessionId = SessionId }]);
@@ -152,7 +155,8 @@ public sealed class ClientSessionTests : ClientScenario
         writes.Expire(RepeatAfter);
         Add("b");
         Assert.True(writes.TryTakeBatch(leader, RepeatAfter, out ulong again, out _, out _));
-        writes.Complete(again, BatchOutcome.Applied, [new CommandResult { Revision = 2 }, new CommandResult { Revision = 3 }]);
+        writes.Complete(
+            again, BatchOutcome.Applied, [new CommandResult { Revision = 2 }, new CommandResult { Revision = 3 }]);
         Assert.Equal([2L, 3L], User.ReceiveN(2).Select(answer => ((CommandAnswer)answer).Result?.Revision));
 
         writes.Expire(RepeatAfter);
@@ -212,7 +216,8 @@ public sealed class ClientSessionTests : ClientScenario
         writes.Expire(TimeSpan.FromMilliseconds(20));
         Assert.False(writes.TryTakeBatch(leader, TimeSpan.FromMilliseconds(20), out _, out _, out _));
 
-        writes.Complete(taken, BatchOutcome.Applied, [new CommandResult { Revision = 2 }, new CommandResult { Revision = 3 }]);
+        writes.Complete(
+            taken, BatchOutcome.Applied, [new CommandResult { Revision = 2 }, new CommandResult { Revision = 3 }]);
         writes.Expire(RepeatAfter / 4);
         Assert.True(writes.TryTakeBatch(leader, RepeatAfter / 4, out _, out _, out byte[] again));
         Assert.Equal(["c", "d"], Keys(again));
@@ -359,7 +364,8 @@ public sealed class ClientSessionTests : ClientScenario
     {
         Lead();
         var expire = new Command { SessionExpire = new SessionExpireCommand { UnusedSince = 5 } };
-        Client.Tell(new ForwardedBatch(ClusterId, 5, new CommandBatch { Commands = { expire } }.ToByteArray()), User.Ref);
+        Client.Tell(
+            new ForwardedBatch(ClusterId, 5, new CommandBatch { Commands = { expire } }.ToByteArray()), User.Ref);
         Assert.Equal((5ul, BatchOutcome.Invalid), Outcome(User.ExpectMsg<ForwardedBatchAnswer>()));
     }
 
@@ -385,7 +391,8 @@ public sealed class ClientSessionTests : ClientScenario
 
     private static IReadOnlyList<Command> Commands(ForwardedBatch batch) => Commands(batch.Payload);
 
-    private static IReadOnlyList<Command> Commands(ReadOnlyMemory<byte> payload) => CommandBatch.Parser.ParseFrom(payload.Span).Commands;
+    private static IReadOnlyList<Command> Commands(ReadOnlyMemory<byte> payload) =>
+        CommandBatch.Parser.ParseFrom(payload.Span).Commands;
 
     private static (ulong Id, ulong Sequence, ulong AnsweredThrough) Session(Command command) =>
         (command.Session.Id, command.Session.Sequence, command.Session.AnsweredThrough);

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>What waits at the front door: through an election, up to a deadline, within bounds, until the node stops.</summary>
+/// <summary>
+/// What waits at the front door: through an election, up to a deadline, within bounds, until the node stops.
+/// </summary>
 public sealed class ClientWaitingTests : ClientScenario
 {
     private const int Kilobyte = 1 << 10;
@@ -73,7 +75,9 @@ public sealed class ClientWaitingTests : ClientScenario
         Miss(term: 2);
         Pass(TimeSpan.FromMilliseconds(20));
         User.ExpectNoMsg(TimeSpan.Zero);
-        Peer.Send(Client, new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 4 }]));
+        Peer.Send(
+            Client,
+            new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 4 }]));
         Assert.Equal(4, User.ExpectMsg<CommandAnswer>().Result!.Revision);
     }
 
@@ -90,7 +94,11 @@ public sealed class ClientWaitingTests : ClientScenario
 
         Pass(TimeSpan.FromSeconds(1));
         Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure);
-        Peer.Send(Client, new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 4 }, new CommandResult { Revision = 5 }]));
+        Peer.Send(Client, new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied,
+        [
+            new CommandResult { Revision = 4 },
+            new CommandResult { Revision = 5 },
+        ]));
         Assert.Equal(5, User.ExpectMsg<CommandAnswer>().Result!.Revision);
         Pass(Timeout);
         User.ExpectNoMsg(TimeSpan.Zero);
@@ -122,7 +130,9 @@ public sealed class ClientWaitingTests : ClientScenario
         ForwardedBatch batch = Peer.ExpectMsg<ForwardedBatch>();
         Pass(Timeout);
         Assert.True(Assert.IsType<OutcomeUnknownException>(User.ExpectMsg<CommandAnswer>().Failure).MayHaveHappened);
-        Peer.Send(Client, new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 4 }]));
+        Peer.Send(
+            Client,
+            new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 4 }]));
         Pass(TimeSpan.FromMilliseconds(20));
         User.ExpectNoMsg(TimeSpan.Zero);
         Peer.ExpectNoMsg(TimeSpan.Zero);
@@ -160,7 +170,8 @@ public sealed class ClientWaitingTests : ClientScenario
         Submit("a", 600 * Kilobyte);
         ProposeBatch first = Raft.ExpectMsg<ProposeBatch>();
         Submit("b", 600 * Kilobyte);
-        TooManyRequestsException refusal = Assert.IsType<TooManyRequestsException>(User.ExpectMsg<CommandAnswer>().Failure);
+        TooManyRequestsException refusal = Assert.IsType<TooManyRequestsException>(
+            User.ExpectMsg<CommandAnswer>().Failure);
         Assert.Contains("harmony.limits.max-pending-bytes", refusal.Message, StringComparison.Ordinal);
         Assert.False(refusal.MayHaveHappened);
 
@@ -168,7 +179,8 @@ public sealed class ClientWaitingTests : ClientScenario
         Client.Tell(new ForwardedBatch(ClusterId, 5, Large(600)), Peer.Ref);
         Assert.Equal((5ul, BatchOutcome.Overloaded), Outcome(Peer.ExpectMsg<ForwardedBatchAnswer>()));
 
-        Client.Tell(new AnswerBatchEffect(first.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 2 }]), Raft.Ref);
+        Client.Tell(
+            new AnswerBatchEffect(first.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 2 }]), Raft.Ref);
         Assert.NotNull(User.ExpectMsg<CommandAnswer>().Result);
         Client.Tell(new ForwardedBatch(ClusterId, 6, Large(600)), Peer.Ref);
         ProposeBatch forwarded = Raft.ExpectMsg<ProposeBatch>();
@@ -212,5 +224,6 @@ public sealed class ClientWaitingTests : ClientScenario
     }
 
     private static byte[] Large(int kilobytes) =>
-        Google.Protobuf.MessageExtensions.ToByteArray(new CommandBatch { Commands = { Put("large", kilobytes * Kilobyte) } });
+        Google.Protobuf.MessageExtensions.ToByteArray(
+            new CommandBatch { Commands = { Put("large", kilobytes * Kilobyte) } });
 }

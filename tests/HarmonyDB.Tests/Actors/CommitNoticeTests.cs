@@ -64,16 +64,21 @@ public sealed class CommitNoticeTests : RaftScenario
     }
 
     private void Propose(ulong index, bool isOwn) =>
-        Raft.Tell(new ProposeBatch(index, Batch("a", "1")) { Place = new BatchPlace(isOwn ? Client : PeerTwo, index, 0) { IsOwn = isOwn } });
+        Raft.Tell(new ProposeBatch(index, Batch("a", "1"))
+        {
+            Place = new BatchPlace(isOwn ? Client : PeerTwo, index, 0) { IsOwn = isOwn },
+        });
 
     private void Commit(ulong index)
     {
         Expect<AppendEntries>(PeerTwo, append => append.Entries is [.., { Index.Value: var last }] && last == index);
         From(new AppendEntriesResponse(Two, Self, _term, true, new LogIndex(index), default, default));
-        Client.FishForMessage(message => message is AnswerBatchEffect { Outcome: BatchOutcome.Applied } answer && answer.BatchId == index);
+        Client.FishForMessage(message =>
+            message is AnswerBatchEffect { Outcome: BatchOutcome.Applied } answer && answer.BatchId == index);
     }
 
     private AppendEntries NextAtPeer() => Assert.IsType<AppendEntries>(PeerTwo.ExpectMsg<PeerFrame>().Message);
 
-    private void AssertNotice(ulong commit) => Assert.True(Expect<AppendEntries>(PeerTwo, append => append.LeaderCommit.Value == commit).IsNotice);
+    private void AssertNotice(ulong commit) =>
+        Assert.True(Expect<AppendEntries>(PeerTwo, append => append.LeaderCommit.Value == commit).IsNotice);
 }

@@ -7,7 +7,10 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>A node whose disk is full: it acknowledges nothing that it could not write, is heard of all the same, and recovers by itself.</summary>
+/// <summary>
+/// A node whose disk is full: it acknowledges nothing that it could not write, is heard of all the same, and recovers
+/// by itself.
+/// </summary>
 public sealed class DiskFullTests : RaftScenario
 {
     private const int LargeBytes = 1_400_000;
@@ -61,7 +64,8 @@ public sealed class DiskFullTests : RaftScenario
         AcknowledgeFirst(term);
         LogIndex last = FillSegment(term);
 
-        // The store has the value twice, as the latest and in the history; a segment of the log, which is needed first, does not fit without the reserve.
+        // The store has the value twice, as the latest and in the history; a segment of the log, which is needed first,
+        // does not fit without the reserve.
         Disk.CapacityBytes = Used() + SegmentBytes - 1;
         Raft.Tell(new ProposeBatch(10, Batch("overflow", Large())), Client.Ref);
         From(new AppendEntriesResponse(Two, Self, term, true, last.Next, default, default));
@@ -163,10 +167,12 @@ public sealed class DiskFullTests : RaftScenario
     private void Append(Term term, LogIndex previous, string value)
     {
         var entry = new Entry(previous.Next, term, EntryKind.Command, Batch("k", value));
-        From(new AppendEntries(Two, Self, term, previous, previous.Value == 1 ? new Term(1) : term, [entry], new LogIndex(1)));
+        From(new AppendEntries(
+            Two, Self, term, previous, previous.Value == 1 ? new Term(1) : term, [entry], new LogIndex(1)));
     }
 
-    private AnswerBatchEffect Answer(ulong batchId) => (AnswerBatchEffect)Client.FishForMessage(m => m is AnswerBatchEffect answer && answer.BatchId == batchId);
+    private AnswerBatchEffect Answer(ulong batchId) =>
+        (AnswerBatchEffect)Client.FishForMessage(m => m is AnswerBatchEffect answer && answer.BatchId == batchId);
 
     // The node learns that its disk is full on another thread than the one that takes proposals.
     private void AwaitRefusal(ulong batchId, BatchOutcome outcome)
@@ -185,7 +191,11 @@ public sealed class DiskFullTests : RaftScenario
 
     private long Used()
     {
-        string[] files = [.. new[] { "/simulated/n1", "/simulated/n1/log" }.SelectMany(d => Disk.ListFiles(d).Select(f => $"{d}/{f}"))];
+        string[] files =
+        [
+            .. new[] { "/simulated/n1", "/simulated/n1/log" }.SelectMany(
+                d => Disk.ListFiles(d).Select(f => $"{d}/{f}")),
+        ];
         return files.Sum(f =>
         {
             using HarmonyDB.Storage.Files.IDiskFile file = Disk.Open(f, HarmonyDB.Storage.Files.DiskFileMode.ReadOnly);

@@ -2,7 +2,10 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>A disk whose log cannot be flushed while its gate is closed: a device that stands still. It may have no room for segments that are made ahead.</summary>
+/// <summary>
+/// A disk whose log cannot be flushed while its gate is closed: a device that stands still. It may have no room for
+/// segments that are made ahead.
+/// </summary>
 internal sealed class GatedDisk(Disk disk, ManualResetEventSlim gate) : Disk
 {
     public bool HasNoRoomAhead { get; init; }
@@ -10,8 +13,11 @@ internal sealed class GatedDisk(Disk disk, ManualResetEventSlim gate) : Disk
     public override DeviceFailedException? Failure => disk.Failure;
 
     public override IDiskFile Open(string path, DiskFileMode mode) =>
-        HasNoRoomAhead && Path.GetFileName(path).StartsWith("0000000000000000-", StringComparison.Ordinal) ? throw new DiskFullException(path, 1)
-        : path.Contains("/log/", StringComparison.Ordinal) ? new GatedFile(disk.Open(path, mode), gate) : disk.Open(path, mode);
+        HasNoRoomAhead
+        && Path.GetFileName(path)
+            .StartsWith("0000000000000000-", StringComparison.Ordinal) ? throw new DiskFullException(path, 1)
+        : path.Contains("/log/", StringComparison.Ordinal) ? new GatedFile(disk.Open(path, mode), gate)
+        : disk.Open(path, mode);
 
     public override bool FileExists(string path) => disk.FileExists(path);
 

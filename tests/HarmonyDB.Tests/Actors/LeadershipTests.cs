@@ -8,7 +8,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>A leader that hands over, is held up, or is replaced: what its actors say to whom, and in which order.</summary>
+/// <summary>
+/// A leader that hands over, is held up, or is replaced: what its actors say to whom, and in which order.
+/// </summary>
 public sealed class LeadershipTests : RaftScenario
 {
     private static readonly HardState Fresh = new(new Term(1), MemberId.None, new LogIndex(1));
@@ -60,7 +62,8 @@ public sealed class LeadershipTests : RaftScenario
         Assert.False(((AnswerReadEffect)Client.FishForMessage(m => m is AnswerReadEffect)).Confirmed);
         Assert.Equal(BatchOutcome.Unknown, Answer(7).Outcome);
 
-        // What its old followers still say to it counts for nothing, and it promises nothing that its disk does not have.
+        // What its old followers still say to it counts for nothing, and it promises nothing that its disk does not
+        // have.
         From(new AppendEntriesResponse(Two, Self, old, true, new LogIndex(3), default, default));
         From(new HeartbeatResponse(Two, Self, old, question.Round));
         Settle();
@@ -92,7 +95,11 @@ public sealed class LeadershipTests : RaftScenario
         Given(Fresh);
         Start();
         var term = new Term(2);
-        Entry[] entries = [.. Enumerable.Range(2, 3).Select(i => new Entry(new LogIndex((ulong)i), term, EntryKind.Command, Batch($"k{i}")))];
+        Entry[] entries =
+        [
+            .. Enumerable.Range(2, 3)
+                .Select(i => new Entry(new LogIndex((ulong)i), term, EntryKind.Command, Batch($"k{i}"))),
+        ];
         From(new AppendEntries(Two, Self, term, new LogIndex(1), new Term(1), entries, new LogIndex(3)));
         AwaitCondition(() => Files.Keyspace.AppliedIndex == 3);
         Assert.Equal(3, Files.Keyspace.Revision);
@@ -121,7 +128,8 @@ public sealed class LeadershipTests : RaftScenario
         Expect<AppendEntries>(PeerTwo, HasCommand);
         From(new Heartbeat(Three, Self, new Term(term.Value + 1), default, 1));
 
-        object first = Client.FishForMessage(m => m is AnswerBatchEffect || (m is LeaderKnown known && known.Term > term));
+        object first = Client.FishForMessage(
+            m => m is AnswerBatchEffect || (m is LeaderKnown known && known.Term > term));
         Assert.Equal(BatchOutcome.Unknown, Assert.IsType<AnswerBatchEffect>(first).Outcome);
         Client.FishForMessage(m => m is LeaderKnown { IsSelf: false, Address: "127.0.0.1:4073" });
     }
@@ -133,8 +141,12 @@ public sealed class LeadershipTests : RaftScenario
         Start();
         StallLog();
         var term = new Term(2);
-        From(new AppendEntries(Two, Self, term, new LogIndex(1), new Term(1), [new Entry(new LogIndex(2), term, EntryKind.Noop, default)], default));
-        From(new AppendEntries(Two, Self, term, new LogIndex(2), term, [new Entry(new LogIndex(3), term, EntryKind.Noop, default)], default));
+        From(new AppendEntries(
+            Two, Self, term, new LogIndex(1), new Term(1), [new Entry(new LogIndex(2), term, EntryKind.Noop, default)],
+            default));
+        From(new AppendEntries(
+            Two, Self, term, new LogIndex(2), term, [new Entry(new LogIndex(3), term, EntryKind.Noop, default)],
+            default));
         From(new Heartbeat(Two, Self, term, default, 4));
         Expect<HeartbeatResponse>(PeerTwo);
         Settle();

@@ -15,7 +15,10 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>LeaseActor with probes for the ClientActor of its node and the LeaseActor of another; the clock moves when the test says so.</summary>
+/// <summary>
+/// LeaseActor with probes for the ClientActor of its node and the LeaseActor of another; the clock moves when the test
+/// says so.
+/// </summary>
 public sealed class LeaseActorTests : TestKit
 {
     private const ulong ClusterId = 0xC1;
@@ -39,7 +42,8 @@ public sealed class LeaseActorTests : TestKit
         _leases = Sys.ActorOf(LeaseActor.Props(
             new LeaseActorSettings(
                 new LessorOptions(TimeSpan.FromSeconds(100), TimeSpan.FromSeconds(1)),
-                ClientScenario.Settings("").Limits, () => ClusterId, () => _now, _ => _peer.Ref, () => _isCrowded ? throw new TooManyReadersException(1) : (new LogIndex(10), _stored))
+                ClientScenario.Settings("").Limits, () => ClusterId, () => _now, _ => _peer.Ref,
+                () => _isCrowded ? throw new TooManyReadersException(1) : (new LogIndex(10), _stored))
             {
                 WasFoundCorrupt = () => _wasFoundCorrupt,
             },
@@ -117,7 +121,8 @@ public sealed class LeaseActorTests : TestKit
         Pass(62);
         _client.ExpectMsg<SubmitRead>();
 
-        // It has been stopped for so long that all its leases ran out; meanwhile another was elected, who confirmed the read for it.
+        // It has been stopped for so long that all its leases ran out; meanwhile another was elected, who confirmed the
+        // read for it.
         Follow(4);
         Confirm();
         Pass(1000);
@@ -202,7 +207,8 @@ public sealed class LeaseActorTests : TestKit
         Prove();
         ulong batchId = ExpectRevoke(7).BatchId;
         _leases.Tell(isForbidden
-            ? new ForwardedBatchAnswer(batchId, BatchOutcome.Applied, [new CommandResult { Refusal = CommandRefusal.Corrupt }])
+            ? new ForwardedBatchAnswer(
+                batchId, BatchOutcome.Applied, [new CommandResult { Refusal = CommandRefusal.Corrupt }])
             : new ForwardedBatchAnswer(batchId, BatchOutcome.Unknown, []));
         Pass(4);
         Settle();
@@ -219,7 +225,8 @@ public sealed class LeaseActorTests : TestKit
         Ask(7, renews: true);
         Prove();
         var reset = _client.ExpectMsg<ProposeInTerm>();
-        LeaseCheckpoint checkpoint = Assert.Single(Assert.Single(CommandBatch.Parser.ParseFrom(reset.Payload.Span).Commands).LeaseCheckpoint.Leases);
+        LeaseCheckpoint checkpoint = Assert.Single(
+            Assert.Single(CommandBatch.Parser.ParseFrom(reset.Payload.Span).Commands).LeaseCheckpoint.Leases);
         Assert.Equal((7L, 0L), (checkpoint.Id, checkpoint.Remaining));
         Settle();
         Assert.False(_user.HasMessages);
@@ -251,7 +258,8 @@ public sealed class LeaseActorTests : TestKit
 
         Follow(4);
         question = Assert.Single(_peer.ExpectMsg<LeaseQuestions>().Questions);
-        _leases.Tell(new LeaseAnswers([new LeaseAnswer(question.Id, LeaseOutcome.Found, 60, TimeSpan.FromSeconds(60))]));
+        _leases.Tell(
+            new LeaseAnswers([new LeaseAnswer(question.Id, LeaseOutcome.Found, 60, TimeSpan.FromSeconds(60))]));
         Assert.Equal((LeaseOutcome.Found, 60L), Answered());
     }
 
@@ -283,7 +291,9 @@ public sealed class LeaseActorTests : TestKit
         Assert.All(_peer.ExpectMsg<LeaseAnswers>().Answers, a => Assert.Equal(LeaseOutcome.NotLeader, a.Outcome));
         _leases.Tell(questions, _peer.Ref);
         Prove();
-        Assert.Equal([LeaseOutcome.Found, LeaseOutcome.NotFound], _peer.ExpectMsg<LeaseAnswers>().Answers.Select(a => a.Outcome));
+        Assert.Equal(
+            [LeaseOutcome.Found, LeaseOutcome.NotFound],
+            _peer.ExpectMsg<LeaseAnswers>().Answers.Select(a => a.Outcome));
     }
 
     [Fact]
@@ -311,7 +321,8 @@ public sealed class LeaseActorTests : TestKit
         _leases.Tell(new PrepareTransfer(transfer), _user.Ref);
         Prove();
         var proposal = _client.ExpectMsg<ProposeInTerm>();
-        LeaseCheckpoint checkpoint = Assert.Single(Assert.Single(CommandBatch.Parser.ParseFrom(proposal.Payload.Span).Commands).LeaseCheckpoint.Leases);
+        LeaseCheckpoint checkpoint = Assert.Single(
+            Assert.Single(CommandBatch.Parser.ParseFrom(proposal.Payload.Span).Commands).LeaseCheckpoint.Leases);
         Assert.Equal((7L, 30L), (checkpoint.Id, checkpoint.Remaining));
         Settle();
         Assert.False(_user.HasMessages);
@@ -354,7 +365,8 @@ public sealed class LeaseActorTests : TestKit
     private void Ask(long lease, bool renews) => _leases.Tell(new AskLease(lease, renews, Timeout), _user.Ref);
 
     private void Applied(ulong index, LeaseChange change) =>
-        _leases.Tell(new LeasesChanged([new AppliedEntry(new LogIndex(index), new Term(1), []) { LeaseChanges = [change] }]));
+        _leases.Tell(
+            new LeasesChanged([new AppliedEntry(new LogIndex(index), new Term(1), []) { LeaseChanges = [change] }]));
 
     private (LeaseOutcome Outcome, long TimeToLive) Answered()
     {
@@ -365,7 +377,8 @@ public sealed class LeaseActorTests : TestKit
     private ProposeInTerm ExpectRevoke(long lease)
     {
         var proposal = _client.ExpectMsg<ProposeInTerm>();
-        Assert.Equal(lease, Assert.Single(CommandBatch.Parser.ParseFrom(proposal.Payload.Span).Commands).LeaseRevoke.Id);
+        Assert.Equal(
+            lease, Assert.Single(CommandBatch.Parser.ParseFrom(proposal.Payload.Span).Commands).LeaseRevoke.Id);
         return proposal;
     }
 

@@ -49,7 +49,8 @@ public sealed class LogActorTests : TestKit
     [Fact]
     public void Append_SegmentIsHalfFull_TheNextOneIsMadeMeanwhileAndTakenWhenItIsNeeded()
     {
-        // Empty entries are a hundred bytes with their marks: this many are well over half of a segment of 128 KiB, and as many again are more than all of it.
+        // Empty entries are a hundred bytes with their marks: this many are well over half of a segment of 128 KiB, and
+        // as many again are more than all of it.
         const ulong Half = 1000;
         string log = Path.Combine(FolderFixture.DataDirectory, "log");
         bool IsSpareThere() => _disk.ListFiles(log).Any(name => name.EndsWith(".log.new", StringComparison.Ordinal));
@@ -67,7 +68,9 @@ public sealed class LogActorTests : TestKit
 
         FishForMessage(m => m is LogAppended { Number: 2 * Half });
         Assert.Contains(_disk.ListFiles(log), name => name.StartsWith("0000000000000002-", StringComparison.Ordinal));
-        Assert.DoesNotContain(_disk.Operations, o => o.Kind == DiskOperationKind.Create && Path.GetFileName(o.Path).StartsWith("0000000000000002-", StringComparison.Ordinal));
+        Assert.DoesNotContain(_disk.Operations, o =>
+            o.Kind == DiskOperationKind.Create
+            && Path.GetFileName(o.Path).StartsWith("0000000000000002-", StringComparison.Ordinal));
         AssertDurable((2 * Half) + 1);
     }
 
@@ -76,7 +79,8 @@ public sealed class LogActorTests : TestKit
     {
         _log.Tell(Append(1, firstIndex: 2), TestActor);
         _log.Tell(Append(2, firstIndex: 3), TestActor);
-        _log.Tell(new ReadLogEffect(new LogRead(1, new LogIndex(2), new LogIndex(4), 1 << 20, new MemberId(2))), TestActor);
+        _log.Tell(
+            new ReadLogEffect(new LogRead(1, new LogIndex(2), new LogIndex(4), 1 << 20, new MemberId(2))), TestActor);
         var read = (LogRangeRead)FishForMessage(m => m is LogRangeRead);
         Assert.Equal([2ul, 3ul], read.Entries.Select(e => e.Index.Value));
     }
@@ -111,7 +115,9 @@ public sealed class LogActorTests : TestKit
         // While the disk stands still these gather behind the flush of the first.
         gate.Reset();
         log.Tell(Append(Count + 1, firstIndex: Count + 2), TestActor);
-        log.Tell(new TruncateLogEffect(new LogIndex(Count), RetainBytes: 0) { FollowersNeedFrom = new LogIndex(Count) }, TestActor);
+        log.Tell(
+            new TruncateLogEffect(new LogIndex(Count), RetainBytes: 0) { FollowersNeedFrom = new LogIndex(Count) },
+            TestActor);
         log.Tell(Append(Count + 2, firstIndex: Count + 3), TestActor);
         gate.Set();
 
@@ -139,7 +145,13 @@ public sealed class LogActorTests : TestKit
     }
 
     private static AppendEffect Append(ulong number, ulong firstIndex, ulong term = 1, int count = 1) => new(
-        number, null, [.. Enumerable.Range(0, count).Select(i => new Entry(new LogIndex(firstIndex + (ulong)i), new Term(term), EntryKind.Noop, default))], MustFlush: true);
+        number,
+        null,
+        [
+            .. Enumerable.Range(0, count)
+                .Select(i => new Entry(new LogIndex(firstIndex + (ulong)i), new Term(term), EntryKind.Noop, default)),
+        ],
+        MustFlush: true);
 
     private void AssertDurable(ulong index)
     {

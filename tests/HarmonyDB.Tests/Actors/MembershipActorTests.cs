@@ -10,7 +10,10 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>Changes of the members on their way to the leader: handed over once, asked again only when nothing happened, answered by the deadline.</summary>
+/// <summary>
+/// Changes of the members on their way to the leader: handed over once, asked again only when nothing happened,
+/// answered by the deadline.
+/// </summary>
 public sealed class MembershipActorTests : TestKit
 {
     private const ulong ClusterId = 0xC1;
@@ -52,7 +55,8 @@ public sealed class MembershipActorTests : TestKit
 
         Tick();
         _peer.ExpectNoMsg(TimeSpan.FromMilliseconds(100));
-        _members.Tell(new ForwardedChangeAnswer(forwarded.ChangeId, ChangeOutcome.AddressTaken, default, null), _peer.Ref);
+        _members.Tell(
+            new ForwardedChangeAnswer(forwarded.ChangeId, ChangeOutcome.AddressTaken, default, null), _peer.Ref);
         Assert.Equal(ChangeOutcome.AddressTaken, Answer().Outcome);
     }
 
@@ -91,7 +95,8 @@ public sealed class MembershipActorTests : TestKit
         _members.Tell(new SubmitChange(Change, Timeout), TestActor);
         ForwardedChange forwarded = _peer.ExpectMsg<ForwardedChange>();
         AnotherLeads();
-        _members.Tell(new ForwardedChangeAnswer(forwarded.ChangeId, ChangeOutcome.Done, new MemberId(4), null), _peer.Ref);
+        _members.Tell(
+            new ForwardedChangeAnswer(forwarded.ChangeId, ChangeOutcome.Done, new MemberId(4), null), _peer.Ref);
         Assert.Equal((ChangeOutcome.Done, 4ul), Answer());
     }
 

@@ -11,14 +11,19 @@ namespace HarmonyDB.Tests.Actors;
 public sealed class PeerRoutesTests : TestKit
 {
     private const string Address = "10.0.0.2:4053";
-    private static readonly PeerFrame Heartbeat = new(1, new Heartbeat(new MemberId(1), new MemberId(2), new Term(1), new LogIndex(0), 1));
-    private static readonly PeerFrame Entries = new(
-        1, new AppendEntries(new MemberId(1), new MemberId(2), new Term(1), new LogIndex(0), new Term(0), [new Entry(new LogIndex(1), new Term(1), EntryKind.Command, new byte[1])], new LogIndex(0)));
+    private static readonly PeerFrame Heartbeat = new(
+        1, new Heartbeat(new MemberId(1), new MemberId(2), new Term(1), new LogIndex(0), 1));
+    private static readonly PeerFrame Entries = new(1, new AppendEntries(
+        new MemberId(1), new MemberId(2), new Term(1), new LogIndex(0), new Term(0),
+        [new Entry(new LogIndex(1), new Term(1), EntryKind.Command, new byte[1])], new LogIndex(0)));
 
-    private static readonly PeerFrame Answer = new(1, new AppendEntriesResponse(new MemberId(1), new MemberId(2), new Term(1), true, new LogIndex(1), default, default));
+    private static readonly PeerFrame Answer = new(1, new AppendEntriesResponse(
+        new MemberId(1), new MemberId(2), new Term(1), true, new LogIndex(1), default, default));
 
-    private static readonly PeerFrame Notice = new(
-        1, new AppendEntries(new MemberId(1), new MemberId(2), new Term(1), new LogIndex(1), new Term(1), [], new LogIndex(1)) { IsNotice = true });
+    private static readonly PeerFrame Notice = new(1, new AppendEntries(
+        new MemberId(1), new MemberId(2), new Term(1), new LogIndex(1), new Term(1), [],
+        new LogIndex(1))
+    { IsNotice = true });
 
     private readonly TestProbe _byName;
     private readonly PeerRoutes _routes;

@@ -61,7 +61,8 @@ public sealed class RaftActorTests : RaftScenario
         From(new Heartbeat(Two, Self, new Term(2), default, 1));
         Settle();
 
-        // The process stood still for longer than any election timeout; its timer came first when it went on, and then what the leader had sent.
+        // The process stood still for longer than any election timeout; its timer came first when it went on, and then
+        // what the leader had sent.
         Elapse(TimeSpan.FromSeconds(2));
         From(new Heartbeat(Two, Self, new Term(2), default, 2));
         Settle();

@@ -18,8 +18,8 @@ using HarmonyDB.Storage.Log;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// One real node (RaftActor, LogActor, StorageActor on a simulated disk) as member 1 of three; its peers and its front door are test probes, and
-/// the clock moves when the test says so.
+/// One real node (RaftActor, LogActor, StorageActor on a simulated disk) as member 1 of three; its peers and its front
+/// door are test probes, and the clock moves when the test says so.
 /// </summary>
 public abstract class RaftScenario : TestKit
 {
@@ -86,15 +86,22 @@ public abstract class RaftScenario : TestKit
 
     internal NodeFiles Files => _files!;
 
-    /// <summary>Makes the folder of a member whose log holds the initial configuration at 1/1 and then these entries.</summary>
+    /// <summary>
+    /// Makes the folder of a member whose log holds the initial configuration at 1/1 and then these entries.
+    /// </summary>
     internal void Given(HardState hardState, params (ulong Index, ulong Term)[] entries)
     {
         using NodeFiles files = NodeFiles.Open(_settings, Disk, () => BirthId(1));
-        var configuration = ClusterConfiguration.Initial(ClusterId, [.. _settings.Members.Select((m, i) => new NodeIdentity(
-            m.Name, m.RaftAddress, m.ClientUrls, BirthId(i + 1), 0, 0))]);
-        files.Log.Append(
-            new LogHardState(hardState.Term.Value, hardState.Vote.Value, hardState.Commit.Value),
-            [new LogEntry(1, 1, (byte)EntryKind.Configuration, configuration.ToPayload()), .. entries.Select(e => new LogEntry(e.Index, e.Term, (byte)EntryKind.Noop, default))]);
+        var configuration = ClusterConfiguration.Initial(ClusterId,
+        [
+            .. _settings.Members.Select(
+                (m, i) => new NodeIdentity(m.Name, m.RaftAddress, m.ClientUrls, BirthId(i + 1), 0, 0)),
+        ]);
+        files.Log.Append(new LogHardState(hardState.Term.Value, hardState.Vote.Value, hardState.Commit.Value),
+        [
+            new LogEntry(1, 1, (byte)EntryKind.Configuration, configuration.ToPayload()),
+            .. entries.Select(e => new LogEntry(e.Index, e.Term, (byte)EntryKind.Noop, default)),
+        ]);
         files.Log.Flush();
         files.SaveIdentity(ClusterId, Self.Value);
     }
@@ -107,10 +114,12 @@ public abstract class RaftScenario : TestKit
         var options = new ReplicaOptions(
             [.. _settings.Members.Select(m => new NodeIdentity(m.Name, m.RaftAddress, m.ClientUrls, default, 0, 0))],
             _settings.BirthProbeInterval,
-            // Without pre-vote one timeout is all that an election takes here; what pre-vote is for, the core's own tests show.
+            // Without pre-vote one timeout is all that an election takes here; what pre-vote is for, the core's own
+            // tests show.
             id => TestSettings.Raft(id) with { PreVote = false });
         var parts = new NodeParts(
-            () => Props.Create(() => new Gate(LogActor.Props(_files, _settings.LogStallThreshold))).WithDispatcher(NodeDispatchers.Log),
+            () => Props.Create(() => new Gate(LogActor.Props(_files, _settings.LogStallThreshold)))
+                .WithDispatcher(NodeDispatchers.Log),
             () => StorageActor.Props(_files, _settings.Store, _settings.LogStallThreshold),
             () => SnapshotActor.Props(_files),
             () => Props.Create(() => new Relay(Members.Ref)),
@@ -132,7 +141,9 @@ public abstract class RaftScenario : TestKit
         AwaitCondition(() => View.Applied == View.Commit);
     }
 
-    /// <summary>From now on the log's disk stands still: LogActor's thread waits, as in a flush that does not return.</summary>
+    /// <summary>
+    /// From now on the log's disk stands still: LogActor's thread waits, as in a flush that does not return.
+    /// </summary>
     internal void StallLog()
     {
         _stall = new ManualResetEventSlim();
@@ -160,7 +171,10 @@ public abstract class RaftScenario : TestKit
         Disk = after;
     }
 
-    /// <summary>Lets an election timeout pass, with the timer ringing all the while: a node that slept through it would listen first.</summary>
+    /// <summary>
+    /// Lets an election timeout pass, with the timer ringing all the while: a node that slept through it would listen
+    /// first.
+    /// </summary>
     internal void Elapse()
     {
         for (TimeSpan passed = TimeSpan.Zero; passed < PastAnyElectionTimeout; passed += TimerStep)
@@ -209,7 +223,9 @@ public abstract class RaftScenario : TestKit
         return request.Term;
     }
 
-    /// <summary>Member 2 has the leader's first entry, the no-op of its term at index 2, and can be sent more.</summary>
+    /// <summary>
+    /// Member 2 has the leader's first entry, the no-op of its term at index 2, and can be sent more.
+    /// </summary>
     internal void AcknowledgeFirst(Term term)
     {
         Expect<AppendEntries>(PeerTwo);
@@ -219,15 +235,26 @@ public abstract class RaftScenario : TestKit
     /// <summary>A batch of one put.</summary>
     internal static byte[] Batch(string key, string value)
     {
-        var command = new Command { Put = new PutCommand { Key = Google.Protobuf.ByteString.CopyFromUtf8(key), Value = Google.Protobuf.ByteString.CopyFromUtf8(value) } };
+        var command = new Command
+        {
+            Put = new PutCommand
+            {
+                Key = Google.Protobuf.ByteString.CopyFromUtf8(key),
+                Value = Google.Protobuf.ByteString.CopyFromUtf8(value),
+            },
+        };
         return Google.Protobuf.MessageExtensions.ToByteArray(new CommandBatch { Commands = { command } });
     }
 
     internal static Guid BirthId(int member) => new(member, 0, 0, new byte[8]);
 
     private RaftActorSettings Settings(PartRefs parts, ReplicaRestore restore, ReplicaOptions options) => new(
-        now => new HarmonyDB.Replication.Replica(options, restore, new SeededRandomSource(7), now), () => _now, TimeSpan.FromHours(1),
-        address => address.EndsWith("4063", StringComparison.Ordinal) ? PeerTwo.Ref : PeerThree.Ref, parts, view => View = view)
+        now => new HarmonyDB.Replication.Replica(options, restore, new SeededRandomSource(7), now),
+        () => _now,
+        TimeSpan.FromHours(1),
+        address => address.EndsWith("4063", StringComparison.Ordinal) ? PeerTwo.Ref : PeerThree.Ref,
+        parts,
+        view => View = view)
     {
         CommitNoticeDelay = CommitNoticeDelay,
     };

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>Messages between nodes over real remoting, as large as a frame takes, and to a peer that goes and comes back.</summary>
+/// <summary>
+/// Messages between nodes over real remoting, as large as a frame takes, and to a peer that goes and comes back.
+/// </summary>
 public sealed class RemotePeerTests : TestKit
 {
     private const int FrameBytes = 128 << 10;
@@ -35,7 +37,9 @@ public sealed class RemotePeerTests : TestKit
             Peer().Tell(new ForwardedBatch(1, 1, new byte[payloadBytes]), TestActor);
             Peer().Tell(new ForwardedBatchAnswer(++marker, BatchOutcome.NotTaken, []), TestActor);
             bool arrived = false;
-            for (object? message = probe.ReceiveOne(Limit); message is not ForwardedBatchAnswer; message = probe.ReceiveOne(Limit))
+            for (object? message = probe.ReceiveOne(Limit);
+                message is not ForwardedBatchAnswer;
+                message = probe.ReceiveOne(Limit))
             {
                 Assert.Equal(payloadBytes, Assert.IsType<ForwardedBatch>(message).Payload.Length);
                 arrived = true;

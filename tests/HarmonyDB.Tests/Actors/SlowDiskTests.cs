@@ -93,11 +93,15 @@ public sealed class SlowDiskTests : RaftScenario
         });
         listener.Start();
         var time = new SteppingTime(TimeSpan.FromSeconds(2.5));
-        var meter = new DiskStallMeter(new NodeLog(new AkkaLogger(Akka.Event.Logging.GetLogger(Sys, this))), DiskPart.Log, TimeSpan.FromSeconds(1), time);
+        var meter = new DiskStallMeter(
+            new NodeLog(new AkkaLogger(Akka.Event.Logging.GetLogger(Sys, this))), DiskPart.Log, TimeSpan.FromSeconds(1),
+            time);
 
-        EventFilter.Warning(contains: "a flush of the log took 2.500 s").ExpectOne(() => meter.TimeFlush("flush of the log", () => { }));
+        EventFilter.Warning(contains: "a flush of the log took 2.500 s")
+            .ExpectOne(() => meter.TimeFlush("flush of the log", () => { }));
         time.Step = TimeSpan.FromSeconds(0.9);
-        EventFilter.Warning(contains: "stalled").Expect(0, TimeSpan.FromSeconds(3), () => meter.TimeFlush("flush of the log", () => { }));
+        EventFilter.Warning(contains: "stalled")
+            .Expect(0, TimeSpan.FromSeconds(3), () => meter.TimeFlush("flush of the log", () => { }));
 
         lock (stalls)
         {
@@ -111,9 +115,12 @@ public sealed class SlowDiskTests : RaftScenario
     {
         // Looks at the clock: one when it begins, two for each rest, one when it ends.
         var time = new SteppingTime(TimeSpan.FromSeconds(0.4));
-        using var meter = new DiskStallMeter(new NodeLog(new AkkaLogger(Akka.Event.Logging.GetLogger(Sys, this))), DiskPart.Store, TimeSpan.FromSeconds(1.5), time);
+        using var meter = new DiskStallMeter(
+            new NodeLog(new AkkaLogger(Akka.Event.Logging.GetLogger(Sys, this))), DiskPart.Store,
+            TimeSpan.FromSeconds(1.5), time);
         void Rest() => meter.Rest(TimeSpan.Zero);
-        EventFilter.Warning(contains: "stalled").Expect(0, TimeSpan.FromSeconds(3), () => meter.Time("checkpoint of the store", Rest));
+        EventFilter.Warning(contains: "stalled")
+            .Expect(0, TimeSpan.FromSeconds(3), () => meter.Time("checkpoint of the store", Rest));
         EventFilter.Warning(contains: "took 1.600 s").ExpectOne(() => meter.Time("checkpoint of the store", () =>
         {
             Rest();
@@ -125,7 +132,9 @@ public sealed class SlowDiskTests : RaftScenario
     [Fact]
     public void Flush_StillLastsAfterTheThreshold_IsTold_BeforeItEnds()
     {
-        using var meter = new DiskStallMeter(new NodeLog(new AkkaLogger(Akka.Event.Logging.GetLogger(Sys, this))), DiskPart.Log, TimeSpan.FromMilliseconds(20), TimeProvider.System);
+        using var meter = new DiskStallMeter(
+            new NodeLog(new AkkaLogger(Akka.Event.Logging.GetLogger(Sys, this))), DiskPart.Log,
+            TimeSpan.FromMilliseconds(20), TimeProvider.System);
         using var over = new ManualResetEventSlim();
         Task flush = Task.CompletedTask;
         EventFilter.Warning(contains: "The disk is stalling: a flush of the log has lasted for 0.020 s")

@@ -31,7 +31,8 @@ public sealed class StorageActorTests : TestKit
         files.Reserve.GiveUp();
         disk.CopiesOnWrite = true;
         disk.CapacityBytes = 0;
-        IActorRef storage = Sys.ActorOf(StorageActor.Props(files, FolderFixture.Settings.Store, TimeSpan.FromMinutes(1)));
+        IActorRef storage = Sys.ActorOf(
+            StorageActor.Props(files, FolderFixture.Settings.Store, TimeSpan.FromMinutes(1)));
 
         storage.Tell(swap, TestActor);
         Assert.Equal(new DiskSpaceChanged(DiskPart.Store, true), ExpectMsg<DiskSpaceChanged>());
@@ -47,13 +48,15 @@ public sealed class StorageActorTests : TestKit
     {
         using SimulatedDisk disk = FolderFixture.Member(lastIndex: 3);
         using NodeFiles files = FolderFixture.Open(disk);
-        IActorRef storage = Sys.ActorOf(StorageActor.Props(files, FolderFixture.Settings.Store, TimeSpan.FromMinutes(1)));
+        IActorRef storage = Sys.ActorOf(
+            StorageActor.Props(files, FolderFixture.Settings.Store, TimeSpan.FromMinutes(1)));
         storage.Tell(new ApplyEffect([new Entry(new LogIndex(4), new Term(1), EntryKind.Noop, default)]), TestActor);
         FishForMessage(m => m is EntriesApplied);
 
         files.Reserve.GiveUp();
         disk.CapacityBytes = 0;
-        var large = new PutCommand { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFrom(new byte[1 << 20]) };
+        var large =
+            new PutCommand { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFrom(new byte[1 << 20]) };
         byte[] payload = new CommandBatch { Commands = { new Command { Put = large } } }.ToByteArray();
         storage.Tell(new ApplyEffect([new Entry(new LogIndex(5), new Term(1), EntryKind.Command, payload)]), TestActor);
         FishForMessage(m => m is StoreCheckpointed);
@@ -78,8 +81,10 @@ public sealed class StorageActorTests : TestKit
         }
 
         var time = new SteppingTime(TimeSpan.FromSeconds(2.5));
-        IActorRef storage = Sys.ActorOf(StorageActor.Props(files, FolderFixture.Settings.Store, TimeSpan.FromSeconds(1), time));
-        EventFilter.Warning(contains: "a checkpoint of the store took 2.500 s").ExpectOne(() => storage.Tell(ClockTick.Instance));
+        IActorRef storage = Sys.ActorOf(
+            StorageActor.Props(files, FolderFixture.Settings.Store, TimeSpan.FromSeconds(1), time));
+        EventFilter.Warning(contains: "a checkpoint of the store took 2.500 s")
+            .ExpectOne(() => storage.Tell(ClockTick.Instance));
         AwaitCondition(() => files.Store.DurableMark == 4);
         Watch(storage);
         Sys.Stop(storage);

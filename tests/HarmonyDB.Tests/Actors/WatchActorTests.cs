@@ -21,7 +21,8 @@ public sealed class WatchActorTests : TestKit
     public WatchActorTests()
         : base(TestSettings.ForActors)
     {
-        _files = NodeFiles.Open(FolderFixture.SettingsWith($"harmony.store.max-readers = {Readers}"), FolderFixture.Member(), Guid.NewGuid);
+        _files = NodeFiles.Open(
+            FolderFixture.SettingsWith($"harmony.store.max-readers = {Readers}"), FolderFixture.Member(), Guid.NewGuid);
     }
 
     [Fact]
@@ -58,6 +59,8 @@ public sealed class WatchActorTests : TestKit
     private static Watcher CreateWatcher()
     {
         var limits = new WatchLimits();
-        return new Watcher(new WatchTarget(new WatchRequest(new byte[] { 1 })), progressNotify: false, new WatchBudget(limits.TotalBytesMaximum), limits);
+        return new Watcher(
+            new WatchTarget(new WatchRequest(new byte[] { 1 })), progressNotify: false,
+            new WatchBudget(limits.TotalBytesMaximum), limits);
     }
 }

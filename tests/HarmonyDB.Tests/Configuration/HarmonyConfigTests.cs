@@ -24,7 +24,8 @@ public sealed class HarmonyConfigTests : IDisposable
     {
         _folder.Write("common/all.conf", "include \"common/more.conf\"\nraft.heartbeat-interval = 75ms");
         _folder.Write("common/more.conf", "name = n2");
-        Config config = HarmonyConfig.Load(_folder.Write("node.conf", "harmony {\n include \"common/all.conf\"\n data-dir = x\n}"));
+        Config config = HarmonyConfig.Load(
+            _folder.Write("node.conf", "harmony {\n include \"common/all.conf\"\n data-dir = x\n}"));
         Assert.Equal("n2", config.GetString("harmony.name"));
         Assert.Equal("75ms", config.GetString("harmony.raft.heartbeat-interval"));
         Assert.Equal("x", config.GetString("harmony.data-dir"));
@@ -55,7 +56,8 @@ public sealed class HarmonyConfigTests : IDisposable
     }
 
     [Fact]
-    public void Load_MissingFile_IsAProblemThatNamesIt() => AssertProblem(_folder.File("nowhere.conf"), "cannot be read", "nowhere.conf");
+    public void Load_MissingFile_IsAProblemThatNamesIt() =>
+        AssertProblem(_folder.File("nowhere.conf"), "cannot be read", "nowhere.conf");
 
     [Fact]
     public void Load_Folder_IsAProblem() => AssertProblem(_folder.FullPath, "cannot be read", _folder.FullPath);
@@ -172,7 +174,8 @@ public sealed class HarmonyConfigTests : IDisposable
     }
 
     [Fact]
-    public void Load_FileThatIncludesItself_IsAProblem() => AssertProblem(_folder.Write("node.conf", "include \"node.conf\""), "not valid HOCON");
+    public void Load_FileThatIncludesItself_IsAProblem() =>
+        AssertProblem(_folder.Write("node.conf", "include \"node.conf\""), "not valid HOCON");
 
     [Theory]
     [InlineData("harmony { name = n1")]
@@ -183,19 +186,22 @@ public sealed class HarmonyConfigTests : IDisposable
     [InlineData("harmony.name = \"n1")]
     [InlineData("include missing.conf")]
     [InlineData("<xml/>")]
-    public void Load_TextThatIsNotHocon_IsAProblem(string text) => AssertProblem(_folder.Write("node.conf", text), "not valid HOCON", "node.conf");
+    public void Load_TextThatIsNotHocon_IsAProblem(string text) =>
+        AssertProblem(_folder.Write("node.conf", text), "not valid HOCON", "node.conf");
 
     [Fact]
     public void S16_Load_ValuesNestedWithoutEnd_IsAProblem() =>
         AssertProblem(_folder.Write("node.conf", "a = " + new string('[', 100_000)), "not valid HOCON");
 
     [Fact]
-    public void S16_Load_FileTooLarge_IsAProblem() => AssertProblem(_folder.Write("node.conf", new string('#', (1 << 20) + 1)), "larger than 1048576 bytes");
+    public void S16_Load_FileTooLarge_IsAProblem() =>
+        AssertProblem(_folder.Write("node.conf", new string('#', (1 << 20) + 1)), "larger than 1048576 bytes");
 
     [Fact]
     public void Reference_AsANodesOwnFile_HasNoUnknownSettings()
     {
-        IReadOnlyList<string> problems = Assert.Throws<ConfigurationProblemException>(() => HarmonySettings.From(ConfigurationFactory.ParseString(HarmonyConfig.ReferenceText))).Problems;
+        IReadOnlyList<string> problems = Assert.Throws<ConfigurationProblemException>(
+            () => HarmonySettings.From(ConfigurationFactory.ParseString(HarmonyConfig.ReferenceText))).Problems;
         Assert.DoesNotContain(problems, p => p.Contains("is not a setting", StringComparison.Ordinal));
     }
 
@@ -205,7 +211,8 @@ public sealed class HarmonyConfigTests : IDisposable
         const string Certificate = "akka.remote.dot-netty.tcp.ssl.certificate.path = n1.pfx\n";
         Assert.Equal((false, true), Tls(""));
         Assert.Equal((true, true), Tls(Certificate));
-        Assert.Equal((true, false), Tls(Certificate + "akka.remote.dot-netty.tcp.ssl.validate-certificate-hostname = off"));
+        Assert.Equal(
+            (true, false), Tls(Certificate + "akka.remote.dot-netty.tcp.ssl.validate-certificate-hostname = off"));
         Assert.Equal((false, true), Tls(Certificate + "akka.remote.dot-netty.tcp.enable-ssl = off"));
 
         static (bool IsOn, bool ChecksNames) Tls(string more)
@@ -217,7 +224,8 @@ public sealed class HarmonyConfigTests : IDisposable
 
     private static void AssertProblem(string path, params string[] parts)
     {
-        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(() => HarmonyConfig.Load(path));
+        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(
+            () => HarmonyConfig.Load(path));
         Assert.All(parts, part => Assert.Contains(part, exception.Message, StringComparison.Ordinal));
     }
 }

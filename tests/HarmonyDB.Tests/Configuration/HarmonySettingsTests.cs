@@ -71,8 +71,9 @@ public sealed class HarmonySettingsTests
     }
 
     [Fact]
-    public void From_Ipv6Address_KeepsItsBrackets() =>
-        Assert.Equal("[::1]:4053", TestSettings.Read("harmony.cluster.members = [{ name = n1, raft-address = \"[::1]:4053\" }]").Self.RaftAddress);
+    public void From_Ipv6Address_KeepsItsBrackets() => Assert.Equal(
+        "[::1]:4053",
+        TestSettings.Read("harmony.cluster.members = [{ name = n1, raft-address = \"[::1]:4053\" }]").Self.RaftAddress);
 
     [Theory]
     [MemberData(nameof(Leaves))]
@@ -81,7 +82,9 @@ public sealed class HarmonySettingsTests
         Assert.True(isQuantity || leaf.Length > 0);
         foreach (string garbage in (string[])["[[1, 2], 3]", "{ a = 1 }"])
         {
-            Assert.Contains(TestSettings.Problems($"{leaf} = null\n{leaf} = {garbage}"), p => p.StartsWith(leaf, StringComparison.Ordinal));
+            Assert.Contains(
+                TestSettings.Problems($"{leaf} = null\n{leaf} = {garbage}"),
+                p => p.StartsWith(leaf, StringComparison.Ordinal));
         }
     }
 
@@ -96,7 +99,8 @@ public sealed class HarmonySettingsTests
             return;
         }
 
-        string[] quantities = ["-1", "0", "-5m", "1e999", "NaN", "infinite", "99999999999999999999", "1.5parsecs", "\"\""];
+        string[] quantities =
+            ["-1", "0", "-5m", "1e999", "NaN", "infinite", "99999999999999999999", "1.5parsecs", "\"\""];
         foreach (string garbage in (string[])["\"not a value!\"", .. isQuantity ? quantities : []])
         {
             if ((leaf, garbage) is ("harmony.store.quota-bytes", "0"))
@@ -105,7 +109,8 @@ public sealed class HarmonySettingsTests
                 continue;
             }
 
-            Assert.Contains(TestSettings.Problems($"{leaf} = {garbage}"), p => p.StartsWith(leaf, StringComparison.Ordinal));
+            Assert.Contains(
+                TestSettings.Problems($"{leaf} = {garbage}"), p => p.StartsWith(leaf, StringComparison.Ordinal));
         }
     }
 
@@ -120,7 +125,10 @@ public sealed class HarmonySettingsTests
     public void R23_From_WithoutCheckQuorum_ThereAreNoLeasesAndNoneMayBePromised()
     {
         Assert.False(TestSettings.Read("harmony.raft.check-quorum = off").Raft.KeepsLeases);
-        Assert.StartsWith("harmony.raft.lease-reads", TestSettings.Problem("harmony.raft { check-quorum = off, lease-reads = on }"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "harmony.raft.lease-reads",
+            TestSettings.Problem("harmony.raft { check-quorum = off, lease-reads = on }"),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -139,8 +147,10 @@ public sealed class HarmonySettingsTests
             """);
         string[] wrong =
         [
-            "harmony.name", "harmony.data-dir", "harmony.raft.heartbeat-interval", "harmony.raft.max-append-bytes", "harmony.raft.max-inflight-appends",
-            "harmony.store.page-size", "harmony.store.max-readers", "harmony.limits.max-key-bytes", "harmony.server.insecure", "harmony.server.listen",
+            "harmony.name", "harmony.data-dir", "harmony.raft.heartbeat-interval", "harmony.raft.max-append-bytes",
+            "harmony.raft.max-inflight-appends",
+            "harmony.store.page-size", "harmony.store.max-readers", "harmony.limits.max-key-bytes",
+            "harmony.server.insecure", "harmony.server.listen",
             "harmony.typo",
         ];
         Assert.All(wrong, name => Assert.Contains(problems, p => p.StartsWith(name, StringComparison.Ordinal)));
@@ -148,7 +158,8 @@ public sealed class HarmonySettingsTests
 
     [Theory]
     [InlineData("harmony.data-folder = x", "harmony.data-folder", "harmony.data-dir")]
-    [InlineData("harmony.raft.hartbeat-interval = 50ms", "harmony.raft.hartbeat-interval", "harmony.raft.heartbeat-interval")]
+    [InlineData(
+        "harmony.raft.hartbeat-interval = 50ms", "harmony.raft.hartbeat-interval", "harmony.raft.heartbeat-interval")]
     [InlineData("harmony.limit.max-key-bytes = 1KiB", "harmony.limit", "harmony.limits")]
     [InlineData("harmony.cluster.member = []", "harmony.cluster.member", "harmony.cluster.members")]
     public void A2_From_UnknownSetting_IsAProblemThatNamesTheNearestOne(string text, string unknown, string nearest)
@@ -159,9 +170,11 @@ public sealed class HarmonySettingsTests
     }
 
     [Fact]
-    public void A2_From_UnknownSettingOfAMember_IsAProblemThatNamesItsPlace() => Assert.Equal(
-        "harmony.cluster.members[0].adress is not a setting; a member has name, raft-address and client-urls.",
-        TestSettings.Problem("harmony.cluster.members = [{ name = n1, adress = x, raft-address = \"127.0.0.1:4053\" }]"));
+    public void A2_From_UnknownSettingOfAMember_IsAProblemThatNamesItsPlace() =>
+        Assert.Equal(
+            "harmony.cluster.members[0].adress is not a setting; a member has name, raft-address and client-urls.",
+            TestSettings.Problem(
+                "harmony.cluster.members = [{ name = n1, adress = x, raft-address = \"127.0.0.1:4053\" }]"));
 
     [Theory]
     [InlineData("harmony.raft = 50ms", "harmony.raft is a section")]
@@ -184,20 +197,34 @@ public sealed class HarmonySettingsTests
         Assert.Contains("(n1, n2, n3)", TestSettings.Problem("harmony.name = n4"), StringComparison.Ordinal);
 
     [Fact]
-    public void From_NameTwice_IsAProblem() => Assert.Contains("the name \"n1\" more than once", TestSettings.Problem(
-        "harmony.cluster.members = [{ name = n1, raft-address = \"127.0.0.1:1\" }, { name = n1, raft-address = \"127.0.0.1:2\" }]"), StringComparison.Ordinal);
+    public void From_NameTwice_IsAProblem() =>
+        Assert.Contains(
+            "the name \"n1\" more than once",
+            TestSettings.Problem(
+                "harmony.cluster.members = [{ name = n1, raft-address = \"127.0.0.1:1\" }, { name = n1, "
+                + "raft-address = \"127.0.0.1:2\" }]"),
+            StringComparison.Ordinal);
 
     [Fact]
-    public void From_AddressTwice_IsAProblemWhateverItsCase() => Assert.Contains("more than once", TestSettings.Problem(
-        "harmony.cluster.members = [{ name = n1, raft-address = \"localhost:1\" }, { name = n2, raft-address = \"LocalHost:1\" }]"), StringComparison.Ordinal);
+    public void From_AddressTwice_IsAProblemWhateverItsCase() =>
+        Assert.Contains(
+            "more than once",
+            TestSettings.Problem(
+                "harmony.cluster.members = [{ name = n1, raft-address = \"localhost:1\" }, { name = n2, "
+                + "raft-address = \"LocalHost:1\" }]"),
+            StringComparison.Ordinal);
 
     [Theory]
     [InlineData(0)]
     [InlineData(8)]
     public void From_TooFewOrTooManyMembers_IsAProblem(int count)
     {
-        IEnumerable<string> members = Enumerable.Range(1, count).Select(i => $"{{ name = n{i}, raft-address = \"127.0.0.1:{i}\" }}");
-        Assert.Contains($"lists {count} members", TestSettings.Problem($"harmony.cluster.members = [{string.Join(", ", members)}]"), StringComparison.Ordinal);
+        IEnumerable<string> members = Enumerable.Range(1, count)
+            .Select(i => $"{{ name = n{i}, raft-address = \"127.0.0.1:{i}\" }}");
+        Assert.Contains(
+            $"lists {count} members",
+            TestSettings.Problem($"harmony.cluster.members = [{string.Join(", ", members)}]"),
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -218,7 +245,10 @@ public sealed class HarmonySettingsTests
     {
         IReadOnlyList<string> problems = TestSettings.Problems(
             $"harmony.cluster.members = [{{ name = n1, raft-address = \"{address}\" }}]\nharmony.server.insecure = on");
-        Assert.StartsWith($"harmony.cluster.members[0].raft-address is \"{address}\"", Assert.Single(problems), StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"harmony.cluster.members[0].raft-address is \"{address}\"",
+            Assert.Single(problems),
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -226,7 +256,9 @@ public sealed class HarmonySettingsTests
     [InlineData("ftp://127.0.0.1")]
     [InlineData("")]
     public void From_BadClientUrl_IsAProblemThatNamesItsPlace(string url) => Assert.Contains(
-        TestSettings.Problems($"harmony.cluster.members = [{{ name = n1, raft-address = \"127.0.0.1:4053\", client-urls = [\"{url}\"] }}]"),
+        TestSettings.Problems(
+            $"harmony.cluster.members = [{{ name = n1, raft-address = \"127.0.0.1:4053\", "
+            + $"client-urls = [\"{url}\"] }}]"),
         p => p.StartsWith("harmony.cluster.members[0].client-urls has", StringComparison.Ordinal));
 
     [Theory]
@@ -236,12 +268,16 @@ public sealed class HarmonySettingsTests
     [InlineData("n\\u0000")]
     [InlineData("n\\n1")]
     public void From_MemberNameThatNoIdentityFileHolds_IsAProblem(string name) => Assert.Contains(
-        TestSettings.Problems($"harmony.cluster.members = [{{ name = \"{name}\", raft-address = \"127.0.0.1:1\" }}]\nharmony.name = \"{name}\""),
+        TestSettings.Problems(
+            $"harmony.cluster.members = [{{ name = \"{name}\", raft-address = \"127.0.0.1:1\" }}]\n"
+            + $"harmony.name = \"{name}\""),
         p => p.StartsWith("harmony.cluster.members[0].name", StringComparison.Ordinal));
 
     [Theory]
-    [InlineData("raft { heartbeat-interval = 100ms, election-timeout-min = 299ms }", "harmony.raft.election-timeout-min")]
-    [InlineData("raft { election-timeout-min = 500ms, election-timeout-max = 500ms }", "harmony.raft.election-timeout-max")]
+    [InlineData(
+        "raft { heartbeat-interval = 100ms, election-timeout-min = 299ms }", "harmony.raft.election-timeout-min")]
+    [InlineData(
+        "raft { election-timeout-min = 500ms, election-timeout-max = 500ms }", "harmony.raft.election-timeout-max")]
     [InlineData("raft { max-append-bytes = 256KiB, max-inflight-bytes = 128KiB }", "harmony.raft.max-inflight-bytes")]
     [InlineData("log.segment-bytes = 1536KiB", "harmony.log.segment-bytes")]
     [InlineData("store.page-size = 5KiB", "harmony.store.page-size")]
@@ -249,12 +285,16 @@ public sealed class HarmonySettingsTests
         problem, TestSettings.Problem($"harmony {{ {text} }}"), StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("harmony.cluster.members = [{ name = n1, raft-address = \"10.0.0.1:4053\" }]", "raft-address 10.0.0.1:4053")]
-    [InlineData("harmony.cluster.members = [{ name = n1, raft-address = \"db.example.org:4053\" }]", "raft-address db.example.org:4053")]
+    [InlineData(
+        "harmony.cluster.members = [{ name = n1, raft-address = \"10.0.0.1:4053\" }]", "raft-address 10.0.0.1:4053")]
+    [InlineData(
+        "harmony.cluster.members = [{ name = n1, raft-address = \"db.example.org:4053\" }]",
+        "raft-address db.example.org:4053")]
     [InlineData("harmony.server.listen = \"0.0.0.0:2379\"", "harmony.server.listen is 0.0.0.0:2379")]
     [InlineData("harmony.server.listen = \"[::]:2379\"", "harmony.server.listen is")]
     [InlineData(
-        "harmony.cluster.members = [{ name = n1, raft-address = \"127.0.0.1:4053\", client-urls = [\"http://10.0.0.1:2379\"] }]",
+        "harmony.cluster.members = [{ name = n1, raft-address = \"127.0.0.1:4053\", "
+        + "client-urls = [\"http://10.0.0.1:2379\"] }]",
         "harmony.server.listen is 10.0.0.1:2379")]
     public void A13_S19_From_AddressBeyondLoopback_NeedsInsecureToBeSaid(string text, string problem)
     {
@@ -279,7 +319,9 @@ public sealed class HarmonySettingsTests
     [InlineData("certificate.path = \"\"", false)]
     public void A13_From_RaftAddressBeyondLoopback_NeedsPeersWithCertificates(string tls, bool isAccepted)
     {
-        string text = $"harmony.cluster.members = [{{ name = n1, raft-address = \"10.0.0.1:4053\" }}]\nakka.remote.dot-netty.tcp.ssl {{ {tls} }}";
+        string text =
+            $"harmony.cluster.members = [{{ name = n1, raft-address = \"10.0.0.1:4053\" }}]\n"
+            + $"akka.remote.dot-netty.tcp.ssl {{ {tls} }}";
         if (isAccepted)
         {
             Assert.False(TestSettings.Read(text).Server.Insecure);
@@ -298,14 +340,17 @@ public sealed class HarmonySettingsTests
             """).Server;
         Assert.Equal("10.0.0.1", settings.Listen!.Host);
         Assert.False(settings.Insecure);
-        Assert.Equal(new ServerTlsSettings { CertificateFile = "n1.pem", KeyFile = "n1.key", TrustedCaFile = "ca.pem" }, settings.Tls);
+        Assert.Equal(
+            new ServerTlsSettings { CertificateFile = "n1.pem", KeyFile = "n1.key", TrustedCaFile = "ca.pem" },
+            settings.Tls);
     }
 
     [Theory]
     [InlineData("cert-file = a", "http", "harmony.server.tls.cert-file is set, and")]
     [InlineData("key-file = a", "http", "harmony.server.tls.key-file is set, and")]
     [InlineData("trusted-ca-file = a", "http", "harmony.server.tls.trusted-ca-file is set, and")]
-    [InlineData("cert-file = a, key-file = b, client-cert-auth = on", "https", "harmony.server.tls.client-cert-auth is on")]
+    [InlineData(
+        "cert-file = a, key-file = b, client-cert-auth = on", "https", "harmony.server.tls.client-cert-auth is on")]
     [InlineData("cert-file = a, key-file = b", "http", "This member's client-urls have http://127.0.0.1:2379")]
     [InlineData("", "https", "This member's client-urls have https://127.0.0.1:2379")]
     public void S19_From_TlsThatIsHalfSaid_IsAProblem(string tls, string scheme, string problem) => Assert.StartsWith(

@@ -22,7 +22,10 @@ public sealed class ServerLimitTests
             (110_000, 120_000, 200_000),
             (server.StreamsMaximum, server.StreamsPerConnectionMaximum, server.MaxWatches));
         Assert.Equal(7, TestSettings.Read("harmony.server.max-streams = 7").Server.StreamsMaximum);
-        Assert.Contains("harmony.server.max-streams", TestSettings.Problem("harmony.server.max-streams = 0"), StringComparison.Ordinal);
+        Assert.Contains(
+            "harmony.server.max-streams",
+            TestSettings.Problem("harmony.server.max-streams = 0"),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -30,6 +33,9 @@ public sealed class ServerLimitTests
     {
         Assert.Equal(128L << 20, TestSettings.Read().Server.AnswerBytesMaximum);
         Assert.Equal(64L << 20, TestSettings.Read("harmony.server.max-answer-bytes = 64MiB").Server.AnswerBytesMaximum);
-        Assert.Contains("harmony.server.max-answer-bytes", TestSettings.Problem("harmony.server.max-answer-bytes = 1KiB"), StringComparison.Ordinal);
+        Assert.Contains(
+            "harmony.server.max-answer-bytes",
+            TestSettings.Problem("harmony.server.max-answer-bytes = 1KiB"),
+            StringComparison.Ordinal);
     }
 }

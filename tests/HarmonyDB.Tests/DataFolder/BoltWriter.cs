@@ -52,13 +52,14 @@ internal sealed class BoltWriter(int pageBytes = 4096)
         return database;
     }
 
-    private static byte[] Leaf((byte[] Key, byte[] Value)[] entries, int flags) => Node(kind: 2, entries, (node, position, entry) =>
-    {
-        node.Write(flags);
-        node.Write(position);
-        node.Write(entry.Key.Length);
-        node.Write(entry.Value.Length);
-    });
+    private static byte[] Leaf((byte[] Key, byte[] Value)[] entries, int flags) =>
+        Node(kind: 2, entries, (node, position, entry) =>
+        {
+            node.Write(flags);
+            node.Write(position);
+            node.Write(entry.Key.Length);
+            node.Write(entry.Value.Length);
+        });
 
     private static byte[] Branch((byte[] Key, ulong Page)[] children) =>
         Node(kind: 1, [.. children.Select(child => (child.Key, Array.Empty<byte>()))], (node, position, entry) =>

@@ -11,7 +11,10 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>Files that are damaged: nothing of them is served, nothing is thrown away, and a member that may have forgotten something never votes again.</summary>
+/// <summary>
+/// Files that are damaged: nothing of them is served, nothing is thrown away, and a member that may have forgotten
+/// something never votes again.
+/// </summary>
 public sealed class DamageTests
 {
     private const int FirstRecordOffset = 4096 + 24;
@@ -25,7 +28,8 @@ public sealed class DamageTests
         harmony.cluster { members-from-akka-cluster = on, members = [{ name = n1, raft-address = "127.0.0.1:4053" }] }
         """);
 
-    private static readonly HarmonySettings Alone = SettingsWith("harmony.cluster.members = [{ name = n1, raft-address = \"127.0.0.1:4053\" }]");
+    private static readonly HarmonySettings Alone = SettingsWith(
+        "harmony.cluster.members = [{ name = n1, raft-address = \"127.0.0.1:4053\" }]");
 
     [Fact]
     public void W4_Open_RecordBelowTheFlushedPositionIsDamaged_SetsEverythingAsideAndBeginsAnewInItsOwnPlace()
@@ -44,11 +48,13 @@ public sealed class DamageTests
             Assert.True(restore.Identity.IsBlank);
             Assert.Equal((ClusterId, 1ul), restore.Identity.Replaces);
             AssertNamesTheDamage(restore);
-            Assert.Equal((0ul, 0ul, 0ul), (restore.HardState.Term.Value, restore.LastIndex.Value, restore.Applied.Value));
+            Assert.Equal(
+                (0ul, 0ul, 0ul), (restore.HardState.Term.Value, restore.LastIndex.Value, restore.Applied.Value));
         }
 
-        Assert.Contains(told, t => t.Contains("is corrupt at byte 4096", StringComparison.Ordinal) && t.Contains(
-            QuarantineDirectory, StringComparison.Ordinal));
+        Assert.Contains(told, t =>
+            t.Contains("is corrupt at byte 4096", StringComparison.Ordinal)
+            && t.Contains(QuarantineDirectory, StringComparison.Ordinal));
         string[] kept = [.. disk.ListFiles(QuarantineDirectory).Select(name => $"{QuarantineDirectory}/{name}")];
         Assert.Equal(log, Read(disk, kept.Single(f => f.EndsWith(".log", StringComparison.Ordinal))));
         Assert.Equal(store, Read(disk, $"{QuarantineDirectory}/1-store.hdb"));
@@ -73,7 +79,8 @@ public sealed class DamageTests
 
         Assert.Contains(Segments(disk)[0], refusal, StringComparison.Ordinal);
         Assert.Contains("at byte 4096", refusal, StringComparison.Ordinal);
-        Assert.Contains("harmony member remove 1; harmony member add 127.0.0.1:4053", refusal, StringComparison.Ordinal);
+        Assert.Contains(
+            "harmony member remove 1; harmony member add 127.0.0.1:4053", refusal, StringComparison.Ordinal);
         Assert.Equal(log, Read(disk, Segments(disk)[0]));
         Assert.False(disk.DirectoryExists(QuarantineDirectory));
     }
@@ -189,7 +196,8 @@ public sealed class DamageTests
         Write(disk, segment, log);
 
         byte[] store = Read(disk, StorePath);
-        (int, int, int)[] metas = [.. new[] { 0, 4096 }.Select(at => (at, 124, 128 + (12 * BitConverter.ToInt32(store, at + 88))))];
+        (int, int, int)[] metas =
+            [.. new[] { 0, 4096 }.Select(at => (at, 124, 128 + (12 * BitConverter.ToInt32(store, at + 88))))];
         Write(disk, StorePath, IdentityBytes.WithFormat(store, 9, metas));
         AssertRefusedUnchanged(
             disk, Settings, "The store has format version 9", "Start the release of HarmonyDB that wrote it");
@@ -236,7 +244,8 @@ public sealed class DamageTests
         using NodeFiles files = NodeFiles.Open(Alone, disk, Guid.NewGuid);
         ReplicaRestore restore = Restore(files);
 
-        Assert.Equal((BirthId(1), ClusterId, 1ul), (files.Identity.BirthId, files.Identity.ClusterId, files.Identity.MemberId));
+        Assert.Equal(
+            (BirthId(1), ClusterId, 1ul), (files.Identity.BirthId, files.Identity.ClusterId, files.Identity.MemberId));
         Assert.Equal((5ul, 0ul, 1ul), (restore.LastIndex.Value, restore.Applied.Value, restore.HardState.Term.Value));
         Assert.Equal(store, Read(disk, $"{QuarantineDirectory}/1-store.hdb"));
         using ApplyBatch batch = Apply(files, 5);
@@ -267,7 +276,9 @@ public sealed class DamageTests
         using SimulatedDisk disk = Member(lastIndex: 5);
         using (NodeFiles files = Open(disk))
         {
-            files.NoteFailure(new IOException("It stopped.", new StoreDamagedException(disk.FileSystemOf("store"), new PageId(3), "its checksum does not match")));
+            files.NoteFailure(new IOException(
+                "It stopped.",
+                new StoreDamagedException(disk.FileSystemOf("store"), new PageId(3), "its checksum does not match")));
         }
 
         disk.Crash(CrashKind.PowerLost);
@@ -373,7 +384,12 @@ public sealed class DamageTests
         progress.ReportApplied(160, first: 101, last: 200);
         time.Ticks += TimeSpan.TicksPerSecond / 2;
         progress.ReportApplied(200, first: 101, last: 200);
-        Assert.Equal(["Applying the log to the store: entry 150 of 200, 50 %.", "Applied entries 101 to 200 of the log to the store in 1.5 s."], told);
+        Assert.Equal(
+            [
+                "Applying the log to the store: entry 150 of 200, 50 %.",
+                "Applied entries 101 to 200 of the log to the store in 1.5 s.",
+            ],
+            told);
 
         told.Clear();
         new RecoveryProgress(told.Add, time).ReportApplied(200, first: 101, last: 200);
@@ -383,11 +399,13 @@ public sealed class DamageTests
     // Twice: what the first start says the second must find as well.
     private static void AssertRefusedUnchanged(SimulatedDisk disk, HarmonySettings settings, params string[] why)
     {
-        string[] paths = [.. Segments(disk), IdentityPath, .. disk.FileExists(StorePath) ? [StorePath] : Array.Empty<string>()];
+        string[] paths =
+            [.. Segments(disk), IdentityPath, .. disk.FileExists(StorePath) ? [StorePath] : Array.Empty<string>()];
         byte[][] before = [.. paths.Select(p => ReadIfPossible(disk, p))];
         for (int start = 0; start < 2; start++)
         {
-            string refusal = Assert.Throws<DataFolderException>(() => NodeFiles.Open(settings, disk, Guid.NewGuid)).Message;
+            string refusal = Assert.Throws<DataFolderException>(() => NodeFiles.Open(settings, disk, Guid.NewGuid))
+                .Message;
             Assert.All(why, w => Assert.Contains(w, refusal, StringComparison.Ordinal));
             Assert.Equal(before, paths.Select(p => ReadIfPossible(disk, p)));
             Assert.False(disk.DirectoryExists(QuarantineDirectory));
@@ -420,7 +438,8 @@ public sealed class DamageTests
         return disk;
     }
 
-    // Born alone, with an entry 3 that names others, which the store has not applied; and then one entry of the log is damaged.
+    // Born alone, with an entry 3 that names others, which the store has not applied; and then one entry of the log is
+    // damaged.
     private static SimulatedDisk Grown(ulong damagedIndex)
     {
         SimulatedDisk disk = Member();
@@ -431,7 +450,8 @@ public sealed class DamageTests
             {
                 damagedAt = index == damagedIndex ? EndOfLog(disk) : damagedAt;
                 LogEntry entry = index == 3
-                    ? new LogEntry(index, 1, (byte)EntryKind.Configuration, ConfigurationPayload(files.Identity.BirthId, Others))
+                    ? new LogEntry(
+                        index, 1, (byte)EntryKind.Configuration, ConfigurationPayload(files.Identity.BirthId, Others))
                     : new LogEntry(index, 1, (byte)EntryKind.Noop, default);
                 files.Log.Append(null, [entry]);
                 files.Log.Flush();
@@ -445,7 +465,8 @@ public sealed class DamageTests
     }
 
     // Records begin at multiples of eight bytes.
-    private static int EndOfLog(SimulatedDisk disk) => (Array.FindLastIndex(Read(disk, Segments(disk)[0]), b => b != 0) + 8) & ~7;
+    private static int EndOfLog(SimulatedDisk disk) =>
+        (Array.FindLastIndex(Read(disk, Segments(disk)[0]), b => b != 0) + 8) & ~7;
 
     private static void DamageLog(SimulatedDisk disk) => disk.FlipBits(Segments(disk)[0], FirstRecordOffset, 0x10);
 
@@ -471,7 +492,9 @@ public sealed class DamageTests
         {
             for (ulong index = files.Log.LastIndex + 1; index <= last; index++)
             {
-                files.Log.Append(new LogHardState(1, 0, index - 1), [new LogEntry(index, 1, (byte)EntryKind.Noop, new byte[1 << 10])]);
+                files.Log.Append(
+                    new LogHardState(1, 0, index - 1),
+                    [new LogEntry(index, 1, (byte)EntryKind.Noop, new byte[1 << 10])]);
             }
 
             files.Log.Flush();

@@ -34,7 +34,9 @@ public sealed class EntryApplierTests : IDisposable
         {
             List<AppliedEntry> some = applier.ApplyWaiting(out _);
             Assert.InRange(some.Count, 1, 8);
-            Assert.All(some, entry => Assert.Equal(ValueBytes, entry.Results[0].Txn.Results[1].Range.KeyValues[0].Value.Length));
+            Assert.All(
+                some,
+                entry => Assert.Equal(ValueBytes, entry.Results[0].Txn.Results[1].Range.KeyValues[0].Value.Length));
             applied += some.Count;
         }
 
@@ -68,9 +70,13 @@ public sealed class EntryApplierTests : IDisposable
     public void Apply_AnswersOfOneEntryOverTheirBound_AreLeftOutFromThereOn()
     {
         int reads = (int)(KeyspaceLayout.AnswerBytesMax / ValueBytes);
-        var batch = new CommandBatch { Commands = { Enumerable.Repeat(Write(), reads + 1), new Command { Put = Put("b").Put } } };
+        var batch = new CommandBatch
+        {
+            Commands = { Enumerable.Repeat(Write(), reads + 1), new Command { Put = Put("b").Put } },
+        };
         List<CommandResult> results = _keyspace.Apply([batch]);
-        Assert.Equal([.. Enumerable.Repeat(false, reads - 1), true, true, false], results.Select(r => r.PreviousLeftOut));
+        Assert.Equal(
+            [.. Enumerable.Repeat(false, reads - 1), true, true, false], results.Select(r => r.PreviousLeftOut));
         Assert.Equal(Enumerable.Range(3, reads + 2).Select(r => (long)r), results.Select(r => r.Revision));
     }
 
@@ -81,7 +87,8 @@ public sealed class EntryApplierTests : IDisposable
         int reads = (int)(KeyspaceLayout.AnswerBytesMax / ValueBytes);
         int swaps = ValueBytes / 100;
         var swap = new Command { Txn = new TxnCommand { Success = { Put("b") } } };
-        List<CommandResult> results = _keyspace.Apply([new CommandBatch { Commands = { Enumerable.Repeat(Write(), reads), Enumerable.Repeat(swap, swaps) } }]);
+        List<CommandResult> results = _keyspace.Apply(
+            [new CommandBatch { Commands = { Enumerable.Repeat(Write(), reads), Enumerable.Repeat(swap, swaps) } }]);
         Assert.All(results.TakeLast(swaps), result => Assert.True(result.Txn?.Succeeded));
     }
 
@@ -94,12 +101,19 @@ public sealed class EntryApplierTests : IDisposable
         using var awaited = new KeyspaceFixture(seed);
         using var replayed = new KeyspaceFixture(seed);
         var generator = new CommandGenerator(seed);
-        var entries = new List<CommandBatch> { new() { Commands = { new Command { SessionRegister = new SessionRegisterCommand() } } } };
+        var entries = new List<CommandBatch>
+        {
+            new() { Commands = { new Command { SessionRegister = new SessionRegisterCommand() } } },
+        };
         ulong session = Assert.Single(awaited.Apply(entries)).SessionId;
         for (ulong sequence = 1; sequence <= Commands; sequence++)
         {
-            Command command = sequence % 2 == 0 ? generator.Command() : new Command { Txn = generator.Txn(awaited.StateMachine.Revision) };
-            command.Session = sequence % 3 == 0 || command.LeaseCheckpoint is not null ? null : new SessionRequest { Id = session, Sequence = sequence };
+            Command command = sequence % 2 == 0
+                ? generator.Command()
+                : new Command { Txn = generator.Txn(awaited.StateMachine.Revision) };
+            command.Session = sequence % 3 == 0 || command.LeaseCheckpoint is not null
+                ? null
+                : new SessionRequest { Id = session, Sequence = sequence };
             entries.Add(new CommandBatch { Commands = { command } });
             awaited.Apply([entries[^1]]);
         }
@@ -122,12 +136,19 @@ public sealed class EntryApplierTests : IDisposable
     }
 
     // After the entry that the value is in.
-    private static ApplyEffect Writes(int count) => new(
-        [.. Enumerable.Range(2, count).Select(i => new Entry(new LogIndex((ulong)i), new Term(1), EntryKind.Command, new CommandBatch { Commands = { Write() } }.ToByteArray()))]);
+    private static ApplyEffect Writes(int count) =>
+        new(
+        [
+            .. Enumerable.Range(2, count).Select(i => new Entry(
+                new LogIndex((ulong)i), new Term(1), EntryKind.Command,
+                new CommandBatch { Commands = { Write() } }.ToByteArray())),
+        ]);
 
     private static Command Write() => new() { Txn = new TxnCommand { Success = { Put("a"), Read() } } };
 
-    private static OperationCommand Put(string key) => new() { Put = new PutCommand { Key = ByteString.CopyFromUtf8(key) } };
+    private static OperationCommand Put(string key) =>
+        new() { Put = new PutCommand { Key = ByteString.CopyFromUtf8(key) } };
 
-    private static OperationCommand Read() => new() { Range = new RangeCommand { Key = ByteString.CopyFromUtf8("large") } };
+    private static OperationCommand Read() =>
+        new() { Range = new RangeCommand { Key = ByteString.CopyFromUtf8("large") } };
 }

@@ -12,7 +12,8 @@ public sealed class FolderChecksTests
     public void N8_Refusal40_Open_LockThatKeepsNobodyOut_IsRefusedAndNamesTheFileSystem()
     {
         using var disk = new SimulatedDisk();
-        DataFolderException refusal = Assert.Throws<DataFolderException>(() => Open(new PretendingDisk(disk) { LocksMeanNothing = true }));
+        DataFolderException refusal = Assert.Throws<DataFolderException>(
+            () => Open(new PretendingDisk(disk) { LocksMeanNothing = true }));
         Assert.Contains("pretendfs", refusal.Message, StringComparison.Ordinal);
         Assert.Contains($"'{DataDirectory}/lock' be locked twice", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("Set harmony.data-dir", refusal.Message, StringComparison.Ordinal);
@@ -23,7 +24,8 @@ public sealed class FolderChecksTests
     public void Refusal40_Open_FileSystemThatForgets_IsRefused()
     {
         using var disk = new SimulatedDisk();
-        DataFolderException refusal = Assert.Throws<DataFolderException>(() => Open(new PretendingDisk(disk) { ForgetsWrites = true }));
+        DataFolderException refusal = Assert.Throws<DataFolderException>(
+            () => Open(new PretendingDisk(disk) { ForgetsWrites = true }));
         Assert.Contains("could not be read back", refusal.Message, StringComparison.Ordinal);
         Assert.False(disk.FileExists(IdentityPath));
     }

@@ -18,7 +18,8 @@ internal static class FolderFixture
     public const string LogDirectory = DataDirectory + "/log";
     public const string StorePath = DataDirectory + "/store.hdb";
 
-    private const string Small = "harmony { limits.max-request-bytes = 4KiB, raft.max-append-bytes = 4KiB, log.segment-bytes = 128KiB }\n";
+    private const string Small =
+        "harmony { limits.max-request-bytes = 4KiB, raft.max-append-bytes = 4KiB, log.segment-bytes = 128KiB }\n";
 
     public static HarmonySettings Settings { get; } = TestSettings.Read(Small);
 
@@ -35,19 +36,27 @@ internal static class FolderFixture
     /// <summary>Appends the entry that a cluster with this folder in it is born with, durably.</summary>
     public static void AppendBirth(NodeFiles files, Guid? memberBirthId = null, params string[] others)
     {
-        files.Log.Append(new LogHardState(1, 0, 1), [new LogEntry(1, 1, (byte)EntryKind.Configuration, ConfigurationPayload(memberBirthId ?? files.Identity.BirthId, others))]);
+        files.Log.Append(new LogHardState(1, 0, 1),
+        [
+            new LogEntry(1, 1, (byte)EntryKind.Configuration, ConfigurationPayload(
+                memberBirthId ?? files.Identity.BirthId, others)),
+        ]);
         files.Log.Flush();
     }
 
     /// <summary>The payload of a configuration with this folder and others.</summary>
-    public static byte[] ConfigurationPayload(Guid memberBirthId, params string[] others) => ClusterConfiguration.Initial(
-        ClusterId,
-        [
-            new NodeIdentity("n1", "127.0.0.1:4053", [], memberBirthId, 0, 0),
-            .. others.Select((name, i) => new NodeIdentity(name, $"127.0.0.1:{4063 + (10 * i)}", [], BirthId(100 + i), 0, 0)),
-        ]).ToPayload();
+    public static byte[] ConfigurationPayload(Guid memberBirthId, params string[] others) =>
+        ClusterConfiguration.Initial(
+            ClusterId,
+            [
+                new NodeIdentity("n1", "127.0.0.1:4053", [], memberBirthId, 0, 0),
+                .. others.Select(
+                    (name, i) => new NodeIdentity(name, $"127.0.0.1:{4063 + (10 * i)}", [], BirthId(100 + i), 0, 0)),
+            ]).ToPayload();
 
-    /// <summary>Makes the folder of a member whose log goes up to an entry, all of it applied and closed in good order.</summary>
+    /// <summary>
+    /// Makes the folder of a member whose log goes up to an entry, all of it applied and closed in good order.
+    /// </summary>
     public static SimulatedDisk Member(ulong lastIndex = 1, int birth = 1, params string[] others)
     {
         // With Windows' rules, which allow less: quarantine, rebuild and recovery must work under them.
@@ -81,7 +90,8 @@ internal static class FolderFixture
     }
 
     /// <summary>Paths of the segments of the log.</summary>
-    public static string[] Segments(SimulatedDisk disk) => [.. disk.ListFiles(LogDirectory).Select(name => $"{LogDirectory}/{name}")];
+    public static string[] Segments(SimulatedDisk disk) =>
+        [.. disk.ListFiles(LogDirectory).Select(name => $"{LogDirectory}/{name}")];
 
     /// <summary>The content of a file.</summary>
     public static byte[] Read(Disk disk, string path)
@@ -102,7 +112,9 @@ internal static class FolderFixture
         disk.FlushDirectory(Path.GetDirectoryName(path)!);
     }
 
-    /// <summary>A batch with all entries of the log up to this one, those that were applied before among them.</summary>
+    /// <summary>
+    /// A batch with all entries of the log up to this one, those that were applied before among them.
+    /// </summary>
     public static ApplyBatch Apply(NodeFiles files, ulong lastIndex)
     {
         ApplyBatch batch = files.Keyspace.BeginApply();

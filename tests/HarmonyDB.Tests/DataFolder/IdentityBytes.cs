@@ -15,9 +15,15 @@ internal static class IdentityBytes
         return bytes;
     }
 
-    /// <summary>The same segment of a log, or the same store, with another format version in its header or its meta pages and checksums that are right.</summary>
+    /// <summary>
+    /// The same segment of a log, or the same store, with another format version in its header or its meta pages and
+    /// checksums that are right.
+    /// </summary>
     /// <param name="file">The file.</param>
-    /// <param name="headers">Where in it the headers begin, where in each the checksum is, and where the list behind it ends that the checksum covers, too.</param>
+    /// <param name="headers">
+    /// Where in it the headers begin, where in each the checksum is, and where the list behind it ends that the
+    /// checksum covers, too.
+    /// </param>
     public static byte[] WithFormat(byte[] file, uint format, params (int Offset, int Checksum, int ListEnd)[] headers)
     {
         byte[] bytes = [.. file];

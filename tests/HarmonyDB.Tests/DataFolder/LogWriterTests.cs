@@ -20,10 +20,12 @@ public sealed class LogWriterTests
     [InlineData(1, 3 * SegmentBytes, 3)]
     [InlineData(30, long.MaxValue, 3)]
     [InlineData(30, 2 * SegmentBytes, 2)]
-    public void Truncate_FollowerNeedsOlderEntries_AreKeptUpToTheLengthThatMayBe(ulong neededFrom, long followersRetainBytes, int segments)
+    public void Truncate_FollowerNeedsOlderEntries_AreKeptUpToTheLengthThatMayBe(
+        ulong neededFrom, long followersRetainBytes, int segments)
     {
         using var disk = new SimulatedDisk(seed: 1, maximumFileBytes: 64 << 10);
-        using SegmentedLog log = SegmentedLog.Open(disk, "/log", new LogOptions { OwnerId = 1, SegmentBytes = SegmentBytes, MaximumEntryBytes = 8 << 10 });
+        using SegmentedLog log = SegmentedLog.Open(
+            disk, "/log", new LogOptions { OwnerId = 1, SegmentBytes = SegmentBytes, MaximumEntryBytes = 8 << 10 });
         var writer = new LogWriter(log);
         Fill(writer);
         Assert.Equal(5 * SegmentBytes, log.LengthBytes);
@@ -41,16 +43,20 @@ public sealed class LogWriterTests
     [Theory]
     [InlineData(false, 5)]
     [InlineData(true, 1)]
-    public void W5_Truncate_DeletingNeedsSpaceAndThereIsNone_GivesTheReserveUpOrLeavesItForLater(bool hasReserve, int segments)
+    public void W5_Truncate_DeletingNeedsSpaceAndThereIsNone_GivesTheReserveUpOrLeavesItForLater(
+        bool hasReserve, int segments)
     {
         using var disk = new SimulatedDisk(seed: 1, maximumFileBytes: 64 << 10) { CopiesOnWrite = true };
-        using SegmentedLog log = SegmentedLog.Open(disk, "/log", new LogOptions { OwnerId = 1, SegmentBytes = SegmentBytes, MaximumEntryBytes = 8 << 10 });
+        using SegmentedLog log = SegmentedLog.Open(
+            disk, "/log", new LogOptions { OwnerId = 1, SegmentBytes = SegmentBytes, MaximumEntryBytes = 8 << 10 });
         using var reserve = new SpaceReserve(disk, "/", SegmentBytes);
         Assert.True(reserve.TryTake());
         var writer = new LogWriter(log, hasReserve ? reserve : null);
         Fill(writer);
         disk.CapacityBytes = disk.UsedBytes;
-        var all = new TruncateLogEffect(new LogIndex(Entries), RetainBytes: 0) { FollowersNeedFrom = new LogIndex(Entries) };
+        var all = new TruncateLogEffect(
+            new LogIndex(Entries), RetainBytes: 0)
+        { FollowersNeedFrom = new LogIndex(Entries) };
 
         int deleted = Truncate(writer, log, all);
         Assert.Equal(5 - segments, deleted);
@@ -77,7 +83,9 @@ public sealed class LogWriterTests
     {
         for (ulong index = 1; index <= Entries; index++)
         {
-            writer.Append(new AppendEffect(index, null, [new Entry(new LogIndex(index), new Term(1), EntryKind.Noop, new byte[900])], MustFlush: true));
+            writer.Append(new AppendEffect(
+                index, null, [new Entry(new LogIndex(index), new Term(1), EntryKind.Noop, new byte[900])],
+                MustFlush: true));
         }
 
         writer.Flush();

@@ -7,8 +7,8 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 namespace HarmonyDB.Tests.DataFolder;
 
 /// <summary>
-/// The first life of a folder, from nothing to a member that was closed in good order, cut off at each thing it asks of the disk. Whatever is
-/// left opens, and what the life was told is true.
+/// The first life of a folder, from nothing to a member that was closed in good order, cut off at each thing it asks of
+/// the disk. Whatever is left opens, and what the life was told is true.
 /// </summary>
 public sealed class NodeFilesCrashTests
 {
@@ -118,7 +118,9 @@ public sealed class NodeFilesCrashTests
                 Assert.Equal(3ul, Restore(files).LastIndex.Value);
             });
             Assert.True(refusal is null or DataFolderException, $"cut {cut}: {refusal}");
-            Assert.True(refusal is null || refusal.Message.Contains("was removed", StringComparison.Ordinal), $"cut {cut}: {refusal}");
+            Assert.True(
+                refusal is null || refusal.Message.Contains("was removed", StringComparison.Ordinal),
+                $"cut {cut}: {refusal}");
             Assert.True(refusal is not null || !done, $"cut {cut}: it was recorded, and forgotten.");
             remembered += refusal is null ? 0 : 1;
         }

@@ -10,7 +10,10 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>What a node starts from, and what it refuses to start from: a member must not come back with less than it vouched for.</summary>
+/// <summary>
+/// What a node starts from, and what it refuses to start from: a member must not come back with less than it vouched
+/// for.
+/// </summary>
 public sealed class NodeFilesTests
 {
     [Fact]
@@ -47,7 +50,8 @@ public sealed class NodeFilesTests
     public void Open_FolderOfAnotherNode_IsRefusedAndNamesBoth()
     {
         using SimulatedDisk disk = Member();
-        DataFolderException refusal = Assert.Throws<DataFolderException>(() => NodeFiles.Open(SettingsWith("harmony.name = n2"), disk, Guid.NewGuid));
+        DataFolderException refusal = Assert.Throws<DataFolderException>(
+            () => NodeFiles.Open(SettingsWith("harmony.name = n2"), disk, Guid.NewGuid));
         Assert.Contains("\"n1\"", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("\"n2\"", refusal.Message, StringComparison.Ordinal);
         AssertOpens(disk);
@@ -57,7 +61,9 @@ public sealed class NodeFilesTests
     public void Open_FolderOfAClusterBornFromAList_WithMembersFromAkkaCluster_OpensUnderAnyName()
     {
         using SimulatedDisk disk = Member();
-        var settings = SettingsWith("harmony.cluster { members-from-akka-cluster = on, members = [{ name = n1, raft-address = \"127.0.0.1:4053\" }] }");
+        var settings = SettingsWith(
+            "harmony.cluster { members-from-akka-cluster = on, members = [{ name = n1, "
+            + "raft-address = \"127.0.0.1:4053\" }] }");
 
         using NodeFiles files = NodeFiles.Open(settings, disk, Guid.NewGuid);
 
@@ -128,10 +134,14 @@ public sealed class NodeFilesTests
     {
         using var disk = new SimulatedDisk();
         disk.CreateDirectory(DataDirectory);
-        IdentityFile.Write(disk, DataDirectory, new FolderIdentity("nö", Guid.Parse("00112233-4455-6677-8899-aabbccddeeff"), 0x0102030405060708, 9));
+        IdentityFile.Write(
+            disk,
+            DataDirectory,
+            new FolderIdentity("nö", Guid.Parse("00112233-4455-6677-8899-aabbccddeeff"), 0x0102030405060708, 9));
         byte[] bytes = Read(disk, IdentityPath);
         Assert.Equal(
-            "48444249" + "44454e54" + "01000000" + "03000000" + "00112233445566778899aabbccddeeff" + "0807060504030201" + "0900000000000000" + "6ec3b6",
+            "48444249" + "44454e54" + "01000000" + "03000000" + "00112233445566778899aabbccddeeff" + "0807060504030201"
+                + "0900000000000000" + "6ec3b6",
             Convert.ToHexStringLower(bytes.AsSpan(0, 51)));
         Assert.All(bytes[51..124], b => Assert.Equal(0, b));
         Assert.Equal(IdentityBytes.WithFormat(bytes, 1), bytes);
@@ -156,7 +166,8 @@ public sealed class NodeFilesTests
     public void Open_NameOfTheLongestKind_ComesBack()
     {
         string name = new('ä', IdentityFile.NameBytesMaximum / 2);
-        var settings = SettingsWith($"harmony.name = {name}\nharmony.cluster.members = [{{ name = {name}, raft-address = \"127.0.0.1:1\" }}]");
+        var settings = SettingsWith(
+            $"harmony.name = {name}\nharmony.cluster.members = [{{ name = {name}, raft-address = \"127.0.0.1:1\" }}]");
         using var disk = new SimulatedDisk();
         NodeFiles.Open(settings, disk, Guid.NewGuid).Dispose();
         using NodeFiles again = NodeFiles.Open(settings, disk, Guid.NewGuid);
@@ -260,12 +271,16 @@ public sealed class NodeFilesTests
     {
         using SimulatedDisk disk = Member(lastIndex: 3);
         using NodeFiles files = Open(disk);
-        files.Log.Append(null, [Configuration(4, "n2"), new LogEntry(5, 1, (byte)EntryKind.Noop, default), Configuration(6, "n2", "n3")]);
+        files.Log.Append(
+            null,
+            [Configuration(4, "n2"), new LogEntry(5, 1, (byte)EntryKind.Noop, default), Configuration(6, "n2", "n3")]);
 
         ReplicaRestore restore = Restore(files);
 
         Assert.Equal((6ul, 3), (restore.ConfigurationIndex.Value, restore.Configuration!.Members.Count));
-        Assert.Equal([(1ul, 1), (4ul, 2)], restore.EarlierConfigurations.Select(e => (e.Index.Value, e.Configuration.Members.Count)));
+        Assert.Equal(
+            [(1ul, 1), (4ul, 2)],
+            restore.EarlierConfigurations.Select(e => (e.Index.Value, e.Configuration.Members.Count)));
     }
 
     [Fact]
@@ -305,7 +320,9 @@ public sealed class NodeFilesTests
         Assert.Equal((301ul, 301ul), (restore.Applied.Value, restore.LastIndex.Value));
 
         // R42: the term of the entry before the first one is known, too.
-        Assert.Equal((restore.FirstIndex.Value - 1, 1ul), (restore.TermBoundaries[0].FirstIndex.Value, restore.TermBoundaries[0].Term.Value));
+        Assert.Equal(
+            (restore.FirstIndex.Value - 1, 1ul),
+            (restore.TermBoundaries[0].FirstIndex.Value, restore.TermBoundaries[0].Term.Value));
     }
 
     [Fact]
@@ -323,8 +340,13 @@ public sealed class NodeFilesTests
 
     private static LogEntry Configuration(ulong index, params string[] others)
     {
-        NodeIdentity[] members = [.. others.Prepend("n1").Select((name, i) => new NodeIdentity(name, $"127.0.0.1:{4053 + i}", [], BirthId(i + 1), 0, 0))];
-        return new LogEntry(index, 1, (byte)EntryKind.Configuration, ClusterConfiguration.Initial(ClusterId, members).ToPayload());
+        NodeIdentity[] members =
+        [
+            .. others.Prepend("n1")
+                .Select((name, i) => new NodeIdentity(name, $"127.0.0.1:{4053 + i}", [], BirthId(i + 1), 0, 0)),
+        ];
+        return new LogEntry(
+            index, 1, (byte)EntryKind.Configuration, ClusterConfiguration.Initial(ClusterId, members).ToPayload());
     }
 
     private static void FillSegments(NodeFiles files, ulong through)

@@ -14,7 +14,8 @@ internal sealed class PretendingDisk(Disk disk) : Disk
     public override IDiskFile Open(string path, DiskFileMode mode)
     {
         IDiskFile file = disk.Open(path, mode);
-        if (ForgetsWrites && mode == DiskFileMode.ReadOnly && path.EndsWith(DiskSelfTest.ProbeName, StringComparison.Ordinal))
+        if (ForgetsWrites && mode == DiskFileMode.ReadOnly
+            && path.EndsWith(DiskSelfTest.ProbeName, StringComparison.Ordinal))
         {
             file.Dispose();
             file = disk.Open(path, DiskFileMode.Open);

@@ -18,7 +18,12 @@ public sealed class SoleVoterTests
         using (NodeFiles files = Open(disk))
         {
             ClusterConfiguration alone = ClusterConfiguration.Parse(ConfigurationPayload(files.Identity.BirthId));
-            files.Log.Append(null, [new LogEntry(3, 1, (byte)EntryKind.Configuration, alone.WithLearner("127.0.0.1:4063", wantsVote: false).ToPayload())]);
+            files.Log.Append(null,
+            [
+                new LogEntry(
+                    3, 1, (byte)EntryKind.Configuration,
+                    alone.WithLearner("127.0.0.1:4063", wantsVote: false).ToPayload()),
+            ]);
             files.Log.Flush();
             using (ApplyBatch batch = Apply(files, 3))
             {

@@ -7,7 +7,10 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>A device that cannot read a page of the store: a node that runs cannot tell whether the page is lost, or the device away.</summary>
+/// <summary>
+/// A device that cannot read a page of the store: a node that runs cannot tell whether the page is lost, or the device
+/// away.
+/// </summary>
 public sealed class UnreadableStoreTests
 {
     [Theory]

@@ -10,12 +10,17 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Dispatch;
 
-/// <summary>Whoever must not wait for another has a thread of its own: a busy thread pool or a slow disk must not look like a dead node.</summary>
+/// <summary>
+/// Whoever must not wait for another has a thread of its own: a busy thread pool or a slow disk must not look like a
+/// dead node.
+/// </summary>
 public sealed class NodeDispatchersTests : TestKit
 {
     private static readonly string[] Paths =
     [
-        .. typeof(NodeDispatchers).GetFields(BindingFlags.Public | BindingFlags.Static).Where(f => f.Name != nameof(NodeDispatchers.Definitions))
+        .. typeof(NodeDispatchers)
+            .GetFields(BindingFlags.Public | BindingFlags.Static)
+            .Where(f => f.Name != nameof(NodeDispatchers.Definitions))
             .Select(f => (string)f.GetRawConstantValue()!),
     ];
 
@@ -28,7 +33,9 @@ public sealed class NodeDispatchersTests : TestKit
     public void N12_EachDispatcher_IsDefinedAsAPinnedThread()
     {
         Config definitions = ConfigurationFactory.ParseString(NodeDispatchers.Definitions);
-        Assert.All(Paths, path => Assert.Equal(typeof(PinnedThreadConfigurator), Type.GetType(definitions.GetString($"{path}.type", "not defined"))));
+        Assert.All(Paths, path =>
+            Assert.Equal(
+                typeof(PinnedThreadConfigurator), Type.GetType(definitions.GetString($"{path}.type", "not defined"))));
         Assert.Equal(Paths.Length, NodeDispatchers.Definitions.Split("{ type =").Length - 1);
     }
 

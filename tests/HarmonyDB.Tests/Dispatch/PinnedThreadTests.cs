@@ -38,7 +38,8 @@ public sealed class PinnedThreadTests : TestKit
 
         Assert.True(all.Wait(TimeSpan.FromMinutes(1)));
         Assert.Single(ran.Select(r => r.Thread).Distinct());
-        Assert.All(ran.GroupBy(r => r.Giver), giver => Assert.Equal(Enumerable.Range(0, Each), giver.Select(r => r.Number)));
+        Assert.All(
+            ran.GroupBy(r => r.Giver), giver => Assert.Equal(Enumerable.Range(0, Each), giver.Select(r => r.Number)));
     }
 
     [Fact]

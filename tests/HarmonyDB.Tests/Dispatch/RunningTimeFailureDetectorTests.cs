@@ -10,7 +10,8 @@ public sealed class RunningTimeFailureDetectorTests
     private readonly SetTime _time = new();
     private readonly RunningTimeFailureDetector _detector;
 
-    public RunningTimeFailureDetectorTests() => _detector = new RunningTimeFailureDetector(Interval, 3 * Interval, _time);
+    public RunningTimeFailureDetectorTests() =>
+        _detector = new RunningTimeFailureDetector(Interval, 3 * Interval, _time);
 
     [Fact]
     public void Peer_SilentForThePause_IsLost_AndBackWithASignOfLife()

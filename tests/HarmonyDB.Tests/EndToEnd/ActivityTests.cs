@@ -10,7 +10,10 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>What is recorded of requests when somebody listens, and that it costs nothing when nobody does. Beside no other test, which would be heard as well.</summary>
+/// <summary>
+/// What is recorded of requests when somebody listens, and that it costs nothing when nobody does. Beside no other
+/// test, which would be heard as well.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class ActivityTests : IAsyncLifetime
 {
@@ -59,24 +62,30 @@ public sealed class ActivityTests : IAsyncLifetime
             ActivitySource.AddActivityListener(listener);
             await database.PutAsync(new PutRequest(Bytes("a"), Bytes("1")));
             await database.RangeAsync(new RangeRequest(Bytes("a")));
-            await Assert.ThrowsAsync<InvalidRequestException>(() => database.PutAsync(new PutRequest(default, Bytes("1"))));
+            await Assert.ThrowsAsync<InvalidRequestException>(
+                () => database.PutAsync(new PutRequest(default, Bytes("1"))));
         }
 
         Assert.Equal(["Put", "ReadIndex", "Range", "Put"], ended.Select(a => a.OperationName));
-        (Activity put, Activity readIndex, Activity range, Activity failed) = (ended.ElementAt(0), ended.ElementAt(1), ended.ElementAt(2), ended.ElementAt(3));
+        (Activity put, Activity readIndex, Activity range, Activity failed) =
+            (ended.ElementAt(0), ended.ElementAt(1), ended.ElementAt(2), ended.ElementAt(3));
         Assert.Equal(("harmonydb", "Put"), (put.GetTagItem("db.system.name"), put.GetTagItem("db.operation.name")));
-        double stages = new[] { "queue", "flush", "replicate", "apply" }.Sum(stage => Assert.IsType<double>(put.GetTagItem($"harmonydb.{stage}.duration")));
+        double stages = new[] { "queue", "flush", "replicate", "apply" }.Sum(
+            stage => Assert.IsType<double>(put.GetTagItem($"harmonydb.{stage}.duration")));
         Assert.InRange(stages, double.Epsilon, put.Duration.TotalSeconds);
         Assert.Equal(range.SpanId, readIndex.ParentSpanId);
         Assert.Equal(ActivityStatusCode.Unset, range.Status);
-        Assert.Equal((ActivityStatusCode.Error, typeof(InvalidRequestException).FullName), (failed.Status, failed.GetTagItem("error.type")));
+        Assert.Equal(
+            (ActivityStatusCode.Error, typeof(InvalidRequestException).FullName),
+            (failed.Status, failed.GetTagItem("error.type")));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Compact_FailsBetweenItsSteps_IsToldAsMade()
     {
         var database = HarmonyDb.Get(_system);
-        PutResult[] puts = await Task.WhenAll(Enumerable.Range(0, 5000).Select(_ => database.PutAsync(Bytes("a"), Bytes("1"))));
+        PutResult[] puts = await Task.WhenAll(
+            Enumerable.Range(0, 5000).Select(_ => database.PutAsync(Bytes("a"), Bytes("1"))));
         int steps = 0;
         using var listener = new ActivityListener
         {
@@ -92,7 +101,8 @@ public sealed class ActivityTests : IAsyncLifetime
         };
         ActivitySource.AddActivityListener(listener);
         var compact = new CompactRequest(puts.Max(put => put.Header.Revision)) { Physical = true };
-        OutcomeUnknownException failure = await Assert.ThrowsAsync<OutcomeUnknownException>(() => database.CompactAsync(compact));
+        OutcomeUnknownException failure = await Assert.ThrowsAsync<OutcomeUnknownException>(
+            () => database.CompactAsync(compact));
         Assert.Equal((2, typeof(NodeStoppedException)), (steps, failure.InnerException?.GetType()));
     }
 

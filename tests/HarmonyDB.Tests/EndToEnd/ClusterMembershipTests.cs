@@ -9,7 +9,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Nodes that know nothing but seed nodes: they found a cluster, take later ones in, and replace one that stays away.</summary>
+/// <summary>
+/// Nodes that know nothing but seed nodes: they found a cluster, take later ones in, and replace one that stays away.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class ClusterMembershipTests : IAsyncLifetime
 {
@@ -50,7 +52,8 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     {
         await StartThreeAsync();
 
-        EmbeddedNode late = await EmbeddedNode.StartAsync(ConfigurationFactory.ParseString("harmony.cluster.join = off").WithFallback(Configuration(3)));
+        EmbeddedNode late = await EmbeddedNode.StartAsync(
+            ConfigurationFactory.ParseString("harmony.cluster.join = off").WithFallback(Configuration(3)));
         _nodes.Add(late);
         await Poll.UntilAsync("it has what there is", () => HasAsync(late, "before"));
     }
@@ -66,7 +69,8 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         EmbeddedNode back = await StartAsync(2);
         _nodes.Add(back);
         await Poll.UntilAsync("it votes again, as another member", async () =>
-            (await back.Database.StatusAsync()).Header.MemberId > 3 && await MembersAsync(back, voters: 3, learners: 0));
+            (await back.Database.StatusAsync()).Header.MemberId > 3
+            && await MembersAsync(back, voters: 3, learners: 0));
         Assert.Equal("1", await back.GetAsync("before"));
     }
 
@@ -100,7 +104,8 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         await StartThreeAsync();
         await _nodes[2].StopAsync();
         _nodes.RemoveAt(2);
-        string segment = Directory.GetFiles(Path.Combine(_folder.File("n2"), "log"), "*.log").Order(StringComparer.Ordinal).First();
+        string segment =
+            Directory.GetFiles(Path.Combine(_folder.File("n2"), "log"), "*.log").Order(StringComparer.Ordinal).First();
         byte[] bytes = await File.ReadAllBytesAsync(segment);
         bytes[FirstRecordOffset] ^= 0x10;
         await File.WriteAllBytesAsync(segment, bytes);
@@ -108,9 +113,12 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         EmbeddedNode back = await StartAsync(2);
         _nodes.Add(back);
         await Poll.UntilAsync("it votes again, as another member", async () =>
-            (await back.Database.StatusAsync()).Header.MemberId > 3 && await MembersAsync(back, voters: 3, learners: 0));
+            (await back.Database.StatusAsync()).Header.MemberId > 3
+            && await MembersAsync(back, voters: 3, learners: 0));
         Assert.Equal("1", await back.GetAsync("before"));
-        Assert.Contains(Directory.GetFiles(Path.Combine(_folder.File("n2"), "quarantine")), f => f.EndsWith(".log", StringComparison.Ordinal));
+        Assert.Contains(
+            Directory.GetFiles(Path.Combine(_folder.File("n2"), "quarantine")),
+            f => f.EndsWith(".log", StringComparison.Ordinal));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -129,7 +137,8 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         await Poll.UntilAsync("the fourth votes", async () =>
             (await _nodes[3].Database.StatusAsync()).Members.Any(m => m.RaftAddress == spare && !m.IsLearner));
         await Poll.UntilAsync("the one without a database does not", async () =>
-            (await _nodes[3].Database.StatusAsync()).Members.All(m => m.RaftAddress != $"127.0.0.1:{_ports[1]}" || m.IsLearner));
+            (await _nodes[3].Database.StatusAsync())
+                .Members.All(m => m.RaftAddress != $"127.0.0.1:{_ports[1]}" || m.IsLearner));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -228,7 +237,8 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     {
         const string On = "harmony.cluster.members-from-akka-cluster = on";
         Assert.Contains("lists this node alone", TestSettings.Problem(On), StringComparison.Ordinal);
-        Assert.Contains("must be odd", TestSettings.Problem("harmony.cluster.expected-members = 4"), StringComparison.Ordinal);
+        Assert.Contains(
+            "must be odd", TestSettings.Problem("harmony.cluster.expected-members = 4"), StringComparison.Ordinal);
         var settings = HarmonySettings.From(ConfigurationFactory.ParseString("""
             harmony { name = n1, data-dir = "/simulated/n1", cluster.members = [{ name = n1, raft-address = "LocalHost:4053" }] }
             """ + "\n" + On));
@@ -238,16 +248,19 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     [Fact]
     public async Task Start_WithoutAkkaCluster_SaysWhatToSet()
     {
-        Config configuration = ConfigurationFactory.ParseString("akka.actor.provider = remote").WithFallback(Configuration(0));
+        Config configuration = ConfigurationFactory.ParseString("akka.actor.provider = remote")
+            .WithFallback(Configuration(0));
 
-        ConfigurationProblemException problem = await Assert.ThrowsAsync<ConfigurationProblemException>(() => EmbeddedNode.StartAsync(configuration));
+        ConfigurationProblemException problem = await Assert.ThrowsAsync<ConfigurationProblemException>(
+            () => EmbeddedNode.StartAsync(configuration));
         Assert.Contains("akka.actor.provider = cluster", problem.Message, StringComparison.Ordinal);
     }
 
     private static async Task<string> BelongingAsync(EmbeddedNode node)
     {
         NodeStatus status = await node.Database.StatusAsync();
-        return $"{status.Header.ClusterId:x}: {string.Join(", ", status.Members.Select(m => $"{m.Id} at {m.RaftAddress}"))}";
+        return $"{status.Header.ClusterId:x}: "
+            + $"{string.Join(", ", status.Members.Select(m => $"{m.Id} at {m.RaftAddress}"))}";
     }
 
     /// <summary>Whether a node reads a key without asking the others; while it refuses to, it does not.</summary>
@@ -267,7 +280,8 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
     private static async Task<bool> MembersAsync(EmbeddedNode node, int voters, int learners)
     {
         NodeStatus status = await node.Database.StatusAsync();
-        return status.Leader != 0 && status.Members.Count(m => !m.IsLearner) == voters && status.Members.Count(m => m.IsLearner) == learners;
+        return status.Leader != 0 && status.Members.Count(m => !m.IsLearner) == voters
+            && status.Members.Count(m => m.IsLearner) == learners;
     }
 
     private async Task StartThreeAsync()

@@ -23,13 +23,16 @@ public sealed class DamageEndToEndTests(EmbeddedCluster cluster) : IClassFixture
         byte[] bytes = await DamageLogAsync("n3");
 
         EmbeddedNode back = await cluster.StartAsync("n3");
-        await Poll.UntilAsync("n3 is a member again", async () => (await back.Database.StatusAsync()).Header.MemberId > before);
+        await Poll.UntilAsync(
+            "n3 is a member again", async () => (await back.Database.StatusAsync()).Header.MemberId > before);
         await cluster.LeaderAsync();
         await cluster.EqualContentAsync();
         Assert.Equal("v49", await back.GetAsync("k49"));
 
         string[] kept = Directory.GetFiles(Path.Combine(cluster.DataFolder("n3"), "quarantine"));
-        Assert.Contains(kept, f => f.EndsWith(".log", StringComparison.Ordinal) && File.ReadAllBytes(f).AsSpan().SequenceEqual(bytes));
+        Assert.Contains(
+            kept,
+            f => f.EndsWith(".log", StringComparison.Ordinal) && File.ReadAllBytes(f).AsSpan().SequenceEqual(bytes));
         NodeStatus status = await back.Database.StatusAsync();
         Assert.Equal([1ul, 2ul, status.Header.MemberId], status.Members.Select(m => m.Id).Order());
     }
@@ -59,7 +62,8 @@ public sealed class DamageEndToEndTests(EmbeddedCluster cluster) : IClassFixture
     public async Task W4_StoreIsDamaged_NodeAnswersOnceAllIsApplied()
     {
         const int Keys = 2_000;
-        await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => cluster["n1"].PutAsync($"s{i}", new string('v', 1_000))));
+        await Task.WhenAll(
+            Enumerable.Range(0, Keys).Select(i => cluster["n1"].PutAsync($"s{i}", new string('v', 1_000))));
         await cluster.EqualContentAsync();
         foreach (string name in (string[])["n1", "n2", "n3"])
         {
@@ -70,8 +74,10 @@ public sealed class DamageEndToEndTests(EmbeddedCluster cluster) : IClassFixture
         EmbeddedNode alone = await cluster.StartAsync("n3");
         Assert.Null(await CountAsync(alone, "s"));
 
-        // Some of it is in the store when it starts the next time, and that is no more the current state than nothing is.
-        await Poll.UntilAsync("n3 has applied something", async () => (await alone.Database.StatusAsync()).AppliedIndex > 0);
+        // Some of it is in the store when it starts the next time, and that is no more the current state than nothing
+        // is.
+        await Poll.UntilAsync(
+            "n3 has applied something", async () => (await alone.Database.StatusAsync()).AppliedIndex > 0);
         await cluster.StopAsync("n3");
         alone = await cluster.StartAsync("n3");
         Assert.True((await alone.Database.StatusAsync()).AppliedIndex > 0);
@@ -110,7 +116,9 @@ public sealed class DamageEndToEndTests(EmbeddedCluster cluster) : IClassFixture
 
     private async Task<byte[]> DamageLogAsync(string node)
     {
-        string segment = Directory.GetFiles(Path.Combine(cluster.DataFolder(node), "log"), "*.log").Order(StringComparer.Ordinal).First();
+        string segment = Directory.GetFiles(Path.Combine(cluster.DataFolder(node), "log"), "*.log")
+            .Order(StringComparer.Ordinal)
+            .First();
         byte[] bytes = await File.ReadAllBytesAsync(segment);
         bytes[FirstRecordOffset] ^= 0x10;
         await File.WriteAllBytesAsync(segment, bytes);

@@ -16,9 +16,10 @@ public sealed class DataFolderMixupTests(EmbeddedCluster cluster) : IClassFixtur
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Start_FolderThatARunningNodeHas_IsRefusedAndTheOtherGoesOn()
     {
-        string text = $"harmony.cluster.members = [{{ name = n1, raft-address = \"127.0.0.1:{FreePorts.Take(1)[0]}\" }}]";
-        await Assert.ThrowsAsync<FileLockedException>(
-            () => EmbeddedNode.StartAsync(TestSettings.Parse($"{text}\nharmony.data-dir = \"{cluster.DataFolder("n1")}\"")));
+        string text =
+            $"harmony.cluster.members = [{{ name = n1, raft-address = \"127.0.0.1:{FreePorts.Take(1)[0]}\" }}]";
+        await Assert.ThrowsAsync<FileLockedException>(() =>
+            EmbeddedNode.StartAsync(TestSettings.Parse($"{text}\nharmony.data-dir = \"{cluster.DataFolder("n1")}\"")));
         await cluster["n1"].PutAsync("still", "here");
         Assert.Equal("here", await cluster["n1"].GetAsync("still"));
     }
@@ -90,6 +91,7 @@ public sealed class DataFolderMixupTests(EmbeddedCluster cluster) : IClassFixtur
         EmbeddedNode back = await cluster.StartAsync(name);
         await cluster.LeaderAsync();
         await back.PutAsync("back", name);
-        Assert.All(await Task.WhenAll(cluster.Nodes.Select(n => n.GetAsync("back"))), value => Assert.Equal(name, value));
+        Assert.All(
+            await Task.WhenAll(cluster.Nodes.Select(n => n.GetAsync("back"))), value => Assert.Equal(name, value));
     }
 }

@@ -42,7 +42,8 @@ internal sealed record EmbeddedNode(TestNode Node)
         }
     }
 
-    public Task<PutResult> PutAsync(string key, string value) => Database.PutAsync(new PutRequest(Bytes(key), Bytes(value)));
+    public Task<PutResult> PutAsync(string key, string value) =>
+        Database.PutAsync(new PutRequest(Bytes(key), Bytes(value)));
 
     /// <summary>The value of a key, read linearizably; null when there is none.</summary>
     public async Task<string?> GetAsync(string key)
@@ -59,7 +60,10 @@ internal sealed record EmbeddedNode(TestNode Node)
         return Database.RangeAsync(new RangeRequest(Bytes(prefix), end) { Serializable = serializable });
     }
 
-    /// <summary>Whether it answers from what it has applied: one that has just come refuses until it has heard how far the others are.</summary>
+    /// <summary>
+    /// Whether it answers from what it has applied: one that has just come refuses until it has heard how far the
+    /// others are.
+    /// </summary>
     public async Task<bool> AnswersAsync()
     {
         try
@@ -76,11 +80,13 @@ internal sealed record EmbeddedNode(TestNode Node)
     /// <summary>All this node has applied, each key with all its numbers, as lines.</summary>
     public async Task<IReadOnlyList<string>> ContentAsync()
     {
-        RangeResult all = await Database.RangeAsync(new RangeRequest(new byte[] { 0 }, new byte[] { 0 }) { Serializable = true });
+        RangeResult all = await Database.RangeAsync(
+            new RangeRequest(new byte[] { 0 }, new byte[] { 0 }) { Serializable = true });
         return
         [
             $"revision {all.Header.Revision}",
-            .. all.KeyValues.Select(kv => $"{Text(kv.Key)}={Text(kv.Value)} {kv.CreateRevision} {kv.ModRevision} {kv.Version} {kv.Lease}"),
+            .. all.KeyValues.Select(
+                kv => $"{Text(kv.Key)}={Text(kv.Value)} {kv.CreateRevision} {kv.ModRevision} {kv.Version} {kv.Lease}"),
         ];
     }
 

@@ -2,7 +2,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Tests with clusters run one after the other and beside nothing else: their deadlines are real time.</summary>
+/// <summary>
+/// Tests with clusters run one after the other and beside nothing else: their deadlines are real time.
+/// </summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class EndToEndCollection
 {

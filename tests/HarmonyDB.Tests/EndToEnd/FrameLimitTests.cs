@@ -44,7 +44,8 @@ public sealed class FrameLimitTests : IAsyncLifetime
         await _cluster.EqualContentAsync();
         Assert.Equal(33, (await leader.Database.StatusAsync()).Header.Revision - 1 - 3);
         static Task Put(EmbeddedNode node, string key) =>
-            node.Database.PutAsync(new PutRequest(EmbeddedNode.Bytes(key), new byte[LargestValue(EmbeddedNode.Bytes(key))]));
+            node.Database.PutAsync(
+                new PutRequest(EmbeddedNode.Bytes(key), new byte[LargestValue(EmbeddedNode.Bytes(key))]));
     }
 
     private static int LargestValue(byte[] key)

@@ -49,12 +49,15 @@ public sealed class HarmonyDbActorTests : TestKit
     {
         Status.Failure failure = Ask<Status.Failure>(new PutRequest(default, Bytes("1")));
         Assert.Equal(InvalidRequestReason.EmptyKey, Assert.IsType<InvalidRequestException>(failure.Cause).Reason);
-        Assert.Equal(LeaseRefusal.NotFound, Assert.IsType<LeaseException>(Ask<Status.Failure>(new KeepAliveRequest(8)).Cause).Reason);
+        Assert.Equal(
+            LeaseRefusal.NotFound,
+            Assert.IsType<LeaseException>(Ask<Status.Failure>(new KeepAliveRequest(8)).Cause).Reason);
 
         // Thrown at once, not by a task.
         await HarmonyDb.Get(Sys).StopAsync();
         Assert.IsType<NodeStoppedException>(Ask<Status.Failure>(new TimeToLiveRequest(7)).Cause);
-        await Assert.ThrowsAsync<NodeStoppedException>(() => _requests.Ask<PutResult>(new PutRequest(Bytes("a"), Bytes("1"))));
+        await Assert.ThrowsAsync<NodeStoppedException>(
+            () => _requests.Ask<PutResult>(new PutRequest(Bytes("a"), Bytes("1"))));
     }
 
     [Fact]
@@ -62,7 +65,8 @@ public sealed class HarmonyDbActorTests : TestKit
     {
         IHarmonyDb database = DispatchProxy.Create<IHarmonyDb, SlowTransactions>();
         IActorRef requests = Sys.ActorOf(HarmonyDbActor.Props(database));
-        requests.Tell(new TxnRequest { Success = [new TxnRequest { Success = [new RangeRequest(Bytes("a"))] }] }, TestActor);
+        requests.Tell(
+            new TxnRequest { Success = [new TxnRequest { Success = [new RangeRequest(Bytes("a"))] }] }, TestActor);
         requests.Tell(new PutRequest(Bytes("a"), Bytes("1")), TestActor);
         try
         {
@@ -127,7 +131,8 @@ public sealed class HarmonyDbActorTests : TestKit
         ExpectTerminated(subscription);
         await ended.Task.WaitAsync(RemainingOrDefault);
 
-        async IAsyncEnumerable<WatchResponse> Responses([System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellation)
+        async IAsyncEnumerable<WatchResponse> Responses(
+            [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellation)
         {
             using CancellationTokenRegistration registration = cancellation.Register(ended.SetResult);
             for (int revision = 1; ; revision++)

@@ -35,17 +35,23 @@ public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture
             Assert.Null(created.Previous);
             Assert.Equal(await IdAsync(node), created.Header.MemberId);
 
-            PutResult changed = await node.Database.PutAsync(new PutRequest(Bytes(key), Bytes("two")) { PreviousKeyValue = true });
+            PutResult changed = await node.Database.PutAsync(
+                new PutRequest(Bytes(key), Bytes("two")) { PreviousKeyValue = true });
             Assert.Equal(revision + 1, changed.Header.Revision);
             KeyValue previous = changed.Previous!;
-            Assert.Equal(("one", revision, revision, 1), (Text(previous.Value), previous.CreateRevision, previous.ModRevision, previous.Version));
+            Assert.Equal(
+                ("one", revision, revision, 1),
+                (Text(previous.Value), previous.CreateRevision, previous.ModRevision, previous.Version));
 
             RangeResult read = await node.Database.RangeAsync(new RangeRequest(Bytes(key)));
             KeyValue found = Assert.Single(read.KeyValues);
-            Assert.Equal((key, "two", revision, revision + 1, 2), (Text(found.Key), Text(found.Value), found.CreateRevision, found.ModRevision, found.Version));
+            Assert.Equal(
+                (key, "two", revision, revision + 1, 2),
+                (Text(found.Key), Text(found.Value), found.CreateRevision, found.ModRevision, found.Version));
             Assert.Equal(revision + 1, read.Header.Revision);
 
-            DeleteRangeResult deleted = await node.Database.DeleteRangeAsync(new DeleteRangeRequest(Bytes(key)) { PreviousKeyValues = true });
+            DeleteRangeResult deleted = await node.Database.DeleteRangeAsync(
+                new DeleteRangeRequest(Bytes(key)) { PreviousKeyValues = true });
             Assert.Equal((revision + 2, 1), (deleted.Header.Revision, deleted.Deleted));
             Assert.Equal("two", Text(Assert.Single(deleted.Previous).Value));
 
@@ -70,7 +76,8 @@ public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture
                 await node.Database.PutAsync(new PutRequest(Bytes("taken/b"), new byte[900_000]));
                 try
                 {
-                    deleted = await node.Database.DeleteRangeAsync(new DeleteRangeRequest(Bytes("taken/"), Bytes("taken0")) { PreviousKeyValues = true });
+                    deleted = await node.Database.DeleteRangeAsync(
+                        new DeleteRangeRequest(Bytes("taken/"), Bytes("taken0")) { PreviousKeyValues = true });
                 }
                 catch (OutcomeUnknownException)
                 {
@@ -97,10 +104,14 @@ public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture
         var request = new RangeRequest(Bytes("range/"), Bytes("range0"));
         RangeResult two = await cluster["n1"].Database.RangeAsync(request with { Limit = 2 });
         Assert.Equal((2, true, 3), (two.KeyValues.Count, two.More, two.Count));
-        Assert.All((await node.Database.RangeAsync(request with { KeysOnly = true })).KeyValues, kv => Assert.True(kv.Value.IsEmpty));
+        Assert.All(
+            (await node.Database.RangeAsync(request with { KeysOnly = true })).KeyValues,
+            kv => Assert.True(kv.Value.IsEmpty));
         RangeResult count = await node.Database.RangeAsync(request with { CountOnly = true });
         Assert.Equal((0, 3), (count.KeyValues.Count, count.Count));
-        Assert.Equal(3, (await node.Database.DeleteRangeAsync(new DeleteRangeRequest(Bytes("range/"), Bytes("range0")))).Deleted);
+        Assert.Equal(
+            3,
+            (await node.Database.DeleteRangeAsync(new DeleteRangeRequest(Bytes("range/"), Bytes("range0")))).Deleted);
         Assert.Empty((await cluster["n1"].PrefixAsync("range/")).KeyValues);
     }
 
@@ -112,7 +123,8 @@ public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture
         {
             string value = $"{i}";
             await cluster.Nodes[i % 3].PutAsync("latest", value);
-            Assert.All(await Task.WhenAll(cluster.Nodes.Select(n => n.GetAsync("latest"))), seen => Assert.Equal(value, seen));
+            Assert.All(
+                await Task.WhenAll(cluster.Nodes.Select(n => n.GetAsync("latest"))), seen => Assert.Equal(value, seen));
         }
     }
 
@@ -124,13 +136,25 @@ public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture
             byte[] longest = new byte[32 << 10];
             Array.Fill(longest, (byte)'k');
             byte[] large = new byte[1536 << 10];
-            long revision = (await node.Database.PutAsync(new PutRequest(longest, large.AsMemory(0, large.Length - longest.Length - 64)))).Header.Revision;
+            long revision = (await node.Database.PutAsync(
+                    new PutRequest(longest, large.AsMemory(0, large.Length - longest.Length - 64))))
+                .Header.Revision;
             Assert.Equal(InvalidRequestReason.EmptyKey, await ReasonAsync(() => node.PutAsync("", "value")));
-            Assert.Equal(InvalidRequestReason.EmptyKey, await ReasonAsync(() => node.Database.RangeAsync(new RangeRequest(default))));
-            Assert.Equal(InvalidRequestReason.EmptyKey, await ReasonAsync(() => node.Database.DeleteRangeAsync(new DeleteRangeRequest(default))));
-            Assert.Equal(InvalidRequestReason.KeyTooLarge, await ReasonAsync(() => node.PutAsync(new string('k', longest.Length + 1), "value")));
-            Assert.Equal(InvalidRequestReason.RequestTooLarge, await ReasonAsync(() => node.Database.PutAsync(new PutRequest(Bytes("k"), large))));
-            Assert.Equal(InvalidRequestReason.Malformed, await ReasonAsync(() => node.Database.RangeAsync(new RangeRequest(Bytes("k")) { Limit = -1 })));
+            Assert.Equal(
+                InvalidRequestReason.EmptyKey,
+                await ReasonAsync(() => node.Database.RangeAsync(new RangeRequest(default))));
+            Assert.Equal(
+                InvalidRequestReason.EmptyKey,
+                await ReasonAsync(() => node.Database.DeleteRangeAsync(new DeleteRangeRequest(default))));
+            Assert.Equal(
+                InvalidRequestReason.KeyTooLarge,
+                await ReasonAsync(() => node.PutAsync(new string('k', longest.Length + 1), "value")));
+            Assert.Equal(
+                InvalidRequestReason.RequestTooLarge,
+                await ReasonAsync(() => node.Database.PutAsync(new PutRequest(Bytes("k"), large))));
+            Assert.Equal(
+                InvalidRequestReason.Malformed,
+                await ReasonAsync(() => node.Database.RangeAsync(new RangeRequest(Bytes("k")) { Limit = -1 })));
 
             // A range may begin and end just after the longest key.
             byte[] after = [.. longest, 0];
@@ -146,12 +170,15 @@ public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture
     {
         const int Writes = 2000;
         await cluster.LeaderAsync();
-        PutResult[] results = await Task.WhenAll(Enumerable.Range(0, Writes).Select(i => cluster.Nodes[i % 3].PutAsync($"many/{i:d4}", $"value {i}")));
+        PutResult[] results = await Task.WhenAll(
+            Enumerable.Range(0, Writes).Select(i => cluster.Nodes[i % 3].PutAsync($"many/{i:d4}", $"value {i}")));
         Assert.Equal(Writes, results.Select(r => r.Header.Revision).Distinct().Count());
         foreach (EmbeddedNode node in cluster.Nodes)
         {
             RangeResult all = await node.PrefixAsync("many/");
-            Assert.Equal(Enumerable.Range(0, Writes).Select(i => $"many/{i:d4}=value {i}"), all.KeyValues.Select(kv => $"{Text(kv.Key)}={Text(kv.Value)}"));
+            Assert.Equal(
+                Enumerable.Range(0, Writes).Select(i => $"many/{i:d4}=value {i}"),
+                all.KeyValues.Select(kv => $"{Text(kv.Key)}={Text(kv.Value)}"));
         }
 
         await cluster.EqualContentAsync();
@@ -162,7 +189,8 @@ public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture
     {
         using var cancellation = new CancellationTokenSource();
         await cancellation.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cluster["n1"].Database.PutAsync(new PutRequest(Bytes("a"), default), cancellation.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => cluster["n1"].Database.PutAsync(new PutRequest(Bytes("a"), default), cancellation.Token));
     }
 
     private static async Task<InvalidRequestReason> ReasonAsync(Func<Task> request)

@@ -5,7 +5,9 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Leases on three nodes over real remoting: each node serves them, and they outlive their leader, but not their time.</summary>
+/// <summary>
+/// Leases on three nodes over real remoting: each node serves them, and they outlive their leader, but not their time.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class LeaseEndToEndTests : IAsyncLifetime
 {
@@ -27,7 +29,8 @@ public sealed class LeaseEndToEndTests : IAsyncLifetime
             long revision = (await node.Database.PutAsync(Leased($"lease/{node.Name}", granted.Id))).Header.Revision;
             await Task.WhenAll(_cluster.Nodes.Select(n => n.Database.KeepAliveAsync(granted.Id)));
 
-            TimeToLiveResult left = await _cluster.Nodes[0].Database.TimeToLiveAsync(new TimeToLiveRequest(granted.Id) { Keys = true });
+            TimeToLiveResult left = await _cluster.Nodes[0].Database.TimeToLiveAsync(
+                new TimeToLiveRequest(granted.Id) { Keys = true });
             Assert.Equal((granted.Id, TimeSpan.FromSeconds(60)), (left.Id, left.Granted));
 
             // A new leader gives each lease the longest election more.
@@ -36,18 +39,21 @@ public sealed class LeaseEndToEndTests : IAsyncLifetime
             Assert.Contains(granted.Id, (await _cluster.Nodes[1].Database.LeasesAsync()).Ids);
             Assert.Equal(granted.Id, Assert.Single((await node.PrefixAsync("lease/")).KeyValues).Lease);
 
-            await RefusedAsync(LeaseRefusal.AlreadyExists, () => node.Database.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.FromSeconds(9)) { Id = granted.Id }));
+            await RefusedAsync(LeaseRefusal.AlreadyExists, () =>
+                node.Database.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.FromSeconds(9)) { Id = granted.Id }));
             RevokeLeaseResult revoked = await _cluster.Nodes[2].Database.RevokeLeaseAsync(granted.Id);
             Assert.Equal((1, revision + 1), (revoked.Deleted, revoked.Header.Revision));
             Assert.Empty((await node.PrefixAsync("lease/")).KeyValues);
             await RefusedAsync(LeaseRefusal.NotFound, () => node.Database.KeepAliveAsync(granted.Id));
             await RefusedAsync(LeaseRefusal.NotFound, () => node.Database.RevokeLeaseAsync(granted.Id));
-            await RefusedAsync(LeaseRefusal.NotFound, () => node.Database.TimeToLiveAsync(new TimeToLiveRequest(granted.Id)));
+            await RefusedAsync(
+                LeaseRefusal.NotFound, () => node.Database.TimeToLiveAsync(new TimeToLiveRequest(granted.Id)));
             await RefusedAsync(LeaseRefusal.NotFound, () => node.Database.PutAsync(Leased("lease/gone", granted.Id)));
             Assert.Empty((await node.Database.LeasesAsync()).Ids);
         }
 
-        await RefusedAsync(LeaseRefusal.TimeToLiveTooLong, () => _cluster.Nodes[0].Database.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.FromSeconds(9_000_000_001))));
+        await RefusedAsync(LeaseRefusal.TimeToLiveTooLong, () =>
+            _cluster.Nodes[0].Database.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.FromSeconds(9_000_000_001))));
         await _cluster.EqualContentAsync();
     }
 
@@ -55,7 +61,9 @@ public sealed class LeaseEndToEndTests : IAsyncLifetime
     public async Task Lease_NotRenewed_EndsWithItsKeysAndNotBeforeItsTime()
     {
         EmbeddedNode node = (await OthersAsync())[0];
-        Assert.Equal(TimeSpan.FromSeconds(2), (await node.Database.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.Zero))).TimeToLive);
+        Assert.Equal(
+            TimeSpan.FromSeconds(2),
+            (await node.Database.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.Zero))).TimeToLive);
 
         // Long enough that a busy machine has written the key before it ends.
         var since = Stopwatch.StartNew();
@@ -80,7 +88,8 @@ public sealed class LeaseEndToEndTests : IAsyncLifetime
 
         // By now less than the whole is replicated as what is left; the renewal has to make up for it.
         await Poll.UntilAsync("some of it has passed", async () =>
-            (await node.Database.TimeToLiveAsync(new TimeToLiveRequest(granted.Id))).Remaining < TimeSpan.FromSeconds(10));
+            (await node.Database.TimeToLiveAsync(new TimeToLiveRequest(granted.Id))).Remaining
+                < TimeSpan.FromSeconds(10));
         var since = Stopwatch.StartNew();
         await node.Database.KeepAliveAsync(granted.Id);
         await _cluster.StopAsync(leader.Name);

@@ -4,7 +4,9 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Three nodes: a leader with a lease reads on the caller's thread, and only such a one, and only what may be read so.</summary>
+/// <summary>
+/// Three nodes: a leader with a lease reads on the caller's thread, and only such a one, and only what may be read so.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class LeaseReadEndToEndTests
 {
@@ -13,7 +15,8 @@ public sealed class LeaseReadEndToEndTests
     [Theory(Timeout = TestTimeoutMilliseconds)]
     [InlineData("on-request", ReadConsistency.Lease)]
     [InlineData("on", ReadConsistency.Linearizable)]
-    public async Task Read_OnALeaderWithALease_NeedsNobodyAndAllocatesNothing(string setting, ReadConsistency consistency)
+    public async Task Read_OnALeaderWithALease_NeedsNobodyAndAllocatesNothing(
+        string setting, ReadConsistency consistency)
     {
         var cluster = new EmbeddedCluster($"harmony.raft.lease-reads = {setting}");
         await cluster.InitializeAsync();
@@ -26,11 +29,13 @@ public sealed class LeaseReadEndToEndTests
                 // On a busy machine another can lead by the next try.
                 EmbeddedNode leader = await cluster.LeaderAsync();
                 long before = GC.GetAllocatedBytesForCurrentThread();
-                ValueTask<int> read = leader.Database.ReadAsync(key, 0, static (entry, _) => entry.Value.Length, consistency);
+                ValueTask<int> read = leader.Database.ReadAsync(
+                    key, 0, static (entry, _) => entry.Value.Length, consistency);
                 long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
                 return read.IsCompletedSuccessfully && read.Result == 1 && allocated == 0;
             });
-            RangeResult range = await (await cluster.LeaderAsync()).Database.RangeAsync(new RangeRequest(key) { Consistency = consistency });
+            RangeResult range = await (await cluster.LeaderAsync())
+                .Database.RangeAsync(new RangeRequest(key) { Consistency = consistency });
             Assert.Equal("1", Text(range.KeyValues[0].Value));
 
             // A read that does not ask for it trusts no clock, and no follower has a lease.
@@ -67,7 +72,8 @@ public sealed class LeaseReadEndToEndTests
                 EmbeddedNode leader = await cluster.MoveLeaderAsync();
                 EmbeddedNode next = await cluster.LeaderAsync();
                 await next.PutAsync("a", $"{round}");
-                Assert.Equal($"{round}", Text((await leader.Database.GetAsync(Bytes("a"), ReadConsistency.Lease))!.Value));
+                Assert.Equal(
+                    $"{round}", Text((await leader.Database.GetAsync(Bytes("a"), ReadConsistency.Lease))!.Value));
             }
         }
         finally

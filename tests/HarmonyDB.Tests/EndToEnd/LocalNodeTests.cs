@@ -66,7 +66,8 @@ public sealed class LocalNodeTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Stop_FolderIsBeingOpenedAnewForTooLong_IsToldToo()
     {
-        _system.ActorSelection("/user/harmony").Tell(new PartFailed("The state is wrong", new StateDivergedException("It is a test.")));
+        _system.ActorSelection("/user/harmony")
+            .Tell(new PartFailed("The state is wrong", new StateDivergedException("It is a test.")));
         await _reopening.HasBegun;
         await Assert.ThrowsAsync<TimeoutException>(() => _node.StopAsync(TimeSpan.FromSeconds(1)));
     }
@@ -135,23 +136,26 @@ public sealed class LocalNodeTests : IAsyncLifetime
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task ReadOfARange_CallersOwnStoreIsDamaged_IsNotTakenForTheNodes()
     {
-        await Assert.ThrowsAsync<StoreDamagedException>(() => ReadTwoKeysAsync(() => throw new StoreDamagedException("other.hdb", new PageId(7), "It is a test.")));
+        await Assert.ThrowsAsync<StoreDamagedException>(
+            () => ReadTwoKeysAsync(() => throw new StoreDamagedException("other.hdb", new PageId(7), "It is a test.")));
         await ReadTwoKeysAsync(() => true);
     }
 
     [Fact]
-    public void Read_MeetsWhatTheNextNodeWrote_SaysThatTheNodeHasStopped() => Assert.Throws<NodeStoppedException>(() => _node.Read<int>(_ =>
-    {
-        _node.Incarnation.End(new NodeStoppedException("It is a test."));
-        throw new KeyspaceCorruptException("It is of another transaction.");
-    }));
+    public void Read_MeetsWhatTheNextNodeWrote_SaysThatTheNodeHasStopped() =>
+        Assert.Throws<NodeStoppedException>(() => _node.Read<int>(_ =>
+        {
+            _node.Incarnation.End(new NodeStoppedException("It is a test."));
+            throw new KeyspaceCorruptException("It is of another transaction.");
+        }));
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Snapshot_CannotBegin_KeepsNothingOfTheStore()
     {
         // As when a snapshot of the leader's takes the store's place just then.
         var maintenance = new NodeMaintenance(_node, _ => throw new ObjectDisposedException("the store"));
-        await Assert.ThrowsAsync<NodeStoppedException>(async () => await maintenance.SnapshotAsync(default).GetAsyncEnumerator().MoveNextAsync());
+        await Assert.ThrowsAsync<NodeStoppedException>(
+            async () => await maintenance.SnapshotAsync(default).GetAsyncEnumerator().MoveNextAsync());
         Assert.DoesNotContain(_node.Files.ReadStatistics().Readers, r => r.Name == "snapshot");
     }
 
@@ -166,13 +170,15 @@ public sealed class LocalNodeTests : IAsyncLifetime
             Assert.True(await maintenance.SnapshotAsync(default).GetAsyncEnumerator().MoveNextAsync());
         }
 
-        await Assert.ThrowsAsync<TooManyRequestsException>(async () => await maintenance.SnapshotAsync(default).GetAsyncEnumerator().MoveNextAsync());
+        await Assert.ThrowsAsync<TooManyRequestsException>(
+            async () => await maintenance.SnapshotAsync(default).GetAsyncEnumerator().MoveNextAsync());
         Assert.True(time.IsSet);
         time.Ring(1);
         Assert.True(await maintenance.SnapshotAsync(default).GetAsyncEnumerator().MoveNextAsync());
     }
 
-    private NodeMaintenance Maintenance(TimeProvider? time = null) => new(_node, revision => new ResponseHeader(1, 1, revision, 1), time);
+    private NodeMaintenance Maintenance(TimeProvider? time = null) =>
+        new(_node, revision => new ResponseHeader(1, 1, revision, 1), time);
 
     private async Task ReadTwoKeysAsync(Func<bool> read)
     {
@@ -184,6 +190,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
         }
 
         await new NodeReads(_node, Patience).ReadRangeAsync(
-            "a"u8.ToArray(), RangeEnd.ToLastKey, read, static (_, read) => read(), ReadConsistency.Serializable, default);
+            "a"u8.ToArray(), RangeEnd.ToLastKey, read, static (_, read) => read(), ReadConsistency.Serializable,
+            default);
     }
 }

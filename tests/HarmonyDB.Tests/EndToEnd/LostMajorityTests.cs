@@ -25,7 +25,8 @@ public sealed class LostMajorityTests : IAsyncLifetime
         await _cluster.StopAsync("n2");
         EmbeddedNode last = _cluster["n3"];
         NodeStatus status = null!;
-        await Poll.UntilAsync("the last one has no leader", async () => (status = await last.Database.StatusAsync()).Leader == 0);
+        await Poll.UntilAsync(
+            "the last one has no leader", async () => (status = await last.Database.StatusAsync()).Leader == 0);
         IReadOnlyList<string> content = await last.ContentAsync();
 
         string file = _cluster.DataFolder("last.snapshot");

@@ -9,7 +9,10 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>What an operator does to a node that serves: a snapshot and a new cluster made of it, hashes to compare members by, a shorter file.</summary>
+/// <summary>
+/// What an operator does to a node that serves: a snapshot and a new cluster made of it, hashes to compare members by,
+/// a shorter file.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class MaintenanceTests : IAsyncLifetime
 {
@@ -30,9 +33,11 @@ public sealed class MaintenanceTests : IAsyncLifetime
     public async Task Snapshot_Restored_IsANewClusterWithTheSameContent()
     {
         EmbeddedNode old = await StartAsync("n1");
-        await Task.WhenAll(Enumerable.Range(0, 300).Select(i => old.PutAsync($"k{i:d3}", new string((char)('a' + (i % 26)), 400))));
+        await Task.WhenAll(
+            Enumerable.Range(0, 300).Select(i => old.PutAsync($"k{i:d3}", new string((char)('a' + (i % 26)), 400))));
 
-        LeaseResult lease = await old.Database.GrantLeaseAsync(new GrantLeaseRequest(TimeSpan.FromHours(1)) { Id = 77 });
+        LeaseResult lease = await old.Database.GrantLeaseAsync(
+            new GrantLeaseRequest(TimeSpan.FromHours(1)) { Id = 77 });
         await old.Database.PutAsync(new PutRequest(Bytes("leased"), Bytes("yes")) { Lease = lease.Id });
         string file = await SaveAsync(old, "good.snapshot");
         IReadOnlyList<string> content = await old.ContentAsync();
@@ -78,9 +83,11 @@ public sealed class MaintenanceTests : IAsyncLifetime
         AssertRefused([]);
         AssertRefused([.. bytes, .. new byte[512]]);
 
-        Assert.Throws<DataFolderException>(() => SnapshotFile.Restore(good, _folder.File("n1"), "n1", Address("n1"), []));
+        Assert.Throws<DataFolderException>(
+            () => SnapshotFile.Restore(good, _folder.File("n1"), "n1", Address("n1"), []));
         Assert.Throws<ArgumentException>(() => SnapshotFile.Restore(good, _folder.File("n9"), "n9", "nonsense", []));
-        Assert.Throws<ArgumentException>(() => SnapshotFile.Restore(good, _folder.File("n9"), "n9", Address("n9"), ["n9:2379"]));
+        Assert.Throws<ArgumentException>(
+            () => SnapshotFile.Restore(good, _folder.File("n9"), "n9", Address("n9"), ["n9:2379"]));
         Assert.False(Directory.Exists(_folder.File("n9")));
     }
 
@@ -95,7 +102,8 @@ public sealed class MaintenanceTests : IAsyncLifetime
         byte[] content = (await File.ReadAllBytesAsync(file))[..^SHA256.HashSizeInBytes];
         content[content.Length / 2] ^= 1;
         await File.WriteAllBytesAsync(file, [.. content, .. SHA256.HashData(content)]);
-        Assert.Throws<InvalidDataException>(() => SnapshotFile.Restore(file, _folder.File("n2"), "n2", Address("n2"), []));
+        Assert.Throws<InvalidDataException>(
+            () => SnapshotFile.Restore(file, _folder.File("n2"), "n2", Address("n2"), []));
 
         Assert.False(Directory.Exists(_folder.File("n2")));
 
@@ -143,8 +151,10 @@ public sealed class MaintenanceTests : IAsyncLifetime
 
         async Task FillAndDeleteAsync(string prefix, int kept)
         {
-            await Task.WhenAll(Enumerable.Range(0, 400).Select(i => node.PutAsync($"{prefix}{i:d3}", new string('x', 8000))));
-            await node.Database.DeleteRangeAsync(new DeleteRangeRequest(Bytes(prefix), Bytes($"{prefix}{400 - kept:d3}")));
+            await Task.WhenAll(
+                Enumerable.Range(0, 400).Select(i => node.PutAsync($"{prefix}{i:d3}", new string('x', 8000))));
+            await node.Database.DeleteRangeAsync(
+                new DeleteRangeRequest(Bytes(prefix), Bytes($"{prefix}{400 - kept:d3}")));
             PutResult last = await node.PutAsync("last", prefix);
             await node.Database.CompactAsync(new CompactRequest(last.Header.Revision) { Physical = true });
         }
@@ -197,7 +207,8 @@ public sealed class MaintenanceTests : IAsyncLifetime
         string path = _folder.File("bad.snapshot");
         File.WriteAllBytes(path, bytes);
         Assert.Throws<InvalidDataException>(() => SnapshotFile.Inspect(path, _folder.FullPath));
-        Assert.Throws<InvalidDataException>(() => SnapshotFile.Restore(path, _folder.File("n9"), "n9", Address("n9"), []));
+        Assert.Throws<InvalidDataException>(
+            () => SnapshotFile.Restore(path, _folder.File("n9"), "n9", Address("n9"), []));
         Assert.False(Directory.Exists(_folder.File("n9")));
     }
 

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Members join, lead and leave a cluster of real nodes, and one that comes late gets the store instead of the log.</summary>
+/// <summary>
+/// Members join, lead and leave a cluster of real nodes, and one that comes late gets the store instead of the log.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class MembershipTests : IAsyncLifetime
 {
@@ -31,11 +33,15 @@ public sealed class MembershipTests : IAsyncLifetime
         EmbeddedNode leader = await _cluster.LeaderAsync();
         await FillAsync(leader, 600);
         string log = Path.Combine(_cluster.DataFolder(leader.Name), "log");
-        await Poll.UntilAsync("the first segment is gone", () => Task.FromResult(Directory.GetFiles(log, "0000000000000001-*").Length == 0));
+        await Poll.UntilAsync(
+            "the first segment is gone",
+            () => Task.FromResult(Directory.GetFiles(log, "0000000000000001-*").Length == 0));
 
         MemberChangeResult added = await leader.Database.AddMemberAsync(new AddMemberRequest(_cluster.JoiningAddress));
         EmbeddedNode joined = await _cluster.JoinAsync();
-        await Poll.UntilAsync("n4 votes", async () => (await joined.Database.StatusAsync()).Members.Any(m => m.Id == added.MemberId && !m.IsLearner));
+        await Poll.UntilAsync(
+            "n4 votes",
+            async () => (await joined.Database.StatusAsync()).Members.Any(m => m.Id == added.MemberId && !m.IsLearner));
         await _cluster.LeaderAsync();
         await _cluster.EqualContentAsync();
         Assert.Equal(new string('x', 8000), await joined.GetAsync("k/0000"));
@@ -46,10 +52,12 @@ public sealed class MembershipTests : IAsyncLifetime
         {
             await _cluster.MoveLeaderAsync(added.MemberId);
             return await _cluster.LeaderAsync() == joined
-                && await Record.ExceptionAsync(() => leader.Database.MoveLeaderAsync(added.MemberId)) is MembershipException { Reason: MembershipRefusal.NotLeader };
+                && await Record.ExceptionAsync(() => leader.Database.MoveLeaderAsync(added.MemberId))
+                    is MembershipException { Reason: MembershipRefusal.NotLeader };
         });
 
-        // Asked of a follower, carried out by the leader, which is the one that goes: word of the next one can be here long before its answer.
+        // Asked of a follower, carried out by the leader, which is the one that goes: word of the next one can be here
+        // long before its answer.
         await Poll.UntilAsync("n4 is no member", async () =>
         {
             try
@@ -58,7 +66,10 @@ public sealed class MembershipTests : IAsyncLifetime
                 return true;
             }
             catch (HarmonyException e) when (e is OutcomeUnknownException or RequestTimeoutException
-                or MembershipException { Reason: MembershipRefusal.NotFound or MembershipRefusal.TooFewVoters or MembershipRefusal.Busy })
+                or MembershipException
+            {
+                Reason: MembershipRefusal.NotFound or MembershipRefusal.TooFewVoters or MembershipRefusal.Busy
+            })
             {
                 return e is MembershipException { Reason: MembershipRefusal.NotFound };
             }
@@ -89,7 +100,9 @@ public sealed class MembershipTests : IAsyncLifetime
             bool isMember = (await joined.Database.StatusAsync()).Header.ClusterId != 0;
             try
             {
-                count = (await joined.PrefixAsync("k/", serializable: true)).Count is var found && isMember ? found : null;
+                count = (await joined.PrefixAsync("k/", serializable: true)).Count is var found && isMember
+                    ? found
+                    : null;
             }
             catch (RequestTimeoutException)
             {

@@ -65,13 +65,18 @@ public sealed class NodeFailureTests : IAsyncLifetime
         await Poll.UntilAsync("requests end by their deadline", async () =>
         {
             var clock = Stopwatch.StartNew();
-            Task<PutResult>[] writes = [.. Enumerable.Range(0, 20).Select(i => hurried.PutAsync(Bytes($"lost/{i}"), Bytes("x")))];
+            Task<PutResult>[] writes =
+                [.. Enumerable.Range(0, 20).Select(i => hurried.PutAsync(Bytes($"lost/{i}"), Bytes("x")))];
             HarmonyException[] failures = await Task.WhenAll(writes.Select(FailureAsync));
-            Assert.All(failures, f => Assert.True(
-                f is RequestTimeoutException { MayHaveHappened: false } or OutcomeUnknownException { MayHaveHappened: true }, f.ToString()));
+            Assert.All(failures, f =>
+                Assert.True(
+                    f is RequestTimeoutException { MayHaveHappened: false }
+                        or OutcomeUnknownException { MayHaveHappened: true },
+                    f.ToString()));
             await Assert.ThrowsAsync<RequestTimeoutException>(() => hurried.GetAsync(Bytes("before")));
 
-            // What comes after the deadline is the machine's business, but not each time, and not its own deadline and slack of the caller.
+            // What comes after the deadline is the machine's business, but not each time, and not its own deadline and
+            // slack of the caller.
             Assert.True(clock.Elapsed >= RequestTimeout);
             return clock.Elapsed <= (2 * RequestTimeout) + TimeSpan.FromSeconds(3);
         });
@@ -134,20 +139,22 @@ public sealed class NodeFailureTests : IAsyncLifetime
     }
 
     /// <summary>Puts, and puts again while there is no answer: the value is the same each time.</summary>
-    private static Task PutAsync(EmbeddedNode node, string key, string value) => Poll.UntilAsync($"{key} is written through {node.Name}", async () =>
-    {
-        try
+    private static Task PutAsync(EmbeddedNode node, string key, string value) =>
+        Poll.UntilAsync($"{key} is written through {node.Name}", async () =>
         {
-            await node.PutAsync(key, value);
-            return true;
-        }
-        catch (HarmonyException e) when (e is RequestTimeoutException or OutcomeUnknownException)
-        {
-            return false;
-        }
-    });
+            try
+            {
+                await node.PutAsync(key, value);
+                return true;
+            }
+            catch (HarmonyException e) when (e is RequestTimeoutException or OutcomeUnknownException)
+            {
+                return false;
+            }
+        });
 
-    private static async Task<string> LastValueAsync(IHarmonyDb database, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> rangeEnd)
+    private static async Task<string> LastValueAsync(
+        IHarmonyDb database, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> rangeEnd)
     {
         string last = "none";
         await database.ReadRangeAsync(key, rangeEnd, 0, (entry, _) =>
@@ -158,9 +165,13 @@ public sealed class NodeFailureTests : IAsyncLifetime
         return last;
     }
 
-    private static async Task<HarmonyException> FailureAsync(Task<PutResult> write) => await Assert.ThrowsAnyAsync<HarmonyException>(() => write);
+    private static async Task<HarmonyException> FailureAsync(Task<PutResult> write) =>
+        await Assert.ThrowsAnyAsync<HarmonyException>(() => write);
 
-    /// <summary>Writes a key of its own after the other through each node, until told to stop. Any failure that is not typed ends it.</summary>
+    /// <summary>
+    /// Writes a key of its own after the other through each node, until told to stop. Any failure that is not typed
+    /// ends it.
+    /// </summary>
     private sealed class Writers
     {
         private readonly CancellationTokenSource _stop = new();
@@ -175,7 +186,9 @@ public sealed class NodeFailureTests : IAsyncLifetime
 
         public async Task AcknowledgedAsync(int count)
         {
-            await Poll.UntilAsync($"{count} writes are acknowledged", () => Acknowledged.Count >= count || _writers.Any(w => w.IsFaulted));
+            await Poll.UntilAsync(
+                $"{count} writes are acknowledged",
+                () => Acknowledged.Count >= count || _writers.Any(w => w.IsFaulted));
             Assert.All(_writers, w => Assert.Null(w.Exception));
         }
 

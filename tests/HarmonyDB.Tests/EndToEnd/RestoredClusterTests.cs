@@ -6,7 +6,10 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>A cluster that begins with a snapshot, whose log begins where the snapshot ends: whoever joins it, or comes back late, has no entry to start from.</summary>
+/// <summary>
+/// A cluster that begins with a snapshot, whose log begins where the snapshot ends: whoever joins it, or comes back
+/// late, has no entry to start from.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class RestoredClusterTests : IAsyncLifetime
 {
@@ -52,7 +55,9 @@ public sealed class RestoredClusterTests : IAsyncLifetime
 
         joined = await StartAsync("n3", "n2", "n3");
         await EqualContentAsync(first, joined);
-        Assert.Equal((50L, 50L), ((await joined.PrefixAsync("before", serializable: true)).Count, (await joined.PrefixAsync("between", serializable: true)).Count));
+        Assert.Equal((50L, 50L), (
+            (await joined.PrefixAsync("before", serializable: true)).Count,
+            (await joined.PrefixAsync("between", serializable: true)).Count));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -62,11 +67,14 @@ public sealed class RestoredClusterTests : IAsyncLifetime
         await FillAsync(old, "before", 50);
         string file = _folder.File("snapshot");
         await old.SaveAsync(file);
-        SnapshotFile.Restore(file, _folder.File("n2"), "n2", Address("n2").Replace("127.0.0.1", "localhost", StringComparison.Ordinal), []);
+        SnapshotFile.Restore(
+            file, _folder.File("n2"), "n2", Address("n2").Replace("127.0.0.1", "localhost", StringComparison.Ordinal),
+            []);
         EmbeddedNode first = await StartAsync("n2", "n2");
         await first.Database.AddMemberAsync(new AddMemberRequest(Address("n3")));
         EmbeddedNode joined = await StartAsync("n3", "n2", "n3");
-        await Poll.UntilAsync("the other one votes", async () => (await first.Database.StatusAsync()).Members.All(m => !m.IsLearner));
+        await Poll.UntilAsync(
+            "the other one votes", async () => (await first.Database.StatusAsync()).Members.All(m => !m.IsLearner));
         await EqualContentAsync(first, joined);
 
         // The votes find it, too.
@@ -117,7 +125,8 @@ public sealed class RestoredClusterTests : IAsyncLifetime
     private static async Task EqualContentAsync(EmbeddedNode first, EmbeddedNode other)
     {
         await Poll.UntilAsync("the other member has applied what the first has, and answers from it", async () =>
-            (await other.Database.StatusAsync()).AppliedIndex == (await first.Database.StatusAsync()).AppliedIndex && await other.AnswersAsync());
+            (await other.Database.StatusAsync()).AppliedIndex == (await first.Database.StatusAsync()).AppliedIndex
+            && await other.AnswersAsync());
         Assert.Equal(await first.ContentAsync(), await other.ContentAsync());
     }
 

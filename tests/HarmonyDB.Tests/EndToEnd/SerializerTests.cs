@@ -30,7 +30,8 @@ public sealed class SerializerTests : TestKit
 
         Sys.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString("another.extension = on"));
 
-        Assert.All(PeerSerializer.Types, type => Assert.IsType<PeerSerializer>(Sys.Serialization.FindSerializerForType(type)));
+        Assert.All(
+            PeerSerializer.Types, type => Assert.IsType<PeerSerializer>(Sys.Serialization.FindSerializerForType(type)));
         await database.StopAsync();
     }
 }

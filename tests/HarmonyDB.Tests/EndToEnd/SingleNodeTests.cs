@@ -16,7 +16,10 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>A node that is a cluster of its own, mostly in an ActorSystem without remoting: starting, refusing to start, and stopping.</summary>
+/// <summary>
+/// A node that is a cluster of its own, mostly in an ActorSystem without remoting: starting, refusing to start, and
+/// stopping.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class SingleNodeTests : IAsyncLifetime
 {
@@ -43,13 +46,15 @@ public sealed class SingleNodeTests : IAsyncLifetime
         var database = HarmonyDb.Get(system);
         Assert.Same(database, HarmonyDb.Get(system));
         Assert.Equal(2, (await database.PutAsync(new PutRequest(Bytes("a"), Bytes("1")))).Header.Revision);
-        Assert.Equal("1", Text(Assert.Single((await database.RangeAsync(new RangeRequest(Bytes("a")))).KeyValues).Value));
+        Assert.Equal(
+            "1", Text(Assert.Single((await database.RangeAsync(new RangeRequest(Bytes("a")))).KeyValues).Value));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Get_SystemWithADefaultMailboxOfItsOwn_NodeHasOthers()
     {
-        ActorSystem system = System($"akka.actor.default-mailbox.mailbox-type = \"{typeof(ApplicationsMailbox).AssemblyQualifiedName}\"");
+        ActorSystem system = System(
+            $"akka.actor.default-mailbox.mailbox-type = \"{typeof(ApplicationsMailbox).AssemblyQualifiedName}\"");
         await HarmonyDb.Get(system).PutAsync(new PutRequest(Bytes("a"), Bytes("1")));
         IActorRef other = system.ActorOf(Props.Empty, "other");
         Assert.Equal(new ActorIdentity(1, other), await other.Ask<ActorIdentity>(new Identify(1)));
@@ -63,7 +68,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
     {
         var database = HarmonyDb.Get(System("akka.actor.serialize-messages = on"));
         await database.PutAsync(new PutRequest(Bytes("a"), Bytes("1")));
-        Assert.Equal("1", Text(Assert.Single((await database.RangeAsync(new RangeRequest(Bytes("a")))).KeyValues).Value));
+        Assert.Equal(
+            "1", Text(Assert.Single((await database.RangeAsync(new RangeRequest(Bytes("a")))).KeyValues).Value));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -76,7 +82,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
             database.PutAsync(new PutRequest(Bytes("a"), Bytes("1"))),
             database.RangeAsync(new RangeRequest(Bytes("a"))),
             database.ReadAsync(Bytes("a"), 0, static (_, _) => 0, ReadConsistency.Serializable).AsTask(),
-            database.ReadRangeAsync(Bytes("a"), default, 0, static (_, _) => true, ReadConsistency.Serializable).AsTask(),
+            database.ReadRangeAsync(
+                Bytes("a"), default, 0, static (_, _) => true, ReadConsistency.Serializable).AsTask(),
             database.KeepAliveAsync(1),
             database.TimeToLiveAsync(new TimeToLiveRequest(1)),
             database.StatusAsync(),
@@ -101,7 +108,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
         Assert.False(reason.Failed, reason.Reason);
         Assert.Same(reason, await database.Completion);
         await Assert.ThrowsAsync<NodeStoppedException>(() => database.PutAsync(new PutRequest(Bytes("a"), Bytes("2"))));
-        await Assert.ThrowsAsync<NodeStoppedException>(() => database.RangeAsync(new RangeRequest(Bytes("a")) { Serializable = true }));
+        await Assert.ThrowsAsync<NodeStoppedException>(
+            () => database.RangeAsync(new RangeRequest(Bytes("a")) { Serializable = true }));
         await Assert.ThrowsAsync<NodeStoppedException>(() => database.StatusAsync());
 
         var next = HarmonyDb.Get(System());
@@ -140,7 +148,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
             "the node has restarted", () => node.Incarnation != before && node.Incarnation.IsServing);
 
         // A long read of the old store may come upon it only now.
-        Assert.IsType<RequestTimeoutException>(node.StoppedBy(before, new StoreDamagedException("store.hdb", new PageId(7), "It is a test.")));
+        Assert.IsType<RequestTimeoutException>(
+            node.StoppedBy(before, new StoreDamagedException("store.hdb", new PageId(7), "It is a test.")));
         NodeStopReason reason = await node.StopAsync(StopLimit);
         Assert.False(reason.Failed, reason.Reason);
     }
@@ -183,9 +192,11 @@ public sealed class SingleNodeTests : IAsyncLifetime
     public async Task Put_ManyAtOnceWithASmallRequestLimit_AreNotTooLargeTogether()
     {
         // A batch may be larger than the largest request.
-        var database = HarmonyDb.Get(System("harmony { limits.max-request-bytes = 4KiB, raft.max-append-bytes = 512KiB }"));
+        var database = HarmonyDb.Get(
+            System("harmony { limits.max-request-bytes = 4KiB, raft.max-append-bytes = 512KiB }"));
         byte[] value = new byte[3 << 10];
-        PutResult[] results = await Task.WhenAll(Enumerable.Range(0, 400).Select(i => database.PutAsync(new PutRequest(Bytes($"k{i:d3}"), value))));
+        PutResult[] results = await Task.WhenAll(
+            Enumerable.Range(0, 400).Select(i => database.PutAsync(new PutRequest(Bytes($"k{i:d3}"), value))));
         Assert.Equal(400, results.Select(r => r.Header.Revision).Distinct().Count());
     }
 
@@ -195,7 +206,9 @@ public sealed class SingleNodeTests : IAsyncLifetime
         var database = HarmonyDb.Get(System("harmony.limits.max-pending-requests = 5"));
         Exception?[] failures = await Task.WhenAll(Enumerable.Range(0, 500).Select(
             i => Record.ExceptionAsync(() => database.PutAsync(new PutRequest(Bytes($"k{i:d3}"), default)))));
-        Assert.All(failures, f => Assert.True(f is null or TooManyRequestsException { MayHaveHappened: false }, f?.ToString()));
+        Assert.All(
+            failures,
+            f => Assert.True(f is null or TooManyRequestsException { MayHaveHappened: false }, f?.ToString()));
         long written = (await database.RangeAsync(new RangeRequest(Bytes("k"), Bytes("l")) { CountOnly = true })).Count;
         Assert.Equal(failures.Count(f => f is null), written);
         Assert.InRange(written, 5, 499);
@@ -204,7 +217,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
     [Fact]
     public void Get_WrongSettings_ThrowsAndTouchesNothing()
     {
-        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(() => HarmonyDb.Get(System("harmony.raft.heartbeat = 1s")));
+        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(
+            () => HarmonyDb.Get(System("harmony.raft.heartbeat = 1s")));
         Assert.StartsWith("harmony.raft.heartbeat is not a setting", exception.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(Data));
     }
@@ -227,7 +241,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0, maximum-frame-size = 128000b }
             """));
         await database.PutAsync(new PutRequest(Bytes("a"), Bytes("1")));
-        InvalidRequestException refusal = await Assert.ThrowsAsync<InvalidRequestException>(() => database.AddMemberAsync(new AddMemberRequest("127.0.0.1:4063")));
+        InvalidRequestException refusal = await Assert.ThrowsAsync<InvalidRequestException>(
+            () => database.AddMemberAsync(new AddMemberRequest("127.0.0.1:4063")));
         Assert.Contains("maximum-frame-size is 128000 bytes", refusal.Message, StringComparison.Ordinal);
         Assert.Single((await database.StatusAsync()).Members);
     }
@@ -242,9 +257,13 @@ public sealed class SingleNodeTests : IAsyncLifetime
             """)).WithTimeout(TimeSpan.FromMilliseconds(200));
         var read = new RangeRequest(Bytes("a")) { Serializable = true };
         TxnCompare compare = TxnCompare.Version(Bytes("a"), TxnCompareResult.Equal, 0);
-        Assert.True((await database.TxnAsync(new TxnRequest { Compares = [compare], Success = [read], Failure = [read, read] })).Succeeded);
-        await Assert.ThrowsAsync<RequestTimeoutException>(() => database.TxnAsync(new TxnRequest { Success = [read], Failure = [read with { Serializable = false }] }));
-        await Assert.ThrowsAsync<RequestTimeoutException>(() => database.TxnAsync(new TxnRequest { Compares = [compare] }));
+        Assert.True(
+            (await database.TxnAsync(new TxnRequest { Compares = [compare], Success = [read], Failure = [read, read] }))
+                .Succeeded);
+        await Assert.ThrowsAsync<RequestTimeoutException>(() =>
+            database.TxnAsync(new TxnRequest { Success = [read], Failure = [read with { Serializable = false }] }));
+        await Assert.ThrowsAsync<RequestTimeoutException>(
+            () => database.TxnAsync(new TxnRequest { Compares = [compare] }));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -259,8 +278,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
         CompactedRevisionException refusal = await Assert.ThrowsAsync<CompactedRevisionException>(
             () => database.TxnAsync(new TxnRequest { Success = [newest, newest with { Revision = 3 }, inner] }));
         Assert.StartsWith("Revision 2 has been compacted", refusal.Message, StringComparison.Ordinal);
-        FutureRevisionException early = await Assert.ThrowsAsync<FutureRevisionException>(
-            () => database.TxnAsync(new TxnRequest { Success = [newest with { Revision = 3 }, newest with { Revision = 4 }] }));
+        FutureRevisionException early = await Assert.ThrowsAsync<FutureRevisionException>(() => database.TxnAsync(
+            new TxnRequest { Success = [newest with { Revision = 3 }, newest with { Revision = 4 }] }));
         Assert.StartsWith("Revision 4 is in the future", early.Message, StringComparison.Ordinal);
     }
 
@@ -286,8 +305,11 @@ public sealed class SingleNodeTests : IAsyncLifetime
         Assert.Equal(1, (await database.RangeAsync(new RangeRequest(Bytes("a")))).Count);
 
         // Each reader asks for another while it has its own.
-        int Nest(int depth) => depth == 0 ? 0 : database.ReadAsync(
-            Bytes("a"), depth, (_, left) => Nest(left - 1), ReadConsistency.Serializable).AsTask().GetAwaiter().GetResult();
+        int Nest(int depth) =>
+            depth == 0
+                ? 0
+                : database.ReadAsync(Bytes("a"), depth, (_, left) => Nest(left - 1), ReadConsistency.Serializable)
+                    .AsTask().GetAwaiter().GetResult();
     }
 
     [Fact]
@@ -315,7 +337,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
     }
 
     private static void ReportAsWrong(ActorSystem system) =>
-        system.ActorSelection("/user/harmony").Tell(new PartFailed("The state is wrong", new StateDivergedException("It is a test.")));
+        system.ActorSelection("/user/harmony")
+            .Tell(new PartFailed("The state is wrong", new StateDivergedException("It is a test.")));
 
     private ActorSystem System(string settings = "")
     {

@@ -63,7 +63,8 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
 
         // It does not wait for long until the others have it.
         await Poll.UntilAsync("the others know", async () => (await other.AlarmsAsync()).Alarms.Count > 0);
-        Assert.Equal(new Alarm(status.Header.MemberId, AlarmKind.Corrupt), Assert.Single((await other.AlarmsAsync()).Alarms));
+        Assert.Equal(
+            new Alarm(status.Header.MemberId, AlarmKind.Corrupt), Assert.Single((await other.AlarmsAsync()).Alarms));
 
         // That is no reason for the others to stop.
         await _cluster["n1"].PutAsync("c", "still");
@@ -84,7 +85,8 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
 
         await using IAsyncEnumerator<SnapshotPart> backup = diverged.Database.SnapshotAsync().GetAsyncEnumerator();
         Assert.True(await backup.MoveNextAsync());
-        await using IAsyncEnumerator<WatchResponse> watch = diverged.Database.WatchAsync(new WatchRequest(Bytes("a"))).GetAsyncEnumerator();
+        await using IAsyncEnumerator<WatchResponse> watch = diverged.Database.WatchAsync(new WatchRequest(Bytes("a")))
+            .GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync());
         long revision = watch.Current.Header.Revision;
 
@@ -102,7 +104,8 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         {
             try
             {
-                await using IAsyncEnumerator<WatchResponse> next = diverged.Database.WatchAsync(new WatchRequest(Bytes("a"))).GetAsyncEnumerator();
+                await using IAsyncEnumerator<WatchResponse> next =
+                    diverged.Database.WatchAsync(new WatchRequest(Bytes("a"))).GetAsyncEnumerator();
                 Assert.True(await next.MoveNextAsync());
                 Assert.InRange(next.Current.Header.Revision, revision, long.MaxValue);
                 return true;
@@ -114,7 +117,9 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         });
 
         HarmonyDb other = _cluster["n1"].Database;
-        await Poll.UntilAsync("n3 has another id", async () => (await other.StatusAsync()).Members.Where(m => !m.IsLearner).Select(m => m.Id).Max() == 4);
+        await Poll.UntilAsync(
+            "n3 has another id",
+            async () => (await other.StatusAsync()).Members.Where(m => !m.IsLearner).Select(m => m.Id).Max() == 4);
         await diverged.PutAsync("b", "after");
         Assert.Equal(value.Length, (await diverged.Database.GetAsync(Bytes($"k{written}")))!.Value.Length);
         await _cluster.LeaderAsync();
@@ -124,7 +129,11 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         Assert.NotEqual(before.Header.MemberId, (await diverged.Database.StatusAsync()).Header.MemberId);
         await Poll.UntilAsync("there is no alarm", async () => (await other.AlarmsAsync()).Alarms.Count == 0);
 
-        string[] LogFiles() => [.. Directory.GetFiles(Path.Combine(_cluster.DataFolder("n3"), "log"), "*.log").Order(StringComparer.Ordinal)];
+        string[] LogFiles() =>
+        [
+            .. Directory.GetFiles(Path.Combine(_cluster.DataFolder("n3"), "log"), "*.log")
+                .Order(StringComparer.Ordinal),
+        ];
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
@@ -179,7 +188,10 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
                     return true;
                 }
                 catch (HarmonyException e) when (e is OutcomeUnknownException or RequestTimeoutException
-                    or MembershipException { Reason: MembershipRefusal.NotFound or MembershipRefusal.TooFewVoters or MembershipRefusal.Busy })
+                    or MembershipException
+                {
+                    Reason: MembershipRefusal.NotFound or MembershipRefusal.TooFewVoters or MembershipRefusal.Busy
+                })
                 {
                     // On a busy machine the third one may not have been heard for a moment.
                     return e is MembershipException { Reason: MembershipRefusal.NotFound };
@@ -189,7 +201,8 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
             Directory.Delete(_cluster.DataFolder(name), recursive: true);
             await right.AddMemberAsync(new AddMemberRequest(member.Settings.Self.RaftAddress));
             await _cluster.StartAsync(name, settings: Unchecked + "harmony.cluster.join = on");
-            await Poll.UntilAsync($"{name} votes", async () => (await right.StatusAsync()).Members.Count(m => !m.IsLearner) == 3);
+            await Poll.UntilAsync(
+                $"{name} votes", async () => (await right.StatusAsync()).Members.Count(m => !m.IsLearner) == 3);
         }
 
         await _cluster.EqualContentAsync();
@@ -203,7 +216,8 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         NodeStatus status = await node.Database.StatusAsync();
         var (own, others) = (new StateSummary(1, 1, 0), new StateSummary(2, 1, 0));
         node.System.ActorSelection("/user/harmony/housekeeping").Tell(new HashesReported([
-            new StateHashReport(0, 1, own), .. status.Members.Select(m => new StateHashReport(m.Id, 1, m.Id == status.Header.MemberId ? own : others))]));
+            new StateHashReport(0, 1, own), .. status.Members.Select(
+                m => new StateHashReport(m.Id, 1, m.Id == status.Header.MemberId ? own : others))]));
         return status;
     }
 

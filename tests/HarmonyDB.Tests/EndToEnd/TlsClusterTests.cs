@@ -4,7 +4,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Three nodes that talk over TLS. Whose certificate is trusted is the affair of remoting, so that here they take any.</summary>
+/// <summary>
+/// Three nodes that talk over TLS. Whose certificate is trusted is the affair of remoting, so that here they take any.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class TlsClusterTests : IAsyncLifetime
 {
@@ -43,6 +45,7 @@ public sealed class TlsClusterTests : IAsyncLifetime
             await node.PutAsync(node.Name, "written here");
         }
 
-        Assert.All(await Task.WhenAll(_cluster.Nodes.Select(n => n.PrefixAsync("n"))), read => Assert.Equal(3, read.Count));
+        Assert.All(
+            await Task.WhenAll(_cluster.Nodes.Select(n => n.PrefixAsync("n"))), read => Assert.Equal(3, read.Count));
     }
 }

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Members that do not allow requests of the same size, as while the limit is changed on one after the other.</summary>
+/// <summary>
+/// Members that do not allow requests of the same size, as while the limit is changed on one after the other.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class UnequalLimitsTests : IAsyncLifetime
 {
@@ -22,7 +24,8 @@ public sealed class UnequalLimitsTests : IAsyncLifetime
         await _cluster.StopAsync("n1");
         EmbeddedNode generous = await _cluster.StartAsync("n1", settings: "harmony.limits.max-request-bytes = 512KiB");
         await _cluster.MoveLeaderAsync((await _cluster["n2"].Database.StatusAsync()).Header.MemberId);
-        await Task.WhenAll(Enumerable.Range(0, 200).Select(i => generous.Database.PutAsync(new PutRequest(EmbeddedNode.Bytes($"many{i}"), new byte[2048]))));
+        await Task.WhenAll(Enumerable.Range(0, 200)
+            .Select(i => generous.Database.PutAsync(new PutRequest(EmbeddedNode.Bytes($"many{i}"), new byte[2048]))));
         Assert.Equal(200, (await generous.PrefixAsync("many")).Count);
     }
 

@@ -5,7 +5,9 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Watches of a cluster of real nodes: on every member, across a change of the leader, and until the node stops.</summary>
+/// <summary>
+/// Watches of a cluster of real nodes: on every member, across a change of the leader, and until the node stops.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class WatchEndToEndTests : IAsyncLifetime
 {
@@ -33,7 +35,8 @@ public sealed class WatchEndToEndTests : IAsyncLifetime
         }
 
         List<string>[] told = await Task.WhenAll(watches);
-        Assert.Equal(Enumerable.Range(0, Puts).Select(i => $"PUT w/{i}={i}"), told[0].Select(e => e[(e.IndexOf(' ') + 1)..]));
+        Assert.Equal(
+            Enumerable.Range(0, Puts).Select(i => $"PUT w/{i}={i}"), told[0].Select(e => e[(e.IndexOf(' ') + 1)..]));
         Assert.All(told, events => Assert.Equal(told[0], events));
     }
 
@@ -51,7 +54,8 @@ public sealed class WatchEndToEndTests : IAsyncLifetime
     private static async Task<List<string>> CollectAsync(EmbeddedNode node, int count)
     {
         var events = new List<string>();
-        await foreach (WatchResponse response in node.Database.WatchAsync(new WatchRequest(Bytes("w/"), Bytes("w0")) { StartRevision = 1 }))
+        await foreach (WatchResponse response in node.Database.WatchAsync(
+            new WatchRequest(Bytes("w/"), Bytes("w0")) { StartRevision = 1 }))
         {
             events.AddRange(response.Events.Select(WatchHubTests.Describe));
             if (events.Count >= count)

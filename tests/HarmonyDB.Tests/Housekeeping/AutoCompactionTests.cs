@@ -8,7 +8,10 @@ namespace HarmonyDB.Tests.Housekeeping;
 public sealed class AutoCompactionTests
 {
     [Fact]
-    public void Off_NothingIsDue() => Assert.Empty(Run(new CompactionSettings { Mode = CompactionMode.Off, Retention = TimeSpan.Zero, RetentionRevisions = 0 }, seconds: 100_000));
+    public void Off_NothingIsDue() =>
+        Assert.Empty(Run(
+            new CompactionSettings { Mode = CompactionMode.Off, Retention = TimeSpan.Zero, RetentionRevisions = 0 },
+            seconds: 100_000));
 
     [Theory]
     [InlineData(60)]
@@ -22,7 +25,8 @@ public sealed class AutoCompactionTests
         // The first sample, of a keyspace without a history yet, leaves nothing to let go of.
         Assert.Equal(retentionSeconds + (interval / 10), due[0].Second);
         Assert.Equal((4 * retentionSeconds / interval) + 1, due.Count + 1, tolerance: 1);
-        Assert.All(due, d => Assert.InRange(d.Second - d.Revision, retentionSeconds, retentionSeconds + (interval / 10)));
+        Assert.All(
+            due, d => Assert.InRange(d.Second - d.Revision, retentionSeconds, retentionSeconds + (interval / 10)));
         Assert.All(due.Zip(due.Skip(1)), d => Assert.Equal(interval, d.Second.Second - d.First.Second));
     }
 
@@ -52,9 +56,17 @@ public sealed class AutoCompactionTests
     [Fact]
     public void Revision_KeepsThatManyEveryFiveMinutes()
     {
-        var due = Run(new CompactionSettings { Mode = CompactionMode.Revision, Retention = TimeSpan.Zero, RetentionRevisions = 1000 }, seconds: 3000);
+        var due = Run(
+            new CompactionSettings
+            {
+                Mode = CompactionMode.Revision,
+                Retention = TimeSpan.Zero,
+                RetentionRevisions = 1000,
+            },
+            seconds: 3000);
 
-        Assert.Equal([(1001, 1L), (1301, 301L), (1601, 601L), (1901, 901L), (2201, 1201L), (2501, 1501L), (2801, 1801L)], due);
+        Assert.Equal(
+            [(1001, 1L), (1301, 301L), (1601, 601L), (1901, 901L), (2201, 1201L), (2501, 1501L), (2801, 1801L)], due);
     }
 
     private static CompactionSettings Periodic(int seconds) => new()

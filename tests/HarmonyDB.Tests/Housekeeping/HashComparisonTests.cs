@@ -22,7 +22,8 @@ public sealed class HashComparisonTests
 
     [Fact]
     public void Take_SeveralChecks_OnlyTheNewestIsReported() =>
-        Assert.Equal(Index + 9, new HashComparison().Take([new StateHashReport(0, Index, Right), new StateHashReport(0, Index + 9, Wrong)])!.Value.Index);
+        Assert.Equal(Index + 9, new HashComparison()
+            .Take([new StateHashReport(0, Index, Right), new StateHashReport(0, Index + 9, Wrong)])!.Value.Index);
 
     [Fact]
     public void R52_MinorityByHash_KnowsItAsSoonAsAMajorityHasReported()
@@ -43,7 +44,9 @@ public sealed class HashComparisonTests
     [InlineData(0xAAAAUL, 8L, 3L)]
     [InlineData(0xAAAAUL, 7L, 4L)]
     public void R53_EqualHashOtherRevision_IsNotTheSame(ulong hash, long revision, long compactedRevision) =>
-        Assert.Equal(HashVerdict.Diverged, Judge(Of(new StateSummary(hash, revision, compactedRevision)), (1, Right), (2, Right)));
+        Assert.Equal(
+            HashVerdict.Diverged,
+            Judge(Of(new StateSummary(hash, revision, compactedRevision)), (1, Right), (2, Right)));
 
     [Fact]
     public void NoMajority_AllHaveReported_AllStop()
@@ -71,7 +74,8 @@ public sealed class HashComparisonTests
     }
 
     [Fact]
-    public void CheckThatThisNodeHasNotApplied_SaysNothingOfIt() => Assert.Equal(HashVerdict.NothingWrong, Judge(new HashComparison(), (1, Right), (2, Right)));
+    public void CheckThatThisNodeHasNotApplied_SaysNothingOfIt() =>
+        Assert.Equal(HashVerdict.NothingWrong, Judge(new HashComparison(), (1, Right), (2, Right)));
 
     private static HashComparison Of(StateSummary own)
     {

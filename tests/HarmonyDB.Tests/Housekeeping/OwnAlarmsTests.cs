@@ -19,7 +19,8 @@ public sealed class OwnAlarmsTests
         List<int> asked = [];
         for (int second = 1; second <= 300; second++)
         {
-            foreach (AlarmCommand change in alarms.Due(TimeSpan.FromSeconds(second), 1, Well with { IsDiskFull = true }, None, leads: false))
+            foreach (AlarmCommand change in alarms.Due(
+                TimeSpan.FromSeconds(second), 1, Well with { IsDiskFull = true }, None, leads: false))
             {
                 Assert.Equal(OwnAlarms.Change(1, AlarmKind.NoSpace, isRaised: true), change);
                 asked.Add(second);
@@ -29,7 +30,9 @@ public sealed class OwnAlarmsTests
         Assert.Equal([1, 3, 7, 15, 31, 63, 123, 183, 243], asked);
         var said = new AlarmSet([new StoredAlarm(1, AlarmKind.NoSpace, AlarmSources.Member)]);
         Assert.Empty(alarms.Due(TimeSpan.FromSeconds(301), 1, Well with { IsDiskFull = true }, said, leads: false));
-        Assert.Equal(OwnAlarms.Change(1, AlarmKind.NoSpace, isRaised: false), Assert.Single(alarms.Due(TimeSpan.FromSeconds(302), 1, Well, said, leads: false)));
+        Assert.Equal(
+            OwnAlarms.Change(1, AlarmKind.NoSpace, isRaised: false),
+            Assert.Single(alarms.Due(TimeSpan.FromSeconds(302), 1, Well, said, leads: false)));
     }
 
     [Fact]
@@ -40,6 +43,8 @@ public sealed class OwnAlarmsTests
             new StoredAlarm(3, AlarmKind.Corrupt, AlarmSources.Member),
             new StoredAlarm(4, AlarmKind.NoSpace, AlarmSources.Request)]);
         Assert.Empty(new OwnAlarms().Due(TimeSpan.Zero, 1, Well, said, leads: false));
-        Assert.Equal(OwnAlarms.Change(3, AlarmKind.Corrupt, isRaised: false), Assert.Single(new OwnAlarms().Due(TimeSpan.Zero, 1, Well, said, leads: true)));
+        Assert.Equal(
+            OwnAlarms.Change(3, AlarmKind.Corrupt, isRaised: false),
+            Assert.Single(new OwnAlarms().Due(TimeSpan.Zero, 1, Well, said, leads: true)));
     }
 }

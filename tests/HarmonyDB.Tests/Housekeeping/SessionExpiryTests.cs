@@ -21,15 +21,19 @@ public sealed class SessionExpiryTests
 
     [Fact]
     public void Due_NeverNamesAnEntryYoungerThanTheTimeout() =>
-        Assert.All(Run(seconds: 400, (Id: 1, LastUsed: 0)), d => Assert.True(d.UnusedSince <= (ulong)(10 * (d.Second - TimeoutSeconds)), $"{d}"));
+        Assert.All(
+            Run(seconds: 400, (Id: 1, LastUsed: 0)),
+            d => Assert.True(d.UnusedSince <= (ulong)(10 * (d.Second - TimeoutSeconds)), $"{d}"));
 
     [Fact]
-    public void Due_AllSessionsAreUsed_NothingIsProposed() => Assert.Empty(Run(seconds: 400, (Id: 1, LastUsed: ulong.MaxValue)));
+    public void Due_AllSessionsAreUsed_NothingIsProposed() =>
+        Assert.Empty(Run(seconds: 400, (Id: 1, LastUsed: ulong.MaxValue)));
 
     [Fact]
     public void Due_MoreThanOneCommandEnds_IsDueAgainAtOnce()
     {
-        (ulong, ulong)[] many = [.. Enumerable.Range(1, KeyspaceLayout.SessionsExpiredPerCommand + 1).Select(i => ((ulong)i, 0UL))];
+        (ulong, ulong)[] many =
+            [.. Enumerable.Range(1, KeyspaceLayout.SessionsExpiredPerCommand + 1).Select(i => ((ulong)i, 0UL))];
         var found = Run(seconds: TimeoutSeconds + 3, many);
         Assert.Equal([TimeoutSeconds, TimeoutSeconds + 1, TimeoutSeconds + 2], found.Select(f => f.Second));
     }
@@ -42,7 +46,8 @@ public sealed class SessionExpiryTests
         {
             TimeSpan now = TimeSpan.FromSeconds(second);
             expiry.Observe(now, (ulong)(10 * second));
-            if (expiry.Due(now, () => [.. sessions.Select(s => (s.Id, new SessionRecord(s.LastUsed, 0, 0, 0)))]) is { } unusedSince)
+            if (expiry.Due(now, () => [.. sessions.Select(s => (s.Id, new SessionRecord(s.LastUsed, 0, 0, 0)))])
+                is { } unusedSince)
             {
                 found.Add((second, unusedSince));
             }

@@ -20,8 +20,12 @@ public sealed class AlarmTests : IDisposable
 
         Assert.Equal(CommandRefusal.NoSpace, _keyspace.Put("a", "2").Refusal);
         Assert.Equal(CommandRefusal.NoSpace, Grant(8).Refusal);
-        Assert.Equal(CommandRefusal.NoSpace, Txn(new OperationCommand { Txn = new TxnCommand { Failure = { Put("b") } } }).Refusal);
-        Assert.Equal(CommandRefusal.NotRefused, Txn(new OperationCommand { DeleteRange = new DeleteRangeCommand { Key = "b"u8.ToBytes() } }).Refusal);
+        Assert.Equal(
+            CommandRefusal.NoSpace,
+            Txn(new OperationCommand { Txn = new TxnCommand { Failure = { Put("b") } } }).Refusal);
+        Assert.Equal(
+            CommandRefusal.NotRefused,
+            Txn(new OperationCommand { DeleteRange = new DeleteRangeCommand { Key = "b"u8.ToBytes() } }).Refusal);
         Assert.Equal((1L, 3L), (_keyspace.Delete("a"u8.ToArray()).Deleted, _keyspace.StateMachine.Revision));
         Assert.Equal(CommandRefusal.NotRefused, _keyspace.Compact(2).Refusal);
         Assert.Equal(CommandRefusal.NotRefused, Revoke(7).Refusal);
@@ -41,7 +45,9 @@ public sealed class AlarmTests : IDisposable
 
         CommandResult[] results =
         [
-            _keyspace.Put("a", "2"), _keyspace.Delete("a"u8.ToArray()), Txn(new OperationCommand { DeleteRange = new DeleteRangeCommand { Key = "a"u8.ToBytes() } }),
+            _keyspace.Put("a", "2"),
+            _keyspace.Delete("a"u8.ToArray()),
+            Txn(new OperationCommand { DeleteRange = new DeleteRangeCommand { Key = "a"u8.ToBytes() } }),
             _keyspace.Compact(2), Grant(8), Revoke(7),
         ];
         Assert.All(results, r => Assert.Equal((CommandRefusal.Corrupt, 2L), (r.Refusal, r.Revision)));
@@ -73,7 +79,11 @@ public sealed class AlarmTests : IDisposable
 
         _keyspace.Reopen();
         Assert.Equal(
-            [new StoredAlarm(2, AlarmKind.NoSpace, AlarmSources.Member), new StoredAlarm(3, AlarmKind.Corrupt, AlarmSources.Request)], _keyspace.StateMachine.Alarms.All);
+            [
+                new StoredAlarm(2, AlarmKind.NoSpace, AlarmSources.Member),
+                new StoredAlarm(3, AlarmKind.Corrupt, AlarmSources.Request),
+            ],
+            _keyspace.StateMachine.Alarms.All);
         Assert.Equal(CommandRefusal.Corrupt, _keyspace.Put("a", "1").Refusal);
         Change(AlarmKind.Corrupt, member: 3, isOver: true);
         Change(AlarmKind.NoSpace, member: 2, isOver: true);
@@ -99,19 +109,27 @@ public sealed class AlarmTests : IDisposable
         Assert.Equal(CommandRefusal.NotRefused, Change(AlarmKind.NoSpace, isOwn: true).Refusal);
     }
 
-    private static OperationCommand Put(string key) => new() { Put = new PutCommand { Key = Google.Protobuf.ByteString.CopyFromUtf8(key) } };
+    private static OperationCommand Put(string key) =>
+        new() { Put = new PutCommand { Key = Google.Protobuf.ByteString.CopyFromUtf8(key) } };
 
-    private CommandResult Change(AlarmKind kind, ulong member = 1, bool isOver = false, bool isOwn = false) => _keyspace.Apply(
-        new Command { Alarm = new AlarmCommand { MemberId = member, Kind = (int)kind, IsOver = isOver, IsOwn = isOwn } });
+    private CommandResult Change(AlarmKind kind, ulong member = 1, bool isOver = false, bool isOwn = false) =>
+        _keyspace.Apply(new Command
+        {
+            Alarm = new AlarmCommand { MemberId = member, Kind = (int)kind, IsOver = isOver, IsOwn = isOwn },
+        });
 
-    private CommandResult Txn(OperationCommand operation) => _keyspace.Apply(new Command { Txn = new TxnCommand { Success = { operation } } });
+    private CommandResult Txn(OperationCommand operation) =>
+        _keyspace.Apply(new Command { Txn = new TxnCommand { Success = { operation } } });
 
-    private CommandResult Grant(long id) => _keyspace.Apply(new Command { LeaseGrant = new LeaseGrantCommand { Id = id, TimeToLive = 60 } });
+    private CommandResult Grant(long id) =>
+        _keyspace.Apply(new Command { LeaseGrant = new LeaseGrantCommand { Id = id, TimeToLive = 60 } });
 
-    private CommandResult Revoke(long id) => _keyspace.Apply(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = id } });
+    private CommandResult Revoke(long id) =>
+        _keyspace.Apply(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = id } });
 }
 
 file static class Utf8
 {
-    public static Google.Protobuf.ByteString ToBytes(this ReadOnlySpan<byte> text) => Google.Protobuf.ByteString.CopyFrom(text);
+    public static Google.Protobuf.ByteString ToBytes(this ReadOnlySpan<byte> text) =>
+        Google.Protobuf.ByteString.CopyFrom(text);
 }

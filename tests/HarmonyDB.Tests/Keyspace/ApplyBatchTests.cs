@@ -85,15 +85,26 @@ public sealed class ApplyBatchTests : IDisposable
         { "a field of a later version in the batch", [.. Entry("a"), 0x7a, 0x00] },
         { "a field of a later version in the command", [0x0a, 0x03, 0x7a, 0x01, 0x00] },
         { "no operation", new CommandBatch { Commands = { new Command() } }.ToByteArray() },
-        { "put of an empty key", new CommandBatch { Commands = { new Command { Put = new PutCommand() } } }.ToByteArray() },
-        { "delete of an empty key", new CommandBatch { Commands = { new Command { DeleteRange = new DeleteRangeCommand() } } }.ToByteArray() },
+        {
+            "put of an empty key",
+            new CommandBatch { Commands = { new Command { Put = new PutCommand() } } }.ToByteArray()
+        },
+        {
+            "delete of an empty key",
+            new CommandBatch { Commands = { new Command { DeleteRange = new DeleteRangeCommand() } } }.ToByteArray()
+        },
         {
             "put of a key that not every store can hold",
             Entry(new string('k', KeyspaceLayout.KeyBytesMax + 1))
         },
         {
             "a good command before a bad one",
-            new CommandBatch { Commands = { new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8("a") } }, new Command() } }.ToByteArray()
+            new CommandBatch
+            {
+                Commands =
+                    { new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8("a") } }, new Command() },
+            }
+                .ToByteArray()
         },
     };
 
@@ -110,7 +121,8 @@ public sealed class ApplyBatchTests : IDisposable
         }
 
         Assert.True(_keyspace.StateMachine.AppliedIndex == 1, what);
-        Assert.Equal("z", System.Text.Encoding.UTF8.GetString(Assert.Single(_keyspace.Everything().KeyValues).Key.Span));
+        Assert.Equal(
+            "z", System.Text.Encoding.UTF8.GetString(Assert.Single(_keyspace.Everything().KeyValues).Key.Span));
     }
 
     [Fact]
@@ -145,6 +157,12 @@ public sealed class ApplyBatchTests : IDisposable
 
     private static byte[] Entry(string key) => new CommandBatch
     {
-        Commands = { new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("v") } } },
+        Commands =
+        {
+            new Command
+            {
+                Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("v") },
+            },
+        },
     }.ToByteArray();
 }

@@ -241,7 +241,10 @@ public sealed class AuthTests : IDisposable
     private AuthRefusal? Manage(
         AuthAction action, string user = "", string role = "", KeyPermission? permission = null) =>
         Run(
-            new Command { Auth = new AuthCommand { Action = action, User = user, Role = role, Permission = permission } });
+            new Command
+            {
+                Auth = new AuthCommand { Action = action, User = user, Role = role, Permission = permission },
+            });
 
     private AuthRefusal? Grant(string role, Kind kind, string key, string end) => Manage(
         AuthAction.RoleGrantPermission, "", role,

@@ -5,7 +5,9 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Tests.Keyspace;
 
-/// <summary>Seeded commands and reads over few enough keys that they meet, with the bytes and ends that are easily got wrong.</summary>
+/// <summary>
+/// Seeded commands and reads over few enough keys that they meet, with the bytes and ends that are easily got wrong.
+/// </summary>
 internal sealed class CommandGenerator(int seed)
 {
     private static readonly byte[] KeyBytes = [0x00, 0x01, 0x61, 0x62, 0x7f, 0x80, 0xfe, 0xff];
@@ -61,7 +63,11 @@ internal sealed class CommandGenerator(int seed)
         {
             LeaseCheckpoint = new LeaseCheckpointCommand
             {
-                Leases = { new LeaseCheckpoint { Id = Lease(), Remaining = _random.Next(90) }, new LeaseCheckpoint { Id = Lease(), Remaining = 0 } },
+                Leases =
+                {
+                    new LeaseCheckpoint { Id = Lease(), Remaining = _random.Next(90) },
+                    new LeaseCheckpoint { Id = Lease(), Remaining = 0 },
+                },
             },
         },
         _ => new Command { LeaseGrant = new LeaseGrantCommand { Id = Lease(), TimeToLive = _random.Next(1, 100) } },
@@ -114,7 +120,9 @@ internal sealed class CommandGenerator(int seed)
                         Key = Key(),
                         RangeEnd = _random.Next(3) == 0 ? ByteString.Empty : Key(),
                         Limit = _random.Next(4),
-                        Revision = _random.Next(3) == 0 ? Math.Max(1, revision - _random.Next(20) + _random.Next(2)) : 0,
+                        Revision = _random.Next(3) == 0
+                            ? Math.Max(1, revision - _random.Next(20) + _random.Next(2))
+                            : 0,
                         SortOrder = _random.Next(3),
                         SortTarget = _random.Next(5),
                         KeysOnly = _random.Next(4) == 0,

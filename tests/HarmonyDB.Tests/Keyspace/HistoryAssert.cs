@@ -8,7 +8,10 @@ namespace HarmonyDB.Tests.Keyspace;
 /// <summary>What the history must be, whatever was done to it.</summary>
 internal static class HistoryAssert
 {
-    /// <summary>From each key's last change all its events are reached, each has its reason to be there, and nothing is left of what a compaction dealt with.</summary>
+    /// <summary>
+    /// From each key's last change all its events are reached, each has its reason to be there, and nothing is left of
+    /// what a compaction dealt with.
+    /// </summary>
     public static void IsWhole(int seed, KeyspaceFixture keyspace)
     {
         using var read = keyspace.Store.BeginRead();
@@ -74,28 +77,38 @@ internal static class HistoryAssert
             var number = pointers.Number;
             var last = times[^1];
             var expected = i;
-            for (var pointed = number & (number - 1); pointed > 0 && number - pointed < (ulong)(times.Count - i) && times[i + (int)(number - pointed)].Revision > last.Revision; pointed &= pointed - 1)
+            for (var pointed = number & (number - 1);
+                pointed > 0 && number - pointed < (ulong)(times.Count - i)
+                    && times[i + (int)(number - pointed)].Revision > last.Revision;
+                pointed &= pointed - 1)
             {
                 expected = i + (int)(number - pointed);
             }
 
-            Assert.True(times[expected] == pointers.OldestAfter(times[i], last.Revision), $"seed {seed}: the pointers of {times[i]}, change {number}");
+            Assert.True(
+                times[expected] == pointers.OldestAfter(times[i], last.Revision),
+                $"seed {seed}: the pointers of {times[i]}, change {number}");
         }
 
         return count;
     }
 
-    /// <summary>The events from a revision on are the model's, each with what the key was before its revision.</summary>
+    /// <summary>
+    /// The events from a revision on are the model's, each with what the key was before its revision.
+    /// </summary>
     public static void SameEvents(int seed, KeyspaceModel model, KeyspaceFixture keyspace, long fromRevision)
     {
         var expected = new List<string>();
         foreach (var (revision, isDelete, change) in model.Events.Where(e => e.Revision >= fromRevision))
         {
-            var previous = model.States[revision - 1].TryGetValue(change.Key.ToByteArray(), out var before) ? $"{before.ModRevision} {before.Value.ToBase64()}" : "new";
+            var previous = model.States[revision - 1].TryGetValue(change.Key.ToByteArray(), out var before)
+                ? $"{before.ModRevision} {before.Value.ToBase64()}"
+                : "new";
             var key = Convert.ToHexString(change.Key.Span);
             expected.Add(isDelete
                 ? $"{revision} delete {key} {previous}"
-                : $"{revision} put {key} {change.CreateRevision} {change.Version} {change.Lease} {change.Value.ToBase64()} {previous}");
+                : $"{revision} put {key} {change.CreateRevision} {change.Version} {change.Lease} "
+                    + $"{change.Value.ToBase64()} {previous}");
         }
 
         Assert.Equal(expected, Events(keyspace, fromRevision));
@@ -113,23 +126,30 @@ internal static class HistoryAssert
             var change = events.Current;
             Assert.True(last < change.At);
             last = change.At;
-            var previous = events.TryGetPrevious(change, out var p) ? $"{p.ModRevision} {Convert.ToBase64String(p.Value)}" : "new";
+            var previous = events.TryGetPrevious(change, out var p)
+                ? $"{p.ModRevision} {Convert.ToBase64String(p.Value)}"
+                : "new";
             var key = Convert.ToHexString(change.Key);
             found.Add(change.IsDelete
                 ? $"{change.At.Revision} delete {key} {previous}"
-                : $"{change.At.Revision} put {key} {change.Record.CreateRevision} {change.Record.Version} {change.Record.Lease} "
+                : $"{change.At.Revision} put {key} {change.Record.CreateRevision} {change.Record.Version} "
+                    + $"{change.Record.Lease} "
                     + $"{Convert.ToBase64String(change.Record.Value)} {previous}");
         }
 
         return found;
     }
 
-    public static void Same(int seed, (List<StoredKeyValue> KeyValues, bool More, long Count) expected, RangeResult actual)
+    public static void Same(
+        int seed, (List<StoredKeyValue> KeyValues, bool More, long Count) expected, RangeResult actual)
     {
-        Assert.True(expected.Count == actual.Count, $"seed {seed}: expected a count of {expected.Count}, got {actual.Count}");
-        Assert.True(expected.More == actual.More, $"seed {seed}: expected more to be {expected.More}, got {actual.More}");
+        Assert.True(
+            expected.Count == actual.Count, $"seed {seed}: expected a count of {expected.Count}, got {actual.Count}");
+        Assert.True(
+            expected.More == actual.More, $"seed {seed}: expected more to be {expected.More}, got {actual.More}");
         Assert.Equal(
-            expected.KeyValues.Select(k => $"{Convert.ToHexString(k.Key.Span)} {k.CreateRevision} {k.ModRevision} {k.Version} {k.Lease} {k.Value.ToBase64()}"),
+            expected.KeyValues.Select(
+                k => $"{Convert.ToHexString(k.Key.Span)} {k.CreateRevision} {k.ModRevision} {k.Version} {k.Lease} {k.Value.ToBase64()}"),
             actual.KeyValues.Select(
                 k => $"{Convert.ToHexString(k.Key.Span)} {k.CreateRevision} {k.ModRevision} {k.Version} {k.Lease} {Convert.ToBase64String(k.Value.Span)}"));
     }

@@ -39,7 +39,9 @@ public sealed class HistoryModelTests
             for (var i = 0; i < expected.Count; i++)
             {
                 results[i].CompactedRevision = 0;
-                Assert.True(expected[i].Equals(results[i]), $"seed {seed}: {batch.Commands[i]} gave {results[i]}, not {expected[i]}");
+                Assert.True(
+                    expected[i].Equals(results[i]),
+                    $"seed {seed}: {batch.Commands[i]} gave {results[i]}, not {expected[i]}");
             }
 
             if (random.Next(80) == 0)
@@ -63,7 +65,8 @@ public sealed class HistoryModelTests
             if (random.Next(20) == 0)
             {
                 HistoryAssert.IsWhole(seed, keyspace);
-                HistoryAssert.SameEvents(seed, model, keyspace, random.NextInt64(Math.Max(2, compacted), model.Revision + 1));
+                HistoryAssert.SameEvents(
+                    seed, model, keyspace, random.NextInt64(Math.Max(2, compacted), model.Revision + 1));
             }
         }
 
@@ -90,7 +93,8 @@ public sealed class HistoryModelTests
             entry.Commands.ToList().ForEach(c => model.Apply(c));
             if (i % 100 == 99)
             {
-                entry.Commands.Add(new Command { Compact = new CompactCommand { Revision = model.Revision - random.Next(50) } });
+                entry.Commands.Add(
+                    new Command { Compact = new CompactCommand { Revision = model.Revision - random.Next(50) } });
             }
 
             entries.Add(entry);
@@ -113,13 +117,17 @@ public sealed class HistoryModelTests
         var model = new KeyspaceModel();
         var entries = Enumerable.Range(0, 400).Select(_ => generator.Batch()).ToList();
         entries.ForEach(e => e.Commands.ToList().ForEach(c => model.Apply(c)));
-        var compact = new CommandBatch { Commands = { new Command { Compact = new CompactCommand { Revision = model.Revision } } } };
+        var compact = new CommandBatch
+        {
+            Commands = { new Command { Compact = new CompactCommand { Revision = model.Revision } } },
+        };
         using var undisturbed = new KeyspaceFixture(seed);
         using var crashed = new KeyspaceFixture(seed);
         undisturbed.Apply(entries);
         crashed.Apply(entries);
         entries.Add(compact);
-        entries.AddRange(Enumerable.Repeat(new CommandBatch { Commands = { new Command { Compact = new CompactCommand { SweepOnly = true } } } }, 3));
+        entries.AddRange(Enumerable.Repeat(
+            new CommandBatch { Commands = { new Command { Compact = new CompactCommand { SweepOnly = true } } } }, 3));
         var random = new Random(seed);
         for (var applied = 400; applied < entries.Count; applied++)
         {
@@ -142,7 +150,8 @@ public sealed class HistoryModelTests
 
     private static RangeRequest Request(Random random, CommandGenerator generator, long compacted, long newest)
     {
-        long Revision(int probability) => random.Next(probability) == 0 ? random.NextInt64(Math.Max(1, compacted), newest + 1) : 0;
+        long Revision(int probability) =>
+            random.Next(probability) == 0 ? random.NextInt64(Math.Max(1, compacted), newest + 1) : 0;
         return generator.Range() with
         {
             Revision = random.Next(5) == 0 ? 0 : random.NextInt64(Math.Max(1, compacted), newest + 1),

@@ -45,7 +45,8 @@ public sealed class HistoryTests : IDisposable
     {
         _keyspace.Put("a", "1");
         _keyspace.Put("a", "2");
-        Assert.Equal((CommandRefusal.FutureRevision, 3L), (_keyspace.Compact(4).Refusal, _keyspace.Compact(4).Revision));
+        Assert.Equal(
+            (CommandRefusal.FutureRevision, 3L), (_keyspace.Compact(4).Refusal, _keyspace.Compact(4).Revision));
         Assert.Equal(CommandRefusal.NotRefused, _keyspace.Compact(2).Refusal);
         var again = _keyspace.Compact(2);
         Assert.Equal((CommandRefusal.Compacted, 2L, 3L), (again.Refusal, again.CompactedRevision, again.Revision));
@@ -79,10 +80,17 @@ public sealed class HistoryTests : IDisposable
         [
             new CommandBatch
             {
-                Commands = { put, new Command { Compact = new CompactCommand { Revision = 3 } }, new Command { Compact = new CompactCommand { Revision = 2 } } },
+                Commands =
+                {
+                    put,
+                    new Command { Compact = new CompactCommand { Revision = 3 } },
+                    new Command { Compact = new CompactCommand { Revision = 2 } },
+                },
             },
         ]);
-        Assert.Equal([CommandRefusal.NotRefused, CommandRefusal.FutureRevision, CommandRefusal.NotRefused], results.Select(r => r.Refusal));
+        Assert.Equal(
+            [CommandRefusal.NotRefused, CommandRefusal.FutureRevision, CommandRefusal.NotRefused],
+            results.Select(r => r.Refusal));
     }
 
     [Fact]
@@ -109,7 +117,8 @@ public sealed class HistoryTests : IDisposable
         using var read = _keyspace.Store.BeginRead();
         Assert.True(read.TryOpenTree(KeyspaceLayout.HistoryTree, out var events));
         Assert.Equal(2, events.Count);
-        Assert.Equal(50, _keyspace.Range(new RangeRequest(new byte[] { 0 }, new byte[] { 0 }) { Revision = 6001 }).Count);
+        Assert.Equal(
+            50, _keyspace.Range(new RangeRequest(new byte[] { 0 }, new byte[] { 0 }) { Revision = 6001 }).Count);
     }
 
     [Fact]
@@ -165,7 +174,8 @@ public sealed class HistoryTests : IDisposable
             ["4 delete 61 2 MQ==", "4 delete 62 3 Mg==", "5 put 61 5 1 0 Mw== new"],
             HistoryAssert.Events(_keyspace, 4));
         Assert.Empty(HistoryAssert.Events(_keyspace, 6));
-        Assert.Equal(4, Assert.Throws<CompactedRevisionException>(() => HistoryAssert.Events(_keyspace, 3)).OldestRevision);
+        Assert.Equal(
+            4, Assert.Throws<CompactedRevisionException>(() => HistoryAssert.Events(_keyspace, 3)).OldestRevision);
     }
 
     [Fact]
@@ -175,7 +185,8 @@ public sealed class HistoryTests : IDisposable
         for (var i = 0; i < 4000; i += 500)
         {
             var batch = new CommandBatch();
-            batch.Commands.AddRange(Enumerable.Range(i, 500).Select(j => j % 97 == 96 ? DeleteCommand("k") : PutCommand("k", $"{j}")));
+            batch.Commands.AddRange(
+                Enumerable.Range(i, 500).Select(j => j % 97 == 96 ? DeleteCommand("k") : PutCommand("k", $"{j}")));
             _keyspace.Apply([batch]);
         }
 
@@ -191,11 +202,16 @@ public sealed class HistoryTests : IDisposable
         }
     }
 
-    private static Command DeleteCommand(string key) => new() { DeleteRange = new DeleteRangeCommand { Key = Google.Protobuf.ByteString.CopyFromUtf8(key) } };
+    private static Command DeleteCommand(string key) =>
+        new() { DeleteRange = new DeleteRangeCommand { Key = Google.Protobuf.ByteString.CopyFromUtf8(key) } };
 
     private static Command PutCommand(string key, string value) => new()
     {
-        Put = new PutCommand { Key = Google.Protobuf.ByteString.CopyFromUtf8(key), Value = Google.Protobuf.ByteString.CopyFromUtf8(value) },
+        Put = new PutCommand
+        {
+            Key = Google.Protobuf.ByteString.CopyFromUtf8(key),
+            Value = Google.Protobuf.ByteString.CopyFromUtf8(value),
+        },
     };
 
     private string At(long revision) => string.Join(

@@ -58,7 +58,8 @@ internal sealed class KeyspaceFixture : IDisposable
         batch.Commit();
     }
 
-    public CommandResult Compact(long revision) => Apply(new Command { Compact = new CompactCommand { Revision = revision } });
+    public CommandResult Compact(long revision) =>
+        Apply(new Command { Compact = new CompactCommand { Revision = revision } });
 
     public CommandResult Sweep() => Apply(new Command { Compact = new CompactCommand { SweepOnly = true } });
 

@@ -4,7 +4,10 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Keyspace;
 
-/// <summary>The hash of what can be read at a revision: equal where that is equal, whatever came later and however far a compaction has swept, and nowhere else.</summary>
+/// <summary>
+/// The hash of what can be read at a revision: equal where that is equal, whatever came later and however far a
+/// compaction has swept, and nowhere else.
+/// </summary>
 public sealed class KeyspaceHashTests
 {
     [Fact]
@@ -59,7 +62,8 @@ public sealed class KeyspaceHashTests
     {
         using var keyspace = Filled();
         using var read = keyspace.Store.BeginRead();
-        Assert.Throws<OperationCanceledException>(() => KeyspaceHash.Compute(read, 0, new CancellationToken(canceled: true)));
+        Assert.Throws<OperationCanceledException>(
+            () => KeyspaceHash.Compute(read, 0, new CancellationToken(canceled: true)));
     }
 
     private static KeyspaceFixture Filled(int puts = 0)

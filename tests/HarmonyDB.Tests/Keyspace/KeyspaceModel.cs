@@ -5,11 +5,14 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Tests.Keyspace;
 
-/// <summary>What etcd's documentation says of put, delete and range, over a dictionary and as plainly as it can be said.</summary>
+/// <summary>
+/// What etcd's documentation says of put, delete and range, over a dictionary and as plainly as it can be said.
+/// </summary>
 internal sealed class KeyspaceModel
 {
     private ImmutableSortedDictionary<byte[], StoredKeyValue> _keys =
-        ImmutableSortedDictionary.Create<byte[], StoredKeyValue>(Comparer<byte[]>.Create((a, b) => a.AsSpan().SequenceCompareTo(b)));
+        ImmutableSortedDictionary.Create<byte[], StoredKeyValue>(
+            Comparer<byte[]>.Create((a, b) => a.AsSpan().SequenceCompareTo(b)));
 
     private ImmutableSortedDictionary<byte[], StoredKeyValue> _before = null!;
     private bool _hasChanged;
@@ -82,7 +85,9 @@ internal sealed class KeyspaceModel
     private bool Holds(TxnCommand txn) => txn.Compares.All(c =>
     {
         var found = _before.Values.Where(k => IsIn(k.Key, c.Key, c.RangeEnd)).ToList();
-        return found.Count == 0 ? c.Target != CompareCommand.Types.Target.Value && Holds(c, new StoredKeyValue()) : found.All(k => Holds(c, k));
+        return found.Count == 0
+            ? c.Target != CompareCommand.Types.Target.Value && Holds(c, new StoredKeyValue())
+            : found.All(k => Holds(c, k));
     });
 
     private static bool Holds(CompareCommand compare, StoredKeyValue key)
@@ -183,7 +188,9 @@ internal sealed class KeyspaceModel
     {
         if (command.LeaseGrant is { } grant)
         {
-            result.Refusal = Leases.TryAdd(grant.Id, (grant.TimeToLive, 0)) ? CommandRefusal.NotRefused : CommandRefusal.LeaseExists;
+            result.Refusal = Leases.TryAdd(grant.Id, (grant.TimeToLive, 0))
+                ? CommandRefusal.NotRefused
+                : CommandRefusal.LeaseExists;
         }
         else if (command.LeaseRevoke is { } revoke)
         {
@@ -198,7 +205,8 @@ internal sealed class KeyspaceModel
             {
                 if (Leases.TryGetValue(lease.Id, out var before))
                 {
-                    Leases[lease.Id] = before with { Checkpointed = lease.Remaining < before.TimeToLive ? lease.Remaining : 0 };
+                    Leases[lease.Id] =
+                        before with { Checkpointed = lease.Remaining < before.TimeToLive ? lease.Remaining : 0 };
                 }
             }
         }
@@ -217,7 +225,15 @@ internal sealed class KeyspaceModel
 
         var found = all.Where(k => IsWithin(k.ModRevision, request.MinModRevision, request.MaxModRevision)
             && IsWithin(k.CreateRevision, request.MinCreateRevision, request.MaxCreateRevision)).ToList();
-        if (request.Limit > 0 && request is { SortOrder: RangeSortOrder.None, MinModRevision: 0, MaxModRevision: 0, MinCreateRevision: 0, MaxCreateRevision: 0 })
+        if (request.Limit > 0
+            && request is
+            {
+                SortOrder: RangeSortOrder.None,
+                MinModRevision: 0,
+                MaxModRevision: 0,
+                MinCreateRevision: 0,
+                MaxCreateRevision: 0
+            })
         {
             found = found.Take((int)request.Limit + 1).ToList();
         }
@@ -232,7 +248,8 @@ internal sealed class KeyspaceModel
         return (limited, sorted.Count > limited.Count, all.Count);
     }
 
-    private static bool IsWithin(long revision, long min, long max) => (min == 0 || revision >= min) && (max == 0 || revision <= max);
+    private static bool IsWithin(long revision, long min, long max) =>
+        (min == 0 || revision >= min) && (max == 0 || revision <= max);
 
     private static List<StoredKeyValue> Sort(List<StoredKeyValue> found, RangeRequest request)
     {
@@ -264,6 +281,7 @@ internal sealed class KeyspaceModel
         }
 
         var toTheLast = rangeEnd.Length == 1 && rangeEnd[0] == 0;
-        return candidate.Span.SequenceCompareTo(key.Span) >= 0 && (toTheLast || candidate.Span.SequenceCompareTo(rangeEnd.Span) < 0);
+        return candidate.Span.SequenceCompareTo(key.Span) >= 0
+            && (toTheLast || candidate.Span.SequenceCompareTo(rangeEnd.Span) < 0);
     }
 }

@@ -104,7 +104,9 @@ public sealed class KeyspaceModelTests
                 keyspace.Crash();
                 crashes++;
                 var (revision, keys) = states[(int)keyspace.StateMachine.AppliedIndex];
-                Assert.True(revision == keyspace.StateMachine.Revision, $"seed {seed}: revision {keyspace.StateMachine.Revision}, not {revision}");
+                Assert.True(
+                    revision == keyspace.StateMachine.Revision,
+                    $"seed {seed}: revision {keyspace.StateMachine.Revision}, not {revision}");
                 Assert.Equal(keys, Dump(keyspace));
             }
         }
@@ -114,7 +116,8 @@ public sealed class KeyspaceModelTests
         Assert.Equal(states[^1].Keys, Dump(keyspace));
     }
 
-    private static void Replay(int seed, KeyspaceFixture keyspace, List<(CommandBatch Entry, List<CommandResult> Results)> log)
+    private static void Replay(
+        int seed, KeyspaceFixture keyspace, List<(CommandBatch Entry, List<CommandResult> Results)> log)
     {
         // As a node does: from further back than need be, entries that are in the store already have no answers.
         var applied = (int)keyspace.StateMachine.AppliedIndex;
@@ -130,7 +133,9 @@ public sealed class KeyspaceModelTests
 
     private static void AssertSame(int seed, KeyspaceModel model, KeyspaceFixture keyspace)
     {
-        Assert.True(model.Revision == keyspace.StateMachine.Revision, $"seed {seed}: revision {keyspace.StateMachine.Revision}, model {model.Revision}");
+        Assert.True(
+            model.Revision == keyspace.StateMachine.Revision,
+            $"seed {seed}: revision {keyspace.StateMachine.Revision}, model {model.Revision}");
         Assert.Equal(Dump(model), Dump(keyspace));
         using var read = keyspace.Store.BeginRead();
         Assert.Equal(
@@ -144,7 +149,9 @@ public sealed class KeyspaceModelTests
         }
 
         var computed = KeyspaceReader.ComputeHash(read);
-        Assert.True(computed.Equals(keyspace.StateMachine.StateHash), $"seed {seed}: the state hash is not that of the content");
+        Assert.True(
+            computed.Equals(keyspace.StateMachine.StateHash),
+            $"seed {seed}: the state hash is not that of the content");
         Assert.Equal(computed, KeyspaceReader.Hash(read));
     }
 
@@ -158,9 +165,12 @@ public sealed class KeyspaceModelTests
         Assert.Equal(expected.Count, actual.Count);
     }
 
-    private static void AssertSame(int seed, (List<StoredKeyValue> KeyValues, bool More, long Count) expected, RangeResult actual)
+    private static void AssertSame(
+        int seed, (List<StoredKeyValue> KeyValues, bool More, long Count) expected, RangeResult actual)
     {
-        Assert.True(expected.More == actual.More && expected.Count == actual.Count, $"seed {seed}: expected {expected}, got {actual}");
+        Assert.True(
+            expected.More == actual.More && expected.Count == actual.Count,
+            $"seed {seed}: expected {expected}, got {actual}");
         Assert.Equal(expected.KeyValues.Select(Line), actual.KeyValues.Select(Line));
     }
 
@@ -168,10 +178,13 @@ public sealed class KeyspaceModelTests
 
     private static List<string> Dump(KeyspaceFixture keyspace) => keyspace.Everything().KeyValues.Select(Line).ToList();
 
-    private static string Line(StoredKeyValue k) => Line(k.Key.Span, k.Value.Span, k.CreateRevision, k.ModRevision, k.Version, k.Lease);
+    private static string Line(StoredKeyValue k) =>
+        Line(k.Key.Span, k.Value.Span, k.CreateRevision, k.ModRevision, k.Version, k.Lease);
 
-    private static string Line(KeyValue k) => Line(k.Key.Span, k.Value.Span, k.CreateRevision, k.ModRevision, k.Version, k.Lease);
+    private static string Line(KeyValue k) =>
+        Line(k.Key.Span, k.Value.Span, k.CreateRevision, k.ModRevision, k.Version, k.Lease);
 
-    private static string Line(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long create, long mod, long version, long lease) =>
+    private static string Line(
+        ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long create, long mod, long version, long lease) =>
         $"{Convert.ToHexString(key)} {create} {mod} {version} {lease} {Convert.ToHexString(value)}";
 }

@@ -15,7 +15,8 @@ public sealed class KeyspaceRecordTests
         var state = new KeyspaceState(42, new StateHash(7), 12, new HistoryKey(11, 3));
         StateRecord.Write(record, state);
         Assert.Equal(
-            "04000000030000002a0000000000000007000000000000000c000000000000000b00000000000000", Convert.ToHexStringLower(record));
+            "04000000030000002a0000000000000007000000000000000c000000000000000b00000000000000",
+            Convert.ToHexStringLower(record));
         Assert.Equal(state, StateRecord.Read(record));
         Assert.True(state.IsSweeping);
     }
@@ -58,15 +59,19 @@ public sealed class KeyspaceRecordTests
     [InlineData(2, 2, 1, 0, 0u, "", "02000100")]
     [InlineData(300, 428, 3, 127, 0u, "ff", "ac028001037fff")]
     [InlineData(300, 428, 3, 127, 200u, "ff", "01c801ac028001037fff")]
-    [InlineData(2, long.MaxValue, long.MaxValue, -1, 0u, "00", "02fdffffffffffffff7fffffffffffffffff7fffffffffffffffffff0100")]
-    public void KeyRecord_Written_HasTheseBytesAndReadsBack(long create, long mod, long version, long lease, uint sub, string value, string expected)
+    [InlineData(
+        2, long.MaxValue, long.MaxValue, -1, 0u, "00", "02fdffffffffffffff7fffffffffffffffff7fffffffffffffffffff0100")]
+    public void KeyRecord_Written_HasTheseBytesAndReadsBack(
+        long create, long mod, long version, long lease, uint sub, string value, string expected)
     {
         var record = new KeyRecord(create, mod, version, lease, Convert.FromHexString(value), sub);
         var written = record.Write(new byte[record.StoredBytesMax]).ToArray();
         Assert.Equal(expected, Convert.ToHexStringLower(written));
 
         var read = KeyRecord.Read(written);
-        Assert.Equal((create, mod, version, lease, sub), (read.CreateRevision, read.ModRevision, read.Version, read.Lease, read.SubRevision));
+        Assert.Equal(
+            (create, mod, version, lease, sub),
+            (read.CreateRevision, read.ModRevision, read.Version, read.Lease, read.SubRevision));
         Assert.Equal(value, Convert.ToHexStringLower(read.Value));
     }
 
@@ -93,7 +98,9 @@ public sealed class KeyspaceRecordTests
         var length = EventRecord.WriteHead(buffer, at, isDelete: false, "k"u8, predecessor);
         length += predecessor.Pointers.WriteNext(buffer.AsSpan(length), at, predecessor.At);
         length += new KeyRecord(20, 300, 2, 0, "v"u8, 2).Write(buffer.AsSpan(length)).Length;
-        Assert.Equal("05016b810201" + "0102" + "0102" + "149802" + "0200" + "76", Convert.ToHexStringLower(buffer.AsSpan(0, length)));
+        Assert.Equal(
+            "05016b810201" + "0102" + "0102" + "149802" + "0200" + "76",
+            Convert.ToHexStringLower(buffer.AsSpan(0, length)));
         var read = EventRecord.Read(at, buffer.AsSpan(0, length));
         Assert.True(read.HasPredecessor);
         Assert.True(read.HasPrevious);
@@ -102,7 +109,8 @@ public sealed class KeyspaceRecordTests
         Assert.Equal(2UL, read.Pointers.Number);
         Assert.True(read.Key.SequenceEqual("k"u8));
         Assert.True(read.Record.Value.SequenceEqual("v"u8));
-        Assert.Throws<KeyspaceCorruptException>(() => EventRecord.Read(new HistoryKey(300, 3), buffer.AsSpan(0, length)).Record.Version);
+        Assert.Throws<KeyspaceCorruptException>(
+            () => EventRecord.Read(new HistoryKey(300, 3), buffer.AsSpan(0, length)).Record.Version);
     }
 
     [Theory]
@@ -120,7 +128,8 @@ public sealed class KeyspaceRecordTests
     [InlineData("06016b000200")]
     [InlineData("06016bac020000")]
     public void EventRecord_Damaged_Throws(string stored) =>
-        Assert.Throws<KeyspaceCorruptException>(() => EventRecord.Read(new HistoryKey(300, 2), Convert.FromHexString(stored)));
+        Assert.Throws<KeyspaceCorruptException>(
+            () => EventRecord.Read(new HistoryKey(300, 2), Convert.FromHexString(stored)));
 
     [Fact]
     public void KeyBytesMax_FitsEveryStoreAndAllThatSettingsAllow()

@@ -81,13 +81,21 @@ public sealed class KeyspaceTests : IDisposable
         var puts = new CommandBatch();
         for (var i = 0; i < 1000; i++)
         {
-            puts.Commands.Add(new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8($"k{i:D4}"), Value = ByteString.CopyFromUtf8($"{i}") } });
+            puts.Commands.Add(new Command
+            {
+                Put = new PutCommand
+                {
+                    Key = ByteString.CopyFromUtf8($"k{i:D4}"),
+                    Value = ByteString.CopyFromUtf8($"{i}"),
+                },
+            });
         }
 
         _keyspace.Apply([puts]);
         var result = _keyspace.Delete("k0100"u8.ToArray(), "k0868"u8.ToArray(), previous: true);
         Assert.Equal((768L, 1002L), (result.Deleted, result.Revision));
-        Assert.Equal(Enumerable.Range(100, 768).Select(i => $"k{i:D4}"), result.Previous.Select(p => p.Key.ToStringUtf8()));
+        Assert.Equal(
+            Enumerable.Range(100, 768).Select(i => $"k{i:D4}"), result.Previous.Select(p => p.Key.ToStringUtf8()));
         Assert.Equal(232, _keyspace.Everything().Count);
     }
 
@@ -170,9 +178,11 @@ public sealed class KeyspaceTests : IDisposable
     [InlineData("ffff", "ffff")]
     public void Range_PrefixWithHighBytes_HasExactlyItsKeys(string prefix, string expected)
     {
-        foreach (var key in (string[])["00", "60ff", "61", "6100", "61ff", "61ffff", "62", "fe", "feff", "ff", "ff00", "ffff"])
+        foreach (var key in
+            (string[])["00", "60ff", "61", "6100", "61ff", "61ffff", "62", "fe", "feff", "ff", "ff00", "ffff"])
         {
-            _keyspace.Apply(new Command { Put = new PutCommand { Key = ByteString.CopyFrom(Convert.FromHexString(key)) } });
+            _keyspace.Apply(
+                new Command { Put = new PutCommand { Key = ByteString.CopyFrom(Convert.FromHexString(key)) } });
         }
 
         var bytes = Convert.FromHexString(prefix);
@@ -185,11 +195,20 @@ public sealed class KeyspaceTests : IDisposable
     {
         for (var i = 0; i < 32; i++)
         {
-            _keyspace.Apply(new Command { Put = new PutCommand { Key = ByteString.CopyFrom((byte)i), Value = ByteString.CopyFrom(new byte[64 << 10]) } });
+            _keyspace.Apply(new Command
+            {
+                Put = new PutCommand
+                {
+                    Key = ByteString.CopyFrom((byte)i),
+                    Value = ByteString.CopyFrom(new byte[64 << 10]),
+                },
+            });
         }
 
         using var share = new AnswerBudget(64 << 10).Begin();
-        var everything = new RangeRequest(ToTheLast, ToTheLast) { Limit = long.MaxValue, SortTarget = RangeSortTarget.Value, Share = share };
+        var everything = new RangeRequest(
+            ToTheLast, ToTheLast)
+        { Limit = long.MaxValue, SortTarget = RangeSortTarget.Value, Share = share };
         var before = GC.GetAllocatedBytesForCurrentThread();
         Assert.Throws<TooManyRequestsException>(() => _keyspace.Range(everything));
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);

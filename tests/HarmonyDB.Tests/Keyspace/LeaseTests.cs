@@ -108,7 +108,8 @@ public sealed class LeaseTests : IDisposable
     {
         Grant(7, 60);
         Checkpoint(7, 20);
-        Assert.Equal((60L, 20L, 20L), (Lease(7)!.Value.TimeToLive, Lease(7)!.Value.Checkpointed, Lease(7)!.Value.Remaining));
+        Assert.Equal(
+            (60L, 20L, 20L), (Lease(7)!.Value.TimeToLive, Lease(7)!.Value.Checkpointed, Lease(7)!.Value.Remaining));
         Checkpoint(7, 0);
         Assert.Equal(60, Lease(7)!.Value.Remaining);
         Checkpoint(7, 61);
@@ -157,14 +158,19 @@ public sealed class LeaseTests : IDisposable
         ulong first = _keyspace.StateMachine.AppliedIndex;
         Revoke(7);
         Grant(7, 90);
-        var revoked = _keyspace.Apply(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = 7, GrantedAt = first } });
+        var revoked = _keyspace.Apply(
+            new Command { LeaseRevoke = new LeaseRevokeCommand { Id = 7, GrantedAt = first } });
         Assert.Equal(CommandRefusal.LeaseNotFound, revoked.Refusal);
         _keyspace.Apply(new Command
         {
-            LeaseCheckpoint = new LeaseCheckpointCommand { Leases = { new LeaseCheckpoint { Id = 7, Remaining = 3, GrantedAt = first } } },
+            LeaseCheckpoint = new LeaseCheckpointCommand
+            {
+                Leases = { new LeaseCheckpoint { Id = 7, Remaining = 3, GrantedAt = first } },
+            },
         });
         Assert.Equal(new LeaseRecord(90, 0), Lease(7));
-        revoked = _keyspace.Apply(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = 7, GrantedAt = first + 2 } });
+        revoked = _keyspace.Apply(
+            new Command { LeaseRevoke = new LeaseRevokeCommand { Id = 7, GrantedAt = first + 2 } });
         Assert.Equal(CommandRefusal.NotRefused, revoked.Refusal);
     }
 
@@ -172,12 +178,17 @@ public sealed class LeaseTests : IDisposable
     public void LeaseChanges_OfABatch_ComeInOrder()
     {
         using var batch = _keyspace.StateMachine.BeginApply();
-        batch.Apply(1, new CommandBatch { Commands = { GrantCommand(7, 60), GrantCommand(7, 9), GrantCommand(8, 5) } }.ToByteArray());
+        batch.Apply(1, new CommandBatch { Commands = { GrantCommand(7, 60), GrantCommand(7, 9), GrantCommand(8, 5) } }
+            .ToByteArray());
         batch.Apply(2, new CommandBatch
         {
             Commands =
             {
-                new Command { LeaseCheckpoint = new LeaseCheckpointCommand { Leases = { new LeaseCheckpoint { Id = 7, Remaining = 3 } } } },
+                new Command
+                {
+                    LeaseCheckpoint =
+                        new LeaseCheckpointCommand { Leases = { new LeaseCheckpoint { Id = 7, Remaining = 3 } } },
+                },
                 new Command { LeaseRevoke = new LeaseRevokeCommand { Id = 8 } },
             },
         }.ToByteArray());
@@ -200,16 +211,22 @@ public sealed class LeaseTests : IDisposable
     public void Grant_ThatNoNodeWouldPropose_StopsTheNode(long id, long timeToLive) =>
         Assert.Throws<KeyspaceCorruptException>(() => Grant(id, timeToLive));
 
-    private static Command GrantCommand(long id, long timeToLive) => new() { LeaseGrant = new LeaseGrantCommand { Id = id, TimeToLive = timeToLive } };
+    private static Command GrantCommand(long id, long timeToLive) =>
+        new() { LeaseGrant = new LeaseGrantCommand { Id = id, TimeToLive = timeToLive } };
 
     private static string Text(ReadOnlyMemory<byte> key) => System.Text.Encoding.UTF8.GetString(key.Span);
 
     private CommandResult Grant(long id, long timeToLive) => _keyspace.Apply(GrantCommand(id, timeToLive));
 
-    private CommandResult Revoke(long id) => _keyspace.Apply(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = id } });
+    private CommandResult Revoke(long id) =>
+        _keyspace.Apply(new Command { LeaseRevoke = new LeaseRevokeCommand { Id = id } });
 
-    private void Checkpoint(long id, long remaining) => _keyspace.Apply(
-        new Command { LeaseCheckpoint = new LeaseCheckpointCommand { Leases = { new LeaseCheckpoint { Id = id, Remaining = remaining } } } });
+    private void Checkpoint(long id, long remaining) =>
+        _keyspace.Apply(new Command
+        {
+            LeaseCheckpoint =
+                new LeaseCheckpointCommand { Leases = { new LeaseCheckpoint { Id = id, Remaining = remaining } } },
+        });
 
     private LeaseRecord? Lease(long id)
     {

@@ -52,7 +52,8 @@ public sealed class PutFastPathTests : IDisposable
     [Fact]
     public void Entry_CutAnywhere_OrWithAFieldTooMany_IsNotTaken()
     {
-        byte[] entry = new CommandBatch { Commands = { Put(p => p.Value = ByteString.CopyFrom(new byte[200])) } }.ToByteArray();
+        byte[] entry = new CommandBatch { Commands = { Put(p => p.Value = ByteString.CopyFrom(new byte[200])) } }
+            .ToByteArray();
         Assert.Equal(1, PutFastPath.Count(entry));
         Assert.All(
             Enumerable.Range(0, entry.Length), length => Assert.Equal(0, PutFastPath.Count(entry.AsSpan(0, length))));
@@ -70,15 +71,19 @@ public sealed class PutFastPathTests : IDisposable
             {
                 byte[] value = new byte[random.Next(1, 600)];
                 random.NextBytes(value);
-                plain.Commands.Add(Put(p => (p.Key, p.Value) = (ByteString.CopyFromUtf8($"{random.Next(100)}"), ByteString.CopyFrom(value))));
+                plain.Commands.Add(Put(p =>
+                    (p.Key, p.Value) = (ByteString.CopyFromUtf8($"{random.Next(100)}"), ByteString.CopyFrom(value))));
             }
 
             // Whoever wants to know what was there before is no plain put, and changes the same.
             CommandBatch decoded = plain.Clone();
             decoded.Commands[0].Put.PreviousKeyValue = true;
             Assert.Equal(plain.Commands.Count, PutFastPath.Count(plain.ToByteArray()));
-            Assert.Equal(_decoded.Apply([decoded]).Select(r => r.Revision), _plain.Apply([plain]).Select(r => r.Revision));
-            Assert.True(_decoded.StateMachine.State == _plain.StateMachine.State, $"Entry {entry} of seed {Seed} led to another state.");
+            Assert.Equal(
+                _decoded.Apply([decoded]).Select(r => r.Revision), _plain.Apply([plain]).Select(r => r.Revision));
+            Assert.True(
+                _decoded.StateMachine.State == _plain.StateMachine.State,
+                $"Entry {entry} of seed {Seed} led to another state.");
         }
     }
 
@@ -136,17 +141,23 @@ public sealed class PutFastPathTests : IDisposable
             List<CommandResult> expected = _decoded.Apply([decoded])[..^1];
             using ApplyBatch batch = _plain.StateMachine.BeginApply();
             batch.AreAnswersAwaited = areAnswersAwaited;
-            Assert.Equal(areAnswersAwaited ? expected : [], batch.Apply(_plain.StateMachine.AppliedIndex + 1, plain.ToByteArray()));
+            Assert.Equal(
+                areAnswersAwaited ? expected : [],
+                batch.Apply(_plain.StateMachine.AppliedIndex + 1, plain.ToByteArray()));
             batch.Commit();
-            Assert.True(_decoded.StateMachine.State == _plain.StateMachine.State, $"Requests up to {newest} of seed {Seed} led to another state.");
+            Assert.True(
+                _decoded.StateMachine.State == _plain.StateMachine.State,
+                $"Requests up to {newest} of seed {Seed} led to another state.");
             seen.UnionWith(expected.Select(result => result.Refusal));
         }
 
         Assert.Equal([CommandRefusal.NotRefused, CommandRefusal.SessionExpired], seen.Order());
     }
 
-    private static Command OfSession(ulong id, ulong sequence, ulong answeredThrough) =>
-        new(Put(_ => { })) { Session = new SessionRequest { Id = id, Sequence = sequence, AnsweredThrough = answeredThrough } };
+    private static Command OfSession(ulong id, ulong sequence, ulong answeredThrough) => new(Put(_ => { }))
+    {
+        Session = new SessionRequest { Id = id, Sequence = sequence, AnsweredThrough = answeredThrough },
+    };
 
     private static Command Put(Action<PutCommand> change)
     {

@@ -34,8 +34,23 @@ public sealed class SessionTests : IDisposable
         {
             Txn = new TxnCommand
             {
-                Compares = { new CompareCommand { Key = ByteString.CopyFromUtf8("a"), Target = CompareCommand.Types.Target.Version, Number = 1 } },
-                Success = { new OperationCommand { DeleteRange = new DeleteRangeCommand { Key = ByteString.CopyFromUtf8("a"), PreviousKeyValues = true } } },
+                Compares =
+                {
+                    new CompareCommand
+                    {
+                        Key = ByteString.CopyFromUtf8("a"),
+                        Target = CompareCommand.Types.Target.Version,
+                        Number = 1,
+                    },
+                },
+                Success =
+                {
+                    new OperationCommand
+                    {
+                        DeleteRange =
+                            new DeleteRangeCommand { Key = ByteString.CopyFromUtf8("a"), PreviousKeyValues = true },
+                    },
+                },
             },
         };
         var first = _keyspace.Apply(Request(session, 1, txn));
@@ -54,7 +69,13 @@ public sealed class SessionTests : IDisposable
         var session = Register();
         var results = _keyspace.Apply([new CommandBatch
         {
-            Commands = { Request(session, 1, Put("a", "1")), Request(session, 2, Put("b", "1")), Request(session, 1, Put("a", "1")), Request(session, 3, Put("c", "1")) },
+            Commands =
+            {
+                Request(session, 1, Put("a", "1")),
+                Request(session, 2, Put("b", "1")),
+                Request(session, 1, Put("a", "1")),
+                Request(session, 3, Put("c", "1")),
+            },
         }]);
 
         Assert.Equal([2L, 3L, 2L, 4L], results.Select(r => r.Revision));
@@ -111,7 +132,12 @@ public sealed class SessionTests : IDisposable
     {
         var session = Register();
         _keyspace.Reopen();
-        byte[][] entries = [Entry(Request(session, 1, Put("a", "1"))), Entry(Request(session, 2, Put("b", "1"))), Entry(Request(session, 1, Put("a", "1")))];
+        byte[][] entries =
+        [
+            Entry(Request(session, 1, Put("a", "1"))),
+            Entry(Request(session, 2, Put("b", "1"))),
+            Entry(Request(session, 1, Put("a", "1"))),
+        ];
         Replay(entries);
         var hash = _keyspace.StateMachine.StateHash;
         _keyspace.Crash();
@@ -133,7 +159,10 @@ public sealed class SessionTests : IDisposable
             {
                 Success =
                 {
-                    new OperationCommand { Range = new RangeCommand { Key = ByteString.CopyFromUtf8("a"), Revision = 2 } },
+                    new OperationCommand
+                    {
+                        Range = new RangeCommand { Key = ByteString.CopyFromUtf8("a"), Revision = 2 },
+                    },
                     new OperationCommand { Put = Put("a", "2").Put },
                 },
             },
@@ -206,7 +235,9 @@ public sealed class SessionTests : IDisposable
         var record = Assert.Single(Sessions()).Record;
         Assert.InRange(record.AnswerBytes, 1, KeyspaceLayout.SessionAnswerBytesMax);
         Assert.InRange(record.LetGoThrough, 10UL, 20UL);
-        Assert.Equal(CommandRefusal.SessionExpired, _keyspace.Apply(Request(session, record.LetGoThrough, Put("a", "1"))).Refusal);
+        Assert.Equal(
+            CommandRefusal.SessionExpired,
+            _keyspace.Apply(Request(session, record.LetGoThrough, Put("a", "1"))).Refusal);
         Assert.Equal(32, _keyspace.Apply(Request(session, 30, Put("a", "1"))).Revision);
         Assert.Equal(32, _keyspace.StateMachine.Revision);
         AssertHash();
@@ -240,7 +271,9 @@ public sealed class SessionTests : IDisposable
         var newest = Register();
 
         var left = Sessions().Select(s => s.Id).ToHashSet();
-        Assert.Equal((KeyspaceLayout.SessionsMax, true, false, true), (left.Count, left.Contains(ids[0]), left.Contains(ids[1]), left.Contains(newest)));
+        Assert.Equal(
+            (KeyspaceLayout.SessionsMax, true, false, true),
+            (left.Count, left.Contains(ids[0]), left.Contains(ids[1]), left.Contains(newest)));
         AssertHash();
     }
 
@@ -251,7 +284,8 @@ public sealed class SessionTests : IDisposable
     public void Request_ThatNoNodeWouldPropose_StopsTheNode(ulong id, ulong sequence, ulong answeredThrough)
     {
         using var batch = _keyspace.StateMachine.BeginApply();
-        Assert.Throws<KeyspaceCorruptException>(() => batch.Apply(1, Entry(Request(id, sequence, Put("a", "1"), answeredThrough))));
+        Assert.Throws<KeyspaceCorruptException>(
+            () => batch.Apply(1, Entry(Request(id, sequence, Put("a", "1"), answeredThrough))));
     }
 
     [Fact]
@@ -282,7 +316,10 @@ public sealed class SessionTests : IDisposable
             {
                 entry.Commands.Add(random.Next(25) == 0 || ids.Count == 0
                     ? new Command { SessionRegister = new SessionRegisterCommand() }
-                    : random.Next(60) == 0 ? new Command { SessionExpire = new SessionExpireCommand { UnusedSince = index - Math.Min(index, 20) } }
+                    : random.Next(60) == 0 ? new Command
+                    {
+                        SessionExpire = new SessionExpireCommand { UnusedSince = index - Math.Min(index, 20) },
+                    }
                     : Next(random, ids, sent));
             }
 
@@ -296,7 +333,10 @@ public sealed class SessionTests : IDisposable
                 }
                 else if (command.Session is { } session && result.Refusal != CommandRefusal.SessionExpired)
                 {
-                    Assert.True(first.TryAdd((session.Id, session.Sequence), result) || first[(session.Id, session.Sequence)].Equals(result), $"seed {seed}, round {round}");
+                    Assert.True(
+                        first.TryAdd((session.Id, session.Sequence), result)
+                            || first[(session.Id, session.Sequence)].Equals(result),
+                        $"seed {seed}, round {round}");
                 }
             }
 
@@ -319,7 +359,14 @@ public sealed class SessionTests : IDisposable
 
         var id = ids[random.Next(ids.Count)];
         var sequence = (ulong)sent.Count + 1;
-        var request = (new SessionRequest { Id = id, Sequence = sequence, AnsweredThrough = sequence - Math.Min(sequence, (ulong)random.Next(1, 20)) }, Put($"k{random.Next(10)}", $"{sequence}"));
+        var request = (
+            new SessionRequest
+            {
+                Id = id,
+                Sequence = sequence,
+                AnsweredThrough = sequence - Math.Min(sequence, (ulong)random.Next(1, 20)),
+            },
+            Put($"k{random.Next(10)}", $"{sequence}"));
         sent.Add(request);
         return Request(id, sequence, request.Item2, request.Item1.AnsweredThrough);
     }
@@ -347,9 +394,11 @@ public sealed class SessionTests : IDisposable
         batch.Commit();
     }
 
-    private ulong Register() => _keyspace.Apply(new Command { SessionRegister = new SessionRegisterCommand() }).SessionId;
+    private ulong Register() =>
+        _keyspace.Apply(new Command { SessionRegister = new SessionRegisterCommand() }).SessionId;
 
-    private void Expire(ulong unusedSince) => _keyspace.Apply(new Command { SessionExpire = new SessionExpireCommand { UnusedSince = unusedSince } });
+    private void Expire(ulong unusedSince) =>
+        _keyspace.Apply(new Command { SessionExpire = new SessionExpireCommand { UnusedSince = unusedSince } });
 
     private List<(ulong Id, SessionRecord Record)> Sessions()
     {
@@ -358,7 +407,8 @@ public sealed class SessionTests : IDisposable
     }
 
     private string ValueOf(string key) =>
-        _keyspace.Everything().KeyValues.Where(k => System.Text.Encoding.UTF8.GetString(k.Key.Span) == key).Select(k => System.Text.Encoding.UTF8.GetString(k.Value.Span)).Single();
+        _keyspace.Everything().KeyValues.Where(k => System.Text.Encoding.UTF8.GetString(k.Key.Span) == key)
+            .Select(k => System.Text.Encoding.UTF8.GetString(k.Value.Span)).Single();
 
     private void AssertHash()
     {

@@ -38,7 +38,9 @@ public sealed class SkipPointersTests
                 expected = pointed;
             }
 
-            Assert.True(chain.Times[expected - 1] == chain.Last().OldestAfter(chain.Times[^1], after), $"seed {seed}, change {number}, after {after}");
+            Assert.True(
+                chain.Times[expected - 1] == chain.Last().OldestAfter(chain.Times[^1], after),
+                $"seed {seed}, change {number}, after {after}");
             Assert.Equal((ulong)number, chain.Last().Number);
             Assert.True(chain.Stored[^1].Length <= 2 + 2 + (7 * BitOperations.PopCount((uint)number)));
             Assert.Equal("rest"u8, SkipPointers.PassOver([.. chain.Stored[^1], .. "rest"u8]));
@@ -71,7 +73,9 @@ public sealed class SkipPointersTests
         public void Add(HistoryKey at)
         {
             var buffer = new byte[SkipPointers.StoredBytesMax];
-            var length = Times.Count == 0 ? default(SkipPointers).WriteNext(buffer, at, default) : Last().WriteNext(buffer, at, Times[^1]);
+            var length = Times.Count == 0
+                ? default(SkipPointers).WriteNext(buffer, at, default)
+                : Last().WriteNext(buffer, at, Times[^1]);
             Times.Add(at);
             Stored.Add(buffer[..length]);
         }

@@ -57,8 +57,10 @@ public sealed class TxnWritesTests
         // Each put against each delete would be 5 billion comparisons.
         const int Width = 42;
         const int Keys = Width * Width * Width;
-        static OperationCommand Cube(int first, Func<string, OperationCommand> operation) => Wide(i => Wide(j => Wide(k => operation($"{first + (((i * Width) + j) * Width) + k:x5}"))));
-        static OperationCommand Wide(Func<int, OperationCommand> operation) => Inner([.. Enumerable.Range(0, Width).Select(operation)], []);
+        static OperationCommand Cube(int first, Func<string, OperationCommand> operation) =>
+            Wide(i => Wide(j => Wide(k => operation($"{first + (((i * Width) + j) * Width) + k:x5}"))));
+        static OperationCommand Wide(Func<int, OperationCommand> operation) =>
+            Inner([.. Enumerable.Range(0, Width).Select(operation)], []);
         var deletes = Cube(0, key => Delete(key));
         Assert.False(AnyTwice(deletes, Cube(Keys, Put)));
         Assert.True(AnyTwice(deletes, Cube(Keys - 1, Put)));
@@ -72,19 +74,30 @@ public sealed class TxnWritesTests
         using var keyspace = new KeyspaceFixture();
         keyspace.Put("z", "0");
         keyspace.Put(isThereBefore ? "a" : "y", "old");
-        var result = keyspace.Apply(new Command { Txn = new TxnCommand { Success = { Inner([Put("a")], []), Inner([Delete("a", previous: true)], []), Range("a") } } });
+        var result = keyspace.Apply(new Command
+        {
+            Txn = new TxnCommand
+            {
+                Success = { Inner([Put("a")], []), Inner([Delete("a", previous: true)], []), Range("a") },
+            },
+        });
         Assert.Equal(4, result.Revision);
-        Assert.Equal("new", Assert.Single(result.Txn.Results[1].Txn.Results[0].DeleteRange.Previous).Value.ToStringUtf8());
+        Assert.Equal(
+            "new", Assert.Single(result.Txn.Results[1].Txn.Results[0].DeleteRange.Previous).Value.ToStringUtf8());
         Assert.Empty(result.Txn.Results[2].Range.KeyValues);
 
         // As in etcd both events have what was there before the revision.
         var before = isThereBefore ? "3 b2xk" : "new";
-        Assert.Equal([$"4 put 61 {(isThereBefore ? "3 2" : "4 1")} 0 bmV3 {before}", $"4 delete 61 {before}"], HistoryAssert.Events(keyspace, 4));
+        Assert.Equal(
+            [$"4 put 61 {(isThereBefore ? "3 2" : "4 1")} 0 bmV3 {before}", $"4 delete 61 {before}"],
+            HistoryAssert.Events(keyspace, 4));
         void IsAsItWas(long oldest)
         {
             for (var revision = oldest; revision <= keyspace.StateMachine.Revision; revision++)
             {
-                Assert.Equal(isThereBefore && revision == 3 ? ["old"] : revision == 6 ? ["again"] : [], ValuesOf(keyspace, revision));
+                Assert.Equal(
+                    isThereBefore && revision == 3 ? ["old"] : revision == 6 ? ["again"] : [],
+                    ValuesOf(keyspace, revision));
             }
 
             HistoryAssert.IsWhole(0, keyspace);
@@ -154,17 +167,24 @@ public sealed class TxnWritesTests
         var one = keyspace.Range(new RangeRequest("a"u8.ToArray()) { Revision = revision });
         var scanned = keyspace.Range(new RangeRequest("a"u8.ToArray(), "b"u8.ToArray()) { Revision = revision });
         Assert.Equal(one.Count, scanned.Count);
-        return [.. one.KeyValues.Concat(scanned.KeyValues).Select(k => System.Text.Encoding.UTF8.GetString(k.Value.Span)).Distinct()];
+        return
+        [
+            .. one.KeyValues.Concat(scanned.KeyValues)
+                .Select(k => System.Text.Encoding.UTF8.GetString(k.Value.Span))
+                .Distinct(),
+        ];
     }
 
     // Etcd's checkIntervals, step by step.
-    private static bool TryCollect(RepeatedField<OperationCommand> operations, out HashSet<ByteString> puts, out List<DeleteRangeCommand> deletes)
+    private static bool TryCollect(
+        RepeatedField<OperationCommand> operations, out HashSet<ByteString> puts, out List<DeleteRangeCommand> deletes)
     {
         deletes = [.. operations.Where(o => o.DeleteRange is not null).Select(o => o.DeleteRange)];
         puts = [];
         foreach (var txn in operations.Where(o => o.Txn is not null).Select(o => o.Txn))
         {
-            if (!TryCollect(txn.Success, out var success, out var deletedBySuccess) || !TryCollect(txn.Failure, out var failure, out var deletedByFailure))
+            if (!TryCollect(txn.Success, out var success, out var deletedBySuccess)
+                || !TryCollect(txn.Failure, out var failure, out var deletedByFailure))
             {
                 return false;
             }
@@ -190,7 +210,8 @@ public sealed class TxnWritesTests
         return true;
     }
 
-    private static bool Covers(DeleteRangeCommand delete, ByteString key) => RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span) is { IsUnbounded: false } range
+    private static bool Covers(DeleteRangeCommand delete, ByteString key) =>
+        RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span) is { IsUnbounded: false } range
         && range.Contains(key.Span);
 
     private static void Fill(TxnCommand txn, Random random, int depth)
@@ -206,22 +227,34 @@ public sealed class TxnWritesTests
                     Fill(inner, random, depth + 1);
                 }
 
-                branch.Add(dice < 4 ? new OperationCommand { Txn = inner } : dice < 8 ? Put(Key(random)) : Delete(Key(random), random.Next(4) switch { 0 => "\0", 1 => Key(random), _ => "" }));
+                branch.Add(dice < 4 ? new OperationCommand { Txn = inner }
+                    : dice < 8 ? Put(Key(random))
+                    : Delete(Key(random), random.Next(4) switch { 0 => "\0", 1 => Key(random), _ => "" }));
             }
         }
     }
 
     private static string Key(Random random) => new((char)random.Next('a', 'm'), random.Next(1, 3));
 
-    private static bool AnyTwice(params OperationCommand[] success) => TxnWrites.AnyTwice(new TxnCommand { Success = { success } });
+    private static bool AnyTwice(params OperationCommand[] success) =>
+        TxnWrites.AnyTwice(new TxnCommand { Success = { success } });
 
     private static OperationCommand Inner(OperationCommand[] success, OperationCommand[] failure) =>
         new() { Txn = new TxnCommand { Success = { success }, Failure = { failure } } };
 
-    private static OperationCommand Put(string key) => new() { Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("new") } };
+    private static OperationCommand Put(string key) =>
+        new() { Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("new") } };
 
-    private static OperationCommand Range(string key) => new() { Range = new RangeCommand { Key = ByteString.CopyFromUtf8(key) } };
+    private static OperationCommand Range(string key) =>
+        new() { Range = new RangeCommand { Key = ByteString.CopyFromUtf8(key) } };
 
-    private static OperationCommand Delete(string key, string end = "", bool previous = false) =>
-        new() { DeleteRange = new DeleteRangeCommand { Key = ByteString.CopyFromUtf8(key), RangeEnd = ByteString.CopyFromUtf8(end), PreviousKeyValues = previous } };
+    private static OperationCommand Delete(string key, string end = "", bool previous = false) => new()
+    {
+        DeleteRange = new DeleteRangeCommand
+        {
+            Key = ByteString.CopyFromUtf8(key),
+            RangeEnd = ByteString.CopyFromUtf8(end),
+            PreviousKeyValues = previous,
+        },
+    };
 }

@@ -6,8 +6,9 @@ using Xunit;
 namespace HarmonyDB.Tests.Leases;
 
 /// <summary>
-/// Lessors of one leader after the other over a log that keeps what was committed and may lose the rest, seeded, in simulated time. No lease ends before
-/// the time that its holder was promised, and none lives longer than checkpoints and failovers explain.
+/// Lessors of one leader after the other over a log that keeps what was committed and may lose the rest, seeded, in
+/// simulated time. No lease ends before the time that its holder was promised, and none lives longer than checkpoints
+/// and failovers explain.
 /// </summary>
 public sealed class LessorFailoverTests
 {
@@ -28,7 +29,9 @@ public sealed class LessorFailoverTests
             run.Step();
         }
 
-        Assert.True(run.Ended > 200 && run.Failovers > 25 && run.Resets > 20, $"seed {seed}: {run.Ended} ended, {run.Failovers} failovers, {run.Resets} resets");
+        Assert.True(
+            run.Ended > 200 && run.Failovers > 25 && run.Resets > 20,
+            $"seed {seed}: {run.Ended} ended, {run.Failovers} failovers, {run.Resets} resets");
     }
 
     private sealed class Run(int seed)
@@ -84,7 +87,8 @@ public sealed class LessorFailoverTests
             }
         }
 
-        // The old leader still believes in itself for a while, counts, proposes and is heard by nobody; of what it proposed, the log keeps a part.
+        // The old leader still believes in itself for a while, counts, proposes and is heard by nobody; of what it
+        // proposed, the log keeps a part.
         private void FailOver()
         {
             Failovers++;
@@ -104,7 +108,9 @@ public sealed class LessorFailoverTests
                 // Late by what it had lost since the last checkpoint at most, and the failover.
                 TimeSpan begun = TimeSpan.FromSeconds(record.Remaining) + Extension;
                 TimeSpan explained = _latest[id] + CheckpointInterval + Failover + Extension + (2 * CommitTime);
-                Assert.True(_now + begun <= explained, $"seed {seed}: lease {id} has {begun} again, and was to end by {_latest[id]}");
+                Assert.True(
+                    _now + begun <= explained,
+                    $"seed {seed}: lease {id} has {begun} again, and was to end by {_latest[id]}");
                 _latest[id] = Max(_latest[id], _now + begun + Slack);
             }
         }
@@ -129,7 +135,8 @@ public sealed class LessorFailoverTests
             }
         }
 
-        private void Promise(long id, TimeSpan renewed) => _promised[id] = Max(_promised.GetValueOrDefault(id), renewed + TimeSpan.FromSeconds(_state[id].TimeToLive));
+        private void Promise(long id, TimeSpan renewed) =>
+            _promised[id] = Max(_promised.GetValueOrDefault(id), renewed + TimeSpan.FromSeconds(_state[id].TimeToLive));
 
         private void Commit()
         {
@@ -158,7 +165,10 @@ public sealed class LessorFailoverTests
                 else if (command.LeaseRevoke is { } revoke)
                 {
                     Ended++;
-                    Assert.True(_now >= _promised[revoke.Id], $"seed {seed}: lease {revoke.Id} ends at {_now}, its holder has it until {_promised[revoke.Id]}");
+                    Assert.True(
+                        _now >= _promised[revoke.Id],
+                        $"seed {seed}: lease {revoke.Id} ends at {_now}, "
+                            + $"its holder has it until {_promised[revoke.Id]}");
                     _state.Remove(revoke.Id);
                     _latest.Remove(revoke.Id);
                     lessor.Apply(new LeaseChange(LeaseChangeKind.Revoked, revoke.Id, default), _now);
@@ -176,7 +186,8 @@ public sealed class LessorFailoverTests
             {
                 Resets += checkpoint.Remaining == 0 ? 1 : 0;
                 LeaseRecord record = _state[checkpoint.Id];
-                _state[checkpoint.Id] = record with { Checkpointed = checkpoint.Remaining < record.TimeToLive ? checkpoint.Remaining : 0 };
+                _state[checkpoint.Id] =
+                    record with { Checkpointed = checkpoint.Remaining < record.TimeToLive ? checkpoint.Remaining : 0 };
                 lessor.Apply(new LeaseChange(LeaseChangeKind.Checkpointed, checkpoint.Id, _state[checkpoint.Id]), _now);
                 if (lessor.IsRenewed(checkpoint.Id))
                 {

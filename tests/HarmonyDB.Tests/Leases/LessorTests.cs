@@ -69,7 +69,9 @@ public sealed class LessorTests
         Promote();
         Grant(7, 300, At(0));
         Grant(8, 60, At(0));
-        LeaseCheckpoint checkpoint = Assert.Single(Assert.Single(_lessor.TakeProposal(At(60.0))!.Commands, c => c.LeaseCheckpoint is not null).LeaseCheckpoint.Leases);
+        LeaseCheckpoint checkpoint = Assert.Single(
+            Assert.Single(_lessor.TakeProposal(At(60.0))!.Commands, c => c.LeaseCheckpoint is not null)
+                .LeaseCheckpoint.Leases);
         Assert.Equal((7L, 240L), (checkpoint.Id, checkpoint.Remaining));
         Checkpointed(7, 300, 240, At(60.1));
         Revoked(8, At(60.1));
@@ -89,7 +91,8 @@ public sealed class LessorTests
         Grant(8, 50, At(29.5));
         _lessor.CheckpointAll(At(30));
         Assert.False(_lessor.IsSettled(At(30)));
-        LeaseCheckpoint checkpoint = Assert.Single(Assert.Single(_lessor.TakeProposal(At(30))!.Commands).LeaseCheckpoint.Leases);
+        LeaseCheckpoint checkpoint = Assert.Single(
+            Assert.Single(_lessor.TakeProposal(At(30))!.Commands).LeaseCheckpoint.Leases);
         Assert.Equal((7L, 20L), (checkpoint.Id, checkpoint.Remaining));
         Assert.False(_lessor.IsSettled(At(30)));
 
@@ -109,7 +112,8 @@ public sealed class LessorTests
         Assert.Equal(RenewalStatus.Waits, _lessor.Renew(7, At(10)));
         Assert.False(_lessor.IsRenewed(7));
 
-        LeaseCheckpoint reset = Assert.Single(Assert.Single(_lessor.TakeProposal(At(10))!.Commands).LeaseCheckpoint.Leases);
+        LeaseCheckpoint reset = Assert.Single(
+            Assert.Single(_lessor.TakeProposal(At(10))!.Commands).LeaseCheckpoint.Leases);
         Assert.Equal((7L, 0L), (reset.Id, reset.Remaining));
         Assert.Equal(RenewalStatus.Waits, _lessor.Renew(7, At(11)));
         Checkpointed(7, 300, 0, At(12));
@@ -130,7 +134,8 @@ public sealed class LessorTests
         Assert.False(_lessor.IsRenewed(7));
         _lessor.Settled(true, At(61));
 
-        LeaseCheckpoint reset = Assert.Single(Assert.Single(_lessor.TakeProposal(At(61))!.Commands).LeaseCheckpoint.Leases);
+        LeaseCheckpoint reset = Assert.Single(
+            Assert.Single(_lessor.TakeProposal(At(61))!.Commands).LeaseCheckpoint.Leases);
         Assert.Equal(0, reset.Remaining);
         Checkpointed(7, 300, 0, At(62));
         Assert.True(_lessor.IsRenewed(7));
@@ -139,15 +144,18 @@ public sealed class LessorTests
     [Fact]
     public void TakeProposal_Lease_NamesTheEntryThatGrantedIt()
     {
-        _lessor.Promote([(7, new LeaseRecord(10, 0) { GrantedAt = 3 }), (8, new LeaseRecord(300, 0) { GrantedAt = 4 })], At(0));
+        _lessor.Promote(
+            [(7, new LeaseRecord(10, 0) { GrantedAt = 3 }), (8, new LeaseRecord(300, 0) { GrantedAt = 4 })], At(0));
         CommandBatch proposal = _lessor.TakeProposal(At(60))!;
         Assert.Equal(3UL, proposal.Commands[0].LeaseRevoke.GrantedAt);
         Assert.Equal(4UL, Assert.Single(proposal.Commands[1].LeaseCheckpoint.Leases).GrantedAt);
         Revoked(7, At(60));
-        _lessor.Apply(new LeaseChange(LeaseChangeKind.Checkpointed, 8, new LeaseRecord(300, 241) { GrantedAt = 4 }), At(60));
+        _lessor.Apply(
+            new LeaseChange(LeaseChangeKind.Checkpointed, 8, new LeaseRecord(300, 241) { GrantedAt = 4 }), At(60));
         _lessor.Settled(true, At(60));
         _lessor.Renew(8, At(61));
-        Assert.Equal(4UL, Assert.Single(Assert.Single(_lessor.TakeProposal(At(61))!.Commands).LeaseCheckpoint.Leases).GrantedAt);
+        Assert.Equal(
+            4UL, Assert.Single(Assert.Single(_lessor.TakeProposal(At(61))!.Commands).LeaseCheckpoint.Leases).GrantedAt);
     }
 
     [Fact]
@@ -181,7 +189,8 @@ public sealed class LessorTests
         Assert.NotNull(_lessor.TakeProposal(At(122)));
         _lessor.Settled(false, At(122));
         Assert.Equal((false, RenewalStatus.Waits), (_lessor.IsRenewed(7), _lessor.Renew(7, At(123))));
-        Assert.Equal(0, Assert.Single(Assert.Single(_lessor.TakeProposal(At(123))!.Commands).LeaseCheckpoint.Leases).Remaining);
+        Assert.Equal(
+            0, Assert.Single(Assert.Single(_lessor.TakeProposal(At(123))!.Commands).LeaseCheckpoint.Leases).Remaining);
     }
 
     [Fact]
@@ -234,7 +243,9 @@ public sealed class LessorTests
 
         TimeSpan now = At(10);
         var sizes = new List<int>();
-        for (CommandBatch? proposal; (proposal = _lessor.TakeProposal(now)) is not null; now += options.ProposalInterval)
+        for (CommandBatch? proposal;
+            (proposal = _lessor.TakeProposal(now)) is not null;
+            now += options.ProposalInterval)
         {
             sizes.Add(proposal.Commands.Count);
             foreach (Command command in proposal.Commands)
@@ -287,7 +298,8 @@ public sealed class LessorTests
     private void Grant(long id, long timeToLive, TimeSpan now) =>
         _lessor.Apply(new LeaseChange(LeaseChangeKind.Granted, id, new LeaseRecord(timeToLive, 0)), now);
 
-    private void Revoked(long id, TimeSpan now) => _lessor.Apply(new LeaseChange(LeaseChangeKind.Revoked, id, default), now);
+    private void Revoked(long id, TimeSpan now) =>
+        _lessor.Apply(new LeaseChange(LeaseChangeKind.Revoked, id, default), now);
 
     private void Checkpointed(long id, long timeToLive, long remaining, TimeSpan now) =>
         _lessor.Apply(new LeaseChange(LeaseChangeKind.Checkpointed, id, new LeaseRecord(timeToLive, remaining)), now);

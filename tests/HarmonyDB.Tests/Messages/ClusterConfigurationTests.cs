@@ -8,7 +8,10 @@ namespace HarmonyDB.Tests.Messages;
 public sealed class ClusterConfigurationTests
 {
     private static readonly NodeIdentity[] Three =
-        [.. Enumerable.Range(1, 3).Select(i => new NodeIdentity($"n{i}", $"127.0.0.1:{i}", [$"http://127.0.0.1:{i}"], new Guid(i, 0, 0, new byte[8]), 0, 0))];
+    [
+        .. Enumerable.Range(1, 3).Select(i => new NodeIdentity(
+            $"n{i}", $"127.0.0.1:{i}", [$"http://127.0.0.1:{i}"], new Guid(i, 0, 0, new byte[8]), 0, 0)),
+    ];
 
     /// <summary>Each breaks one rule of a sound configuration.</summary>
     public static TheoryData<string> Rules => [.. Breakings.Keys];
@@ -22,7 +25,8 @@ public sealed class ClusterConfigurationTests
         ["member twice"] = m => m.Members[1].MemberId = 1,
         ["id not given yet"] = m => m.Members[2].MemberId = m.NextMemberId,
         ["short birth id"] = m => m.Members[0].BirthId = ByteString.CopyFrom(new byte[15]),
-        ["leaving member without an id"] = m => m.Outgoing.Add(new ClusterMemberMessage { BirthId = m.Members[0].BirthId }),
+        ["leaving member without an id"] = m =>
+            m.Outgoing.Add(new ClusterMemberMessage { BirthId = m.Members[0].BirthId }),
         ["leaving member twice"] = m => m.Outgoing.Add([m.Members[0], m.Members[0]]),
         ["leaving learner"] = m => m.Outgoing.Add(new ClusterMemberMessage(m.Members[0]) { IsLearner = true }),
         ["long birth id"] = m => m.Members[0].BirthId = ByteString.CopyFrom(new byte[17]),
@@ -34,7 +38,9 @@ public sealed class ClusterConfigurationTests
         var configuration = ClusterConfiguration.Parse(ClusterConfiguration.Initial(0xC1, Three).ToPayload());
         Assert.Equal(0xC1ul, configuration.ClusterId);
         Assert.Equal([1ul, 2, 3], configuration.Members.Select(m => m.Id.Value));
-        Assert.Equal(Three.Select(m => (m.Name, m.RaftAddress, m.BirthId)), configuration.Members.Select(m => (m.Name, m.RaftAddress, m.BirthId)));
+        Assert.Equal(
+            Three.Select(m => (m.Name, m.RaftAddress, m.BirthId)),
+            configuration.Members.Select(m => (m.Name, m.RaftAddress, m.BirthId)));
         Assert.Equal(["http://127.0.0.1:2"], configuration.Members[1].ClientUrls);
         Assert.Equal("n2", configuration.Find(new MemberId(2))?.Name);
         Assert.Equal("n3", configuration.Find(Three[2].BirthId)?.Name);
@@ -58,10 +64,15 @@ public sealed class ClusterConfigurationTests
         ClusterConfigurationMessage target = current.ToMessage().Clone();
         target.Members.RemoveAt(0);
         target.Members[0].IsLearner = true;
-        target.Members.Add(new ClusterMemberMessage(target.Members[1]) { MemberId = target.NextMemberId++, RaftAddress = "127.0.0.1:4" });
+        target.Members.Add(new ClusterMemberMessage(target.Members[1])
+        {
+            MemberId = target.NextMemberId++,
+            RaftAddress = "127.0.0.1:4",
+        });
         var codec = new ClusterConfigurationCodec();
         HarmonyDB.Raft.Configuration joint = HarmonyDB.Raft.Configuration.Decode(codec, codec.EncodeJoint(
-            ClusterConfigurationCodec.Decode(current), HarmonyDB.Raft.Configuration.Decode(codec, target.ToByteArray())));
+            ClusterConfigurationCodec.Decode(current),
+            HarmonyDB.Raft.Configuration.Decode(codec, target.ToByteArray())));
 
         Assert.Equal("voters=3,4 outgoing=1,2,3 learners-next=2", joint.ToString());
         var parsed = ClusterConfiguration.Parse(joint.Payload.Span);
@@ -101,5 +112,6 @@ public sealed class ClusterConfigurationTests
     [InlineData("12ffffffff07")]
     [InlineData("09010203")]
     public void Decode_WhatIsNotProtobuf_IsAFormatException(string payload) =>
-        Assert.IsAssignableFrom<FormatException>(Record.Exception(() => new ClusterConfigurationCodec().Decode(Convert.FromHexString(payload))));
+        Assert.IsAssignableFrom<FormatException>(
+            Record.Exception(() => new ClusterConfigurationCodec().Decode(Convert.FromHexString(payload))));
 }

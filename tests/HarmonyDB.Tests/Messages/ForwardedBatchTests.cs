@@ -9,29 +9,36 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Messages;
 
-/// <summary>A batch that a peer forwards is in the log of every member once it is taken: one that could not be applied would stop them all, for good.</summary>
+/// <summary>
+/// A batch that a peer forwards is in the log of every member once it is taken: one that could not be applied would
+/// stop them all, for good.
+/// </summary>
 public sealed class ForwardedBatchTests
 {
     private static readonly LimitSettings Limits = TestSettings.Read().Limits;
 
     [Fact]
-    public void BatchProblem_BatchesOfEveryKind_HaveNone() => Assert.All(Samples(), payload => Assert.Null(CommandLimits.BatchProblem(payload, Limits)));
+    public void BatchProblem_BatchesOfEveryKind_HaveNone() =>
+        Assert.All(Samples(), payload => Assert.Null(CommandLimits.BatchProblem(payload, Limits)));
 
     [Fact]
-    public void BatchProblem_FieldThatThisVersionDoesNotKnow_IsOne() =>
-        Assert.Contains("understands", CommandLimits.BatchProblem([.. Samples()[0], 0xF8, 0x3F, 1], Limits), StringComparison.Ordinal);
+    public void BatchProblem_FieldThatThisVersionDoesNotKnow_IsOne() => Assert.Contains(
+        "understands", CommandLimits.BatchProblem([.. Samples()[0], 0xF8, 0x3F, 1], Limits), StringComparison.Ordinal);
 
     [Fact]
     public void BatchProblem_NoCommandsOrNoOperation_IsOne()
     {
         Assert.NotNull(CommandLimits.BatchProblem([], Limits));
-        Assert.NotNull(CommandLimits.BatchProblem(new CommandBatch { Commands = { new Command() } }.ToByteArray(), Limits));
+        Assert.NotNull(
+            CommandLimits.BatchProblem(new CommandBatch { Commands = { new Command() } }.ToByteArray(), Limits));
     }
 
     [Fact]
     public void BatchProblem_CommandOverALimit_IsOne()
     {
-        byte[] payload = new CommandBatch { Commands = { Put("a", 1), Put(new string('k', Limits.KeyBytesMaximum + 1), 1) } }.ToByteArray();
+        byte[] payload =
+                new CommandBatch { Commands = { Put("a", 1), Put(new string('k', Limits.KeyBytesMaximum + 1), 1) } }
+            .ToByteArray();
         Assert.Contains("max-key-bytes", CommandLimits.BatchProblem(payload, Limits), StringComparison.Ordinal);
     }
 
@@ -39,20 +46,46 @@ public sealed class ForwardedBatchTests
     public void Problem_TransactionAgainstTheRules_IsNamed()
     {
         OperationCommand put = new() { Put = new PutCommand { Key = ByteString.CopyFromUtf8("a") } };
-        OperationCommand keeping = new() { Put = new PutCommand { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFromUtf8("v"), IgnoreValue = true } };
-        OperationCommand order = new() { Range = new RangeCommand { Key = ByteString.CopyFromUtf8("a"), SortOrder = 3 } };
+        OperationCommand keeping = new()
+        {
+            Put = new PutCommand
+            {
+                Key = ByteString.CopyFromUtf8("a"),
+                Value = ByteString.CopyFromUtf8("v"),
+                IgnoreValue = true,
+            },
+        };
+        OperationCommand order =
+            new() { Range = new RangeCommand { Key = ByteString.CopyFromUtf8("a"), SortOrder = 3 } };
         var range = new OperationCommand { Range = new RangeCommand { Key = ByteString.CopyFromUtf8("a") } };
         var many = new TxnCommand { Success = { Enumerable.Repeat(range, 128) } };
         Assert.Null(Problem(many));
-        Assert.Equal(InvalidRequestReason.TooManyOperations, Problem(new TxnCommand { Failure = { Enumerable.Repeat(range, 129) } }));
-        Assert.Equal(InvalidRequestReason.TooManyOperations, Problem(new TxnCommand { Failure = { new OperationCommand { Txn = many } } }));
+        Assert.Equal(
+            InvalidRequestReason.TooManyOperations,
+            Problem(new TxnCommand { Failure = { Enumerable.Repeat(range, 129) } }));
+        Assert.Equal(
+            InvalidRequestReason.TooManyOperations,
+            Problem(new TxnCommand { Failure = { new OperationCommand { Txn = many } } }));
         Assert.Equal(InvalidRequestReason.DuplicateKey, Problem(new TxnCommand { Success = { put, put } }));
         Assert.Equal(InvalidRequestReason.ValueProvided, Problem(new TxnCommand { Success = { keeping } }));
         Assert.Equal(InvalidRequestReason.InvalidSortOption, Problem(new TxnCommand { Success = { order } }));
         Assert.Equal(InvalidRequestReason.EmptyKey, Problem(new TxnCommand { Compares = { new CompareCommand() } }));
-        Assert.Equal(InvalidRequestReason.EmptyKey, Problem(new TxnCommand { Success = { new OperationCommand { Put = new PutCommand { Value = keeping.Put.Value, IgnoreValue = true } } } }));
+        Assert.Equal(InvalidRequestReason.EmptyKey, Problem(new TxnCommand
+        {
+            Success =
+                { new OperationCommand { Put = new PutCommand { Value = keeping.Put.Value, IgnoreValue = true } } },
+        }));
         Assert.Equal(InvalidRequestReason.Malformed, Problem(new TxnCommand { Success = { new OperationCommand() } }));
-        Assert.Equal(InvalidRequestReason.KeyTooLarge, Problem(new TxnCommand { Success = { new OperationCommand { Put = new PutCommand { Key = ByteString.CopyFrom(new byte[Limits.KeyBytesMaximum + 1]) } } } }));
+        Assert.Equal(InvalidRequestReason.KeyTooLarge, Problem(new TxnCommand
+        {
+            Success =
+            {
+                new OperationCommand
+                {
+                    Put = new PutCommand { Key = ByteString.CopyFrom(new byte[Limits.KeyBytesMaximum + 1]) },
+                },
+            },
+        }));
     }
 
     [Fact]
@@ -135,7 +168,8 @@ public sealed class ForwardedBatchTests
         return txn;
     }
 
-    private static InvalidRequestReason? Problem(TxnCommand txn) => CommandLimits.Problem(new Command { Txn = txn }, Limits)?.Reason;
+    private static InvalidRequestReason? Problem(TxnCommand txn) =>
+        CommandLimits.Problem(new Command { Txn = txn }, Limits)?.Reason;
 
     private static byte[][] Samples() =>
     [
@@ -145,8 +179,13 @@ public sealed class ForwardedBatchTests
             new CommandBatch { Commands = { Put("a", 10), Put("b", 200), Delete("a", "") } },
             new CommandBatch { Commands = { Delete("a", "\0"), Put("ab", 1) } },
             new CommandBatch { Commands = { Delete("b", "a"), Delete("a", "c") } },
-            new CommandBatch { Commands = { Put("a", 1), new Command { Compact = new CompactCommand { Revision = 2, SweepOnly = true } } } },
-            .. Enumerable.Range(1, 6).Select(seed => new CommandBatch { Commands = { new Command { Txn = new CommandGenerator(seed).Txn(5) } } }),
+            new CommandBatch
+            {
+                Commands =
+                    { Put("a", 1), new Command { Compact = new CompactCommand { Revision = 2, SweepOnly = true } } },
+            },
+            .. Enumerable.Range(1, 6).Select(
+                seed => new CommandBatch { Commands = { new Command { Txn = new CommandGenerator(seed).Txn(5) } } }),
         ]).Select(b => b.ToByteArray()),
     ];
 
@@ -163,6 +202,11 @@ public sealed class ForwardedBatchTests
 
     private static Command Delete(string key, string rangeEnd) => new()
     {
-        DeleteRange = new DeleteRangeCommand { Key = ByteString.CopyFromUtf8(key), RangeEnd = ByteString.CopyFromUtf8(rangeEnd), PreviousKeyValues = true },
+        DeleteRange = new DeleteRangeCommand
+        {
+            Key = ByteString.CopyFromUtf8(key),
+            RangeEnd = ByteString.CopyFromUtf8(rangeEnd),
+            PreviousKeyValues = true,
+        },
     };
 }

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Messages;
 
-/// <summary>Whatever a peer sends costs that one message: a typed exception, and memory in proportion to what was sent.</summary>
+/// <summary>
+/// Whatever a peer sends costs that one message: a typed exception, and memory in proportion to what was sent.
+/// </summary>
 public sealed class MutatedMessageTests : TestKit
 {
     private const int InputsPerSeed = 10_000;
@@ -48,11 +50,13 @@ public sealed class MutatedMessageTests : TestKit
             long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
             Assert.True(
                 allocated <= AllocatedBytesBase + (AllocatedBytesPerByte * bytes.Length),
-                $"Seed {seed}, input {i}, {manifest}: {allocated} bytes of memory for {bytes.Length} bytes {Convert.ToHexStringLower(bytes)}");
+                $"Seed {seed}, input {i}, {manifest}: {allocated} bytes of memory for {bytes.Length} bytes "
+                    + $"{Convert.ToHexStringLower(bytes)}");
         }
 
         // Damage that nothing survives, or that is never noticed, would test nothing.
-        Assert.True(read > InputsPerSeed / 20 && refused > InputsPerSeed / 20, $"Seed {seed}: {read} read, {refused} refused.");
+        Assert.True(
+            read > InputsPerSeed / 20 && refused > InputsPerSeed / 20, $"Seed {seed}: {read} read, {refused} refused.");
     }
 
     [Theory]
@@ -61,8 +65,15 @@ public sealed class MutatedMessageTests : TestKit
     public void A11_Decode_DamagedConfigurations_AreRefusedWithWhatRaftDropsOrAreSound(int seed)
     {
         NodeIdentity[] members =
-            [.. Enumerable.Range(1, 3).Select(i => new NodeIdentity($"n{i}", $"127.0.0.1:{i}", ["http://x"], new Guid(i, 0, 0, new byte[8]), 0, 0))];
-        var mutator = new Mutator(seed, [ClusterConfiguration.Initial(1, members).ToPayload(), ClusterConfiguration.Initial(2, members[..1]).ToPayload()]);
+        [
+            .. Enumerable.Range(1, 3).Select(
+                i => new NodeIdentity($"n{i}", $"127.0.0.1:{i}", ["http://x"], new Guid(i, 0, 0, new byte[8]), 0, 0)),
+        ];
+        var mutator = new Mutator(seed,
+        [
+            ClusterConfiguration.Initial(1, members).ToPayload(),
+            ClusterConfiguration.Initial(2, members[..1]).ToPayload(),
+        ]);
         var codec = new ClusterConfigurationCodec();
         int sound = 0;
         for (int i = 0; i < InputsPerSeed; i++)

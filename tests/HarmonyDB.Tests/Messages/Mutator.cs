@@ -2,13 +2,17 @@ using System.Buffers.Binary;
 
 namespace HarmonyDB.Tests.Messages;
 
-/// <summary>Damages bytes as a broken or hostile peer would: bits, lengths, cuts, repetitions, pieces of other messages. Seeded.</summary>
+/// <summary>
+/// Damages bytes as a broken or hostile peer would: bits, lengths, cuts, repetitions, pieces of other messages. Seeded.
+/// </summary>
 internal sealed class Mutator(int seed, IReadOnlyList<byte[]> corpus)
 {
     private static readonly byte[][] Lengths =
     [
-        [0], [0x7F], [0x80, 0x01], [0xFF, 0xFF, 0x03], [0xFF, 0xFF, 0xFF, 0x3F], [0xFF, 0xFF, 0xFF, 0xFF, 0x07], [0xFF, 0xFF, 0xFF, 0xFF, 0x0F],
-        [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F], [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x01],
+        [0], [0x7F], [0x80, 0x01], [0xFF, 0xFF, 0x03], [0xFF, 0xFF, 0xFF, 0x3F], [0xFF, 0xFF, 0xFF, 0xFF, 0x07],
+        [0xFF, 0xFF, 0xFF, 0xFF, 0x0F],
+        [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F],
+        [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x01],
         [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF],
     ];
 
@@ -47,7 +51,12 @@ internal sealed class Mutator(int seed, IReadOnlyList<byte[]> corpus)
             case 3:
                 // Fields twice, thrice, and a hundred times.
                 int times = bytes.Length < 1000 ? _random.Next(1, 100) : 1;
-                return [.. bytes[..end], .. Enumerable.Repeat(bytes[at..end], times).SelectMany(b => b), .. bytes[end..]];
+                return
+                [
+                    .. bytes[..end],
+                    .. Enumerable.Repeat(bytes[at..end], times).SelectMany(b => b),
+                    .. bytes[end..],
+                ];
             case 4:
                 return [.. bytes[..at], .. Lengths[_random.Next(Lengths.Length)], .. bytes[end..]];
             case 5:
@@ -58,7 +67,8 @@ internal sealed class Mutator(int seed, IReadOnlyList<byte[]> corpus)
                 // Wrapped in a field of its own, as far as the nesting goes.
                 byte[] wrapped = new byte[bytes.Length + 6];
                 wrapped[0] = (byte)((_random.Next(1, 16) << 3) | 2);
-                BinaryPrimitives.WriteUInt32LittleEndian(wrapped.AsSpan(1), ((uint)bytes.Length & 0x7F) | 0x80 | ((((uint)bytes.Length >> 7) & 0x7F) << 8));
+                BinaryPrimitives.WriteUInt32LittleEndian(
+                    wrapped.AsSpan(1), ((uint)bytes.Length & 0x7F) | 0x80 | ((((uint)bytes.Length >> 7) & 0x7F) << 8));
                 bytes.CopyTo(wrapped.AsSpan(3));
                 return wrapped[..(bytes.Length + 3)];
             default:

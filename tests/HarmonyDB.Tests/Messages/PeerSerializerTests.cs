@@ -26,10 +26,13 @@ public sealed class PeerSerializerTests : TestKit
     public void Samples_OfThisTest_CoverEveryKindThatTravels()
     {
         Assert.Equal(PeerSerializer.Types.ToHashSet(), All.Select(m => m.GetType()).ToHashSet());
-        IEnumerable<Type> raft = typeof(RaftMessage).Assembly.GetTypes().Where(t => t.IsSubclassOf(typeof(RaftMessage)));
+        IEnumerable<Type> raft =
+            typeof(RaftMessage).Assembly.GetTypes().Where(t => t.IsSubclassOf(typeof(RaftMessage)));
 
         // A snapshot travels in parts; the message that names it is made where it has arrived.
-        Assert.Equal(raft.Where(t => t != typeof(InstallSnapshot)).ToHashSet(), All.OfType<PeerFrame>().Select(f => f.Message.GetType()).ToHashSet());
+        Assert.Equal(
+            raft.Where(t => t != typeof(InstallSnapshot)).ToHashSet(),
+            All.OfType<PeerFrame>().Select(f => f.Message.GetType()).ToHashSet());
     }
 
     [Theory]
@@ -50,10 +53,12 @@ public sealed class PeerSerializerTests : TestKit
     {
         byte[] payload = Bytes(bytes);
         var append = new AppendEntries(
-            new MemberId(1), new MemberId(2), new Term(1), default, default, [new Entry(new LogIndex(1), new Term(1), EntryKind.Command, payload)], default);
+            new MemberId(1), new MemberId(2), new Term(1), default, default,
+            [new Entry(new LogIndex(1), new Term(1), EntryKind.Command, payload)], default);
         var frame = (PeerFrame)_serializer.FromBinary(_serializer.ToBinary(new PeerFrame(1, append)), "raft1");
         Assert.True(((AppendEntries)frame.Message).Entries[0].Payload.Span.SequenceEqual(payload));
-        var batch = (ForwardedBatch)_serializer.FromBinary(_serializer.ToBinary(new ForwardedBatch(1, 1, payload)), "forward1");
+        var batch = (ForwardedBatch)_serializer.FromBinary(
+            _serializer.ToBinary(new ForwardedBatch(1, 1, payload)), "forward1");
         Assert.True(batch.Payload.Span.SequenceEqual(payload));
     }
 
@@ -98,8 +103,9 @@ public sealed class PeerSerializerTests : TestKit
     }
 
     [Fact]
-    public void FromBinary_FrameWithoutABody_IsRefused() => Assert.Throws<MalformedMessageException>(
-        () => _serializer.FromBinary(new PeerFrameMessage { ClusterId = 1, From = 1, To = 2, Term = 3 }.ToByteArray(), "raft1"));
+    public void FromBinary_FrameWithoutABody_IsRefused() =>
+        Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(
+            new PeerFrameMessage { ClusterId = 1, From = 1, To = 2, Term = 3 }.ToByteArray(), "raft1"));
 
     [Theory]
     [InlineData(3u)]
@@ -107,7 +113,11 @@ public sealed class PeerSerializerTests : TestKit
     [InlineData(uint.MaxValue)]
     public void FromBinary_EntryOfAnUnknownKind_IsRefused(uint kind)
     {
-        var wire = new PeerFrameMessage { AppendEntries = new AppendEntriesMessage { Entries = { new EntryMessage { Index = 1, Term = 1, Kind = kind } } } };
+        var wire = new PeerFrameMessage
+        {
+            AppendEntries =
+                new AppendEntriesMessage { Entries = { new EntryMessage { Index = 1, Term = 1, Kind = kind } } },
+        };
         Assert.Throws<MalformedMessageException>(() => _serializer.FromBinary(wire.ToByteArray(), "raft1"));
     }
 
@@ -128,7 +138,10 @@ public sealed class PeerSerializerTests : TestKit
     public void FromBinary_OutcomeOfANewerVersion_IsUnknown()
     {
         // Whatever a newer leader means by it: this node cannot say that nothing happened.
-        byte[] bytes = new ForwardedBatchAnswerMessage { BatchId = 1, Outcome = (ForwardedBatchAnswerMessage.Types.Outcome)9 }.ToByteArray();
-        Assert.Equal(BatchOutcome.Unknown, ((ForwardedBatchAnswer)_serializer.FromBinary(bytes, "forward-answer1")).Outcome);
+        byte[] bytes =
+                new ForwardedBatchAnswerMessage { BatchId = 1, Outcome = (ForwardedBatchAnswerMessage.Types.Outcome)9 }
+            .ToByteArray();
+        Assert.Equal(
+            BatchOutcome.Unknown, ((ForwardedBatchAnswer)_serializer.FromBinary(bytes, "forward-answer1")).Outcome);
     }
 }

@@ -199,7 +199,8 @@ public sealed class HarmonySupervisorTests : TestKit
         {
             _stopped = stopped;
             made();
-            Receive<string>(text => text == Fail, _ => throw new InvalidDataException("It came upon something that cannot be."));
+            Receive<string>(
+                text => text == Fail, _ => throw new InvalidDataException("It came upon something that cannot be."));
             Receive<ManualResetEventSlim>(gate =>
             {
                 Sender.Tell("waiting");

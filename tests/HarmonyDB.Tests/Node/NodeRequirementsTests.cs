@@ -14,11 +14,17 @@ namespace HarmonyDB.Tests.Node;
 /// <summary>Nodes in an ActorSystem that an application made for itself.</summary>
 public sealed class NodeRequirementsTests : TestKit
 {
-    private const string TwoMembers = "cluster.members = [{ name = n1, raft-address = \"127.0.0.1:1\" }, { name = n2, raft-address = \"127.0.0.1:2\" }]";
+    private const string TwoMembers =
+        "cluster.members = [{ name = n1, raft-address = \"127.0.0.1:1\" }, { name = n2, "
+        + "raft-address = \"127.0.0.1:2\" }]";
     private readonly TemporaryFolder _folder = new();
 
     public NodeRequirementsTests()
-        : base(ConfigurationFactory.ParseString("akka { actor.provider = remote, remote.dot-netty.tcp { hostname = \"127.0.0.1\", port = 0, maximum-frame-size = 17MiB } }"), "harmony")
+        : base(
+            ConfigurationFactory.ParseString(
+                "akka { actor.provider = remote, remote.dot-netty.tcp { hostname = \"127.0.0.1\", port = 0, "
+                + "maximum-frame-size = 17MiB } }"),
+            "harmony")
     {
     }
 
@@ -30,7 +36,8 @@ public sealed class NodeRequirementsTests : TestKit
 
         Sys.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString("another.extension = on"));
 
-        Assert.All(PeerSerializer.Types, type => Assert.IsType<PeerSerializer>(Sys.Serialization.FindSerializerForType(type)));
+        Assert.All(
+            PeerSerializer.Types, type => Assert.IsType<PeerSerializer>(Sys.Serialization.FindSerializerForType(type)));
         await database.StopAsync();
     }
 
@@ -42,8 +49,9 @@ public sealed class NodeRequirementsTests : TestKit
         Configure("cluster.members = [{ name = n1, raft-address = \"127.0.0.1:1\" }]");
         var database = HarmonyDb.Get(Sys);
 
-        await CoordinatedShutdown.Get(Sys).Run(
-            hadJoined ? CoordinatedShutdown.ClusterDowningReason.Instance : CoordinatedShutdown.ClusterJoinUnsuccessfulReason.Instance);
+        await CoordinatedShutdown.Get(Sys).Run(hadJoined
+            ? CoordinatedShutdown.ClusterDowningReason.Instance
+            : CoordinatedShutdown.ClusterJoinUnsuccessfulReason.Instance);
 
         NodeStopReason reason = await database.Completion;
         Assert.True(reason.Failed);
@@ -54,8 +62,10 @@ public sealed class NodeRequirementsTests : TestKit
     public void Get_RemotingIsNotAtTheRaftAddress_Throws()
     {
         Configure(TwoMembers);
-        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(() => HarmonyDb.Get(Sys));
-        Assert.Contains("is 127.0.0.1:1, but its Akka.Remote is at 127.0.0.1:", exception.Message, StringComparison.Ordinal);
+        ConfigurationProblemException exception =
+            Assert.Throws<ConfigurationProblemException>(() => HarmonyDb.Get(Sys));
+        Assert.Contains(
+            "is 127.0.0.1:1, but its Akka.Remote is at 127.0.0.1:", exception.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -63,8 +73,10 @@ public sealed class NodeRequirementsTests : TestKit
     [InlineData("akka.remote.dot-netty.tcp.maximum-frame-size = 17MiB")]
     public void Get_OthersButNoRemoting_Throws(string akka)
     {
-        using var system = ActorSystem.Create("harmony", Settings(TwoMembers).WithFallback(ConfigurationFactory.ParseString(akka)));
-        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(() => HarmonyDb.Get(system));
+        using var system = ActorSystem.Create(
+            "harmony", Settings(TwoMembers).WithFallback(ConfigurationFactory.ParseString(akka)));
+        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(
+            () => HarmonyDb.Get(system));
         Assert.StartsWith("This ActorSystem has no remoting", exception.Message, StringComparison.Ordinal);
     }
 
@@ -74,7 +86,8 @@ public sealed class NodeRequirementsTests : TestKit
     [InlineData("enable-ssl = on, ssl.require-mutual-authentication = off", false)]
     public void A8_AuthoritiesOfPeers_CountWhereTheyMakePeers(string tcp, bool count)
     {
-        int authorities = NodeRequirements.CountPeerAuthorities(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}"));
+        int authorities = NodeRequirements.CountPeerAuthorities(
+            ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}"));
         using var trusted = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
         Assert.Equal(count ? trusted.Certificates.Count : 0, authorities);
     }
@@ -85,12 +98,15 @@ public sealed class NodeRequirementsTests : TestKit
     [InlineData("cluster.members = [{ name = n1, raft-address = \"127.0.0.1:1\" }]", "on", false)]
     public void A5_PassiveConnections_AreWarnedOfWhereThereArePeers(string cluster, string passive, bool isWarned)
     {
-        Config config = Settings(cluster).WithFallback(ConfigurationFactory.ParseString($"akka.remote.use-passive-connections = {passive}"));
+        Config config = Settings(cluster)
+            .WithFallback(ConfigurationFactory.ParseString($"akka.remote.use-passive-connections = {passive}"));
         var logger = new RecordingLogger();
 
         NodeRequirements.Warn(config, HarmonySettings.From(config), new NodeLog(logger));
 
-        Assert.Equal(isWarned, logger.Lines.Any(line => line.StartsWith("Warning PassiveConnections", StringComparison.Ordinal)));
+        Assert.Equal(
+            isWarned,
+            logger.Lines.Any(line => line.StartsWith("Warning PassiveConnections", StringComparison.Ordinal)));
     }
 
     protected override void AfterAll()

@@ -41,16 +41,24 @@ public sealed class BacklogTests
         leader.Replica.Propose(80, new byte[] { 1 }, place: new BatchPlace("n1", 1, 0) { IsOwn = true });
         leader.Replica.Propose(81, new byte[] { 1 }, place: new BatchPlace("n1", 2, 1) { IsOwn = true });
         cluster.CarryOut(leader);
-        Assert.Equal(2, leader.Told.OfType<AnswerBatchEffect>().Count(a => a.BatchId is 80 or 81 && a.Outcome == BatchOutcome.Overloaded));
+        Assert.Equal(2, leader.Told.OfType<AnswerBatchEffect>()
+            .Count(a => a.BatchId is 80 or 81 && a.Outcome == BatchOutcome.Overloaded));
 
-        // The store goes on. If that answer gets lost the batch comes again, and what was handed over behind it must not be taken before.
+        // The store goes on. If that answer gets lost the batch comes again, and what was handed over behind it must
+        // not be taken before.
         leader.StoreStands = false;
-        leader.Replica.Applied([.. leader.Applied.Where(e => e.Index > leader.Replica.View.Applied).Select(e => new AppliedEntry(e.Index, e.Term, []))]);
+        leader.Replica.Applied(
+        [
+            .. leader.Applied.Where(e => e.Index > leader.Replica.View.Applied)
+                .Select(e => new AppliedEntry(e.Index, e.Term, [])),
+        ]);
         leader.Replica.Propose(78, new byte[] { 1 }, place: new BatchPlace("n2", 2, 1));
         leader.Replica.Propose(79, new byte[] { 1 }, place: new BatchPlace("n2", 3, 0));
         cluster.CarryOut(leader);
         cluster.Run(TimeSpan.FromSeconds(1));
-        Assert.Equal(BatchOutcome.NotTaken, leader.Told.OfType<AnswerBatchEffect>().Single(a => a.BatchId == 78).Outcome);
-        Assert.Equal(BatchOutcome.Applied, leader.Told.OfType<AnswerBatchEffect>().Single(a => a.BatchId == 79).Outcome);
+        Assert.Equal(
+            BatchOutcome.NotTaken, leader.Told.OfType<AnswerBatchEffect>().Single(a => a.BatchId == 78).Outcome);
+        Assert.Equal(
+            BatchOutcome.Applied, leader.Told.OfType<AnswerBatchEffect>().Single(a => a.BatchId == 79).Outcome);
     }
 }

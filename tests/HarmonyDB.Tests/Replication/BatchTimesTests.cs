@@ -39,7 +39,8 @@ public sealed class BatchTimesTests
         times.Reach(new LogIndex(3), TimeSpan.FromSeconds(1));
         times.Reach(new LogIndex(3), TimeSpan.FromSeconds(2));
         times.Reach(new LogIndex(9), TimeSpan.FromSeconds(3));
-        Assert.Equal([1, 1, 3, 3], new ulong[] { 2, 3, 4, 9 }.Select(i => (int)times.TakeThrough(new LogIndex(i)).TotalSeconds));
+        Assert.Equal(
+            [1, 1, 3, 3], new ulong[] { 2, 3, 4, 9 }.Select(i => (int)times.TakeThrough(new LogIndex(i)).TotalSeconds));
 
         // Another leader cut off what was not committed.
         times.Clear();

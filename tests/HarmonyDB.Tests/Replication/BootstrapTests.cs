@@ -26,7 +26,8 @@ public sealed class BootstrapTests
             Assert.Equal(EntryKind.Configuration, cluster[name].Log[0].Kind);
         }
 
-        Assert.Equal([1ul, 2ul, 3ul], new[] { "n1", "n2", "n3" }.Select(n => cluster[n].Replica.View.Identity.MemberId));
+        Assert.Equal(
+            [1ul, 2ul, 3ul], new[] { "n1", "n2", "n3" }.Select(n => cluster[n].Replica.View.Identity.MemberId));
     }
 
     [Fact]
@@ -150,7 +151,9 @@ public sealed class BootstrapTests
         cluster.Run(AWhile);
 
         Assert.All(new[] { "n1", "n2" }, name => Assert.Equal(0ul, cluster[name].Replica.View.Identity.ClusterId));
-        Assert.Contains(cluster["n1"].Told.OfType<NoticeEffect>(), n => n.IsWarning && n.Text.Contains("harmony.cluster.members", StringComparison.Ordinal));
+        Assert.Contains(
+            cluster["n1"].Told.OfType<NoticeEffect>(),
+            n => n.IsWarning && n.Text.Contains("harmony.cluster.members", StringComparison.Ordinal));
     }
 
     private static string[] Reminders(ReplicaCluster.Node node) =>
@@ -161,8 +164,10 @@ public sealed class BootstrapTests
     [Fact]
     public void Settings_PeerHasOthers_IsToldOnceForEachDifference()
     {
-        var own = new ElectionSettings(TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(500), CheckQuorum: true, LeaseReads: false);
-        NodeIdentity[] members = [.. new[] { "n1", "n2" }.Select(n => new NodeIdentity(n, ReplicaCluster.Address(n), [], default, 0, 0))];
+        var own = new ElectionSettings(
+            TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(500), CheckQuorum: true, LeaseReads: false);
+        NodeIdentity[] members =
+            [.. new[] { "n1", "n2" }.Select(n => new NodeIdentity(n, ReplicaCluster.Address(n), [], default, 0, 0))];
         var birth = new Bootstrap(members, AWhile, new SettingsComparison(own), joins: false);
         string? Take(ElectionSettings? settings) =>
             birth.Take(new HelloResponse(members[1], null, "") { Settings = settings }, members[0], null).Warning;
@@ -172,7 +177,11 @@ public sealed class BootstrapTests
         ElectionSettings other = own with { LeaseReads = true, TimeoutMinimum = TimeSpan.FromMilliseconds(100) };
         string told = Take(other)!;
         Assert.Contains("n2 has different settings", told, StringComparison.Ordinal);
-        Assert.Contains("harmony.raft.election-timeout-min is 250 ms here and 100 ms there, harmony.raft.lease-reads is off here and not off there", told, StringComparison.Ordinal);
+        Assert.Contains(
+            "harmony.raft.election-timeout-min is 250 ms here and 100 ms there, harmony.raft.lease-reads is off here "
+                + "and not off there",
+            told,
+            StringComparison.Ordinal);
         Assert.Null(Take(other));
         Assert.NotNull(Take(own with { CheckQuorum = false }));
         Assert.Null(Take(own));
@@ -193,7 +202,8 @@ public sealed class BootstrapTests
         Guid folder = Guid.NewGuid();
         NodeIdentity blank = Node("n2", folder, 0, 0);
         NodeIdentity member = Node("n2", folder, 0xC1, 2);
-        var configuration = ClusterConfiguration.Initial(0xC1, [Node("n1", Guid.NewGuid(), 0, 0), Node("n3", Guid.NewGuid(), 0, 0)]);
+        var configuration = ClusterConfiguration.Initial(
+            0xC1, [Node("n1", Guid.NewGuid(), 0, 0), Node("n3", Guid.NewGuid(), 0, 0)]);
         HelloResponse refusal = Answer(configuration, blank);
         Assert.NotEqual("", refusal.Refusal);
 
@@ -233,7 +243,8 @@ public sealed class BootstrapTests
         NodeIdentity second = Node("n2", Guid.NewGuid(), 0xC1, 2);
         NodeIdentity third = Node("n3", Guid.NewGuid(), 0xC1, 3);
         NodeIdentity member = blank with { ClusterId = 0xC1, MemberId = 1 };
-        var configuration = ClusterConfiguration.Initial(0xC1, [blank, second with { ClusterId = 0 }, third with { ClusterId = 0 }]);
+        var configuration = ClusterConfiguration.Initial(
+            0xC1, [blank, second with { ClusterId = 0 }, third with { ClusterId = 0 }]);
         Bootstrap birth = NewBirth(joins: false, "n3");
 
         Assert.Null(birth.Take(Refusal(second, blank), blank, null).Stop);

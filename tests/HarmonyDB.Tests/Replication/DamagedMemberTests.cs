@@ -5,7 +5,10 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Replication;
 
-/// <summary>A member whose files were damaged comes back in its own place: as another member, that learns first, and only while the others have a quorum.</summary>
+/// <summary>
+/// A member whose files were damaged comes back in its own place: as another member, that learns first, and only while
+/// the others have a quorum.
+/// </summary>
 public sealed class DamagedMemberTests
 {
     private static readonly TimeSpan Settled = TimeSpan.FromSeconds(3);
@@ -29,8 +32,9 @@ public sealed class DamagedMemberTests
         Assert.False(configuration.Find(new MemberId(4))!.IsLearner);
         Assert.Equal(3, configuration.Members.Count);
         Assert.Equal(cluster.Leader.Replica.View.Applied, view.Applied);
-        Assert.Contains(cluster.Leader.Told.OfType<NoticeEffect>(), n => n.IsWarning && n.Text.Contains(
-            "were corrupt", StringComparison.Ordinal));
+        Assert.Contains(
+            cluster.Leader.Told.OfType<NoticeEffect>(),
+            n => n.IsWarning && n.Text.Contains("were corrupt", StringComparison.Ordinal));
 
         // What the leader still has to say to the old member is not for the new one.
         Assert.DoesNotContain(cluster[damaged].Told.OfType<NoticeEffect>(), n => n.Kind == NoticeKind.Refusal);
@@ -42,7 +46,9 @@ public sealed class DamagedMemberTests
         ReplicaCluster cluster = Born();
         cluster.Write(5);
         string damaged = Follower(cluster);
-        string third = cluster.Leader.Name == "n1" ? (damaged == "n2" ? "n3" : "n2") : (damaged == "n1" ? (cluster.Leader.Name == "n2" ? "n3" : "n2") : "n1");
+        string third = cluster.Leader.Name == "n1"
+            ? (damaged == "n2" ? "n3" : "n2")
+            : (damaged == "n1" ? (cluster.Leader.Name == "n2" ? "n3" : "n2") : "n1");
         LogIndex commit = cluster.Leader.Replica.View.Commit;
 
         cluster.Down.Add(third);
@@ -51,8 +57,11 @@ public sealed class DamagedMemberTests
 
         Assert.True(cluster[damaged].Replica.View.Identity.IsBlank);
         Assert.Empty(cluster[damaged].StopReasons);
-        Assert.All(new[] { "n1", "n2", "n3" }, n => Assert.True(n == damaged || cluster[n].Replica.View.Commit <= commit.Next));
-        Assert.DoesNotContain(new[] { "n1", "n2", "n3" }, n => !cluster.Down.Contains(n) && cluster[n].Replica.View.IsLeader);
+        Assert.All(
+            new[] { "n1", "n2", "n3" },
+            n => Assert.True(n == damaged || cluster[n].Replica.View.Commit <= commit.Next));
+        Assert.DoesNotContain(
+            new[] { "n1", "n2", "n3" }, n => !cluster.Down.Contains(n) && cluster[n].Replica.View.IsLeader);
 
         cluster.Down.Remove(third);
         cluster.Run(TimeSpan.FromSeconds(5));
@@ -127,8 +136,12 @@ public sealed class DamagedMemberTests
         Assert.All(new[] { "n2", "n3" }, n =>
         {
             string reason = cluster[n].StopReasons.First();
-            Assert.StartsWith($"The log of {n} is damaged at byte 4096. This node was member {n[1]} of cluster", reason, StringComparison.Ordinal);
-            Assert.Contains("2 of 3 voters (n2, n3) lost their files, and 2 are a quorum", reason, StringComparison.Ordinal);
+            Assert.StartsWith(
+                $"The log of {n} is damaged at byte 4096. This node was member {n[1]} of cluster",
+                reason,
+                StringComparison.Ordinal);
+            Assert.Contains(
+                "2 of 3 voters (n2, n3) lost their files, and 2 are a quorum", reason, StringComparison.Ordinal);
             Assert.Contains("run harmony start here again", reason, StringComparison.Ordinal);
         });
         Assert.Empty(cluster["n1"].StopReasons);
@@ -162,7 +175,9 @@ public sealed class DamagedMemberTests
         cluster.Run(TimeSpan.FromSeconds(10));
 
         Assert.All(damaged, n => Assert.Empty(cluster[n].StopReasons));
-        Assert.All(damaged, n => Assert.False(cluster.Leader.Replica.View.Configuration!.Find(new MemberId(cluster[n].Replica.View.Identity.MemberId))!.IsLearner));
+        Assert.All(damaged, n =>
+            Assert.False(cluster.Leader.Replica.View.Configuration!.Find(
+                new MemberId(cluster[n].Replica.View.Identity.MemberId))!.IsLearner));
     }
 
     [Fact]
@@ -239,5 +254,6 @@ public sealed class DamagedMemberTests
         return cluster;
     }
 
-    private static string Follower(ReplicaCluster cluster) => new[] { "n1", "n2", "n3" }.First(n => n != cluster.Leader.Name);
+    private static string Follower(ReplicaCluster cluster) =>
+        new[] { "n1", "n2", "n3" }.First(n => n != cluster.Leader.Name);
 }

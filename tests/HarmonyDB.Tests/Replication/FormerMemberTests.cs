@@ -7,7 +7,10 @@ using static HarmonyDB.Tests.Replication.ReplicaCluster;
 
 namespace HarmonyDB.Tests.Replication;
 
-/// <summary>Members whose configuration differs from the others': who was removed learns it, and who is reached is whom they mean.</summary>
+/// <summary>
+/// Members whose configuration differs from the others': who was removed learns it, and who is reached is whom they
+/// mean.
+/// </summary>
 public sealed class FormerMemberTests
 {
     private static readonly TimeSpan AWhile = TimeSpan.FromSeconds(3);
@@ -112,9 +115,12 @@ public sealed class FormerMemberTests
         AssertAnswers(away, moved, "copy:4053", known);
 
         ReplicaView view = away.View;
-        var heartbeat = new AppendEntries(moved, new MemberId(view.Identity.MemberId), view.Term, default, default, [], default);
+        var heartbeat = new AppendEntries(
+            moved, new MemberId(view.Identity.MemberId), view.Term, default, default, [], default);
         away.Receive(new PeerFrame(view.Identity.ClusterId, heartbeat), "new:4053");
-        Assert.Contains(away.TakeEffects(), e => e is SendEffect { Message: PeerFrame { Message: AppendEntriesResponse }, Address: "new:4053" });
+        Assert.Contains(
+            away.TakeEffects(),
+            e => e is SendEffect { Message: PeerFrame { Message: AppendEntriesResponse }, Address: "new:4053" });
     }
 
     [Fact]
@@ -144,7 +150,8 @@ public sealed class FormerMemberTests
         Assert.Equal(ChangeOutcome.Done, cluster.Change(new RemoveMember(id)).Outcome);
         ReplicaCluster.Node leader = cluster.Leader;
         Term term = leader.Replica.View.Term;
-        var asked = new RequestPreVote(id, leader.Replica.View.Leader, term, new Term(term.Value + 1), new LogIndex(999), term);
+        var asked = new RequestPreVote(
+            id, leader.Replica.View.Leader, term, new Term(term.Value + 1), new LogIndex(999), term);
         var told = new List<RaftMessage>();
         cluster.Loses = (_, to, message) =>
         {
@@ -156,7 +163,8 @@ public sealed class FormerMemberTests
             return false;
         };
 
-        leader.Replica.Receive(new PeerFrame(leader.Replica.View.Identity.ClusterId, asked), ReplicaCluster.Address(away));
+        leader.Replica.Receive(
+            new PeerFrame(leader.Replica.View.Identity.ClusterId, asked), ReplicaCluster.Address(away));
         cluster.CarryOut(leader);
 
         Assert.Contains(told, m => m is MemberRemoved removed && removed.To == id);
@@ -175,14 +183,16 @@ public sealed class FormerMemberTests
         cluster.Run(AWhile);
         Assert.False(cluster["n4"].Replica.View.Configuration!.Find(new MemberId(4))!.IsLearner);
 
-        // The old leader is gone, and with it one of the two that knew the newcomer: it leads only with the vote of one that never heard of it.
+        // The old leader is gone, and with it one of the two that knew the newcomer: it leads only with the vote of one
+        // that never heard of it.
         ReplicaCluster.Node voter = cluster[behind];
         Assert.Null(voter.Replica.View.Configuration!.Find(new MemberId(4)));
         string gone = cluster.Leader.Name;
         cluster.Down.Remove(behind);
         cluster.Down.Add(gone);
         string other = new[] { "n1", "n2", "n3" }.Single(n => n != gone && n != behind);
-        cluster.Loses = (from, to, message) => from == other && message is PeerFrame { Message: RequestVote or RequestPreVote or AppendEntries };
+        cluster.Loses = (from, to, message) =>
+            from == other && message is PeerFrame { Message: RequestVote or RequestPreVote or AppendEntries };
         cluster.Run(TimeSpan.FromSeconds(10));
         Assert.Equal("n4", cluster.Leader.Name);
         Assert.NotNull(voter.Replica.View.Configuration!.Find(new MemberId(4)));
@@ -196,7 +206,8 @@ public sealed class FormerMemberTests
         ClusterConfiguration without = leader.Replica.View.Configuration!.Without(new MemberId(1));
         NodeIdentity self = cluster["n1"].Replica.View.Identity;
         var restore = new ReplicaRestore(
-            self, without, new LogIndex(7), new HardState(new Term(5), MemberId.None, new LogIndex(7)), new LogIndex(1), new LogIndex(7), [(new LogIndex(1), new Term(5))], new LogIndex(7));
+            self, without, new LogIndex(7), new HardState(new Term(5), MemberId.None, new LogIndex(7)), new LogIndex(1),
+            new LogIndex(7), [(new LogIndex(1), new Term(5))], new LogIndex(7));
         var options = new ReplicaOptions(
             cluster["n1"].Members, TimeSpan.FromMilliseconds(100), TestSettings.Raft);
         var replica = new HarmonyDB.Replication.Replica(options, restore, new SeededRandomSource(3), TimeSpan.Zero);
@@ -205,7 +216,8 @@ public sealed class FormerMemberTests
         SaveIdentityEffect saved = Assert.Single(replica.TakeEffects().OfType<SaveIdentityEffect>());
         Assert.True(saved.IsRemoved);
         replica.IdentitySaved(saved.Identity);
-        Assert.Contains("was removed", Assert.Single(replica.TakeEffects().OfType<StopEffect>()).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "was removed", Assert.Single(replica.TakeEffects().OfType<StopEffect>()).Reason, StringComparison.Ordinal);
         replica.Tick(TimeSpan.FromSeconds(30));
         Assert.DoesNotContain(replica.TakeEffects(), e => e is SaveIdentityEffect or SendEffect { Message: PeerFrame });
     }
@@ -213,8 +225,10 @@ public sealed class FormerMemberTests
     private static void AssertAnswers(Replica replica, MemberId asking, string from, string address)
     {
         ReplicaView view = replica.View;
-        var question = new RequestPreVote(asking, new MemberId(view.Identity.MemberId), view.Term, new Term(view.Term.Value + 1), default, default);
+        var question = new RequestPreVote(
+            asking, new MemberId(view.Identity.MemberId), view.Term, new Term(view.Term.Value + 1), default, default);
         replica.Receive(new PeerFrame(view.Identity.ClusterId, question), from);
-        Assert.Contains(replica.TakeEffects(), e => e is SendEffect { Message: PeerFrame { Message: RequestPreVoteResponse } } send && send.Address == address);
+        Assert.Contains(replica.TakeEffects(), e =>
+            e is SendEffect { Message: PeerFrame { Message: RequestPreVoteResponse } } send && send.Address == address);
     }
 }

@@ -12,9 +12,11 @@ public sealed class LeaseReadTests
     [InlineData(true, false)]
     public void R22_ReadIndex_AtAKnownTime_IsAnsweredByTheLeaseWhereAllReadsAre(bool leaseReads, bool answersByLease)
     {
-        var cluster = new ReplicaCluster(options => options with { LeaseReads = leaseReads }, 0, ["a", "b", "c"], answersByLease: answersByLease);
+        var cluster = new ReplicaCluster(
+            options => options with { LeaseReads = leaseReads }, 0, ["a", "b", "c"], answersByLease: answersByLease);
         cluster.Run(TimeSpan.FromSeconds(3));
-        ReplicaCluster.Node leader = new[] { "a", "b", "c" }.Select(name => cluster[name]).Single(node => node.Replica.View.Role == Role.Leader);
+        ReplicaCluster.Node leader =
+            new[] { "a", "b", "c" }.Select(name => cluster[name]).Single(node => node.Replica.View.Role == Role.Leader);
 
         leader.Replica.ReadIndex(7, cluster.Now);
         cluster.CarryOut(leader);
@@ -23,7 +25,9 @@ public sealed class LeaseReadTests
         Assert.Equal(leaseReads, leader.Replica.View.LeaseUntil > cluster.Now);
 
         // Nobody else has been asked yet: an answer now is one by lease.
-        Assert.Equal(leaseReads && answersByLease, leader.Told.OfType<AnswerReadEffect>().Any(answer => answer is { RequestId: 7, Confirmed: true }));
+        Assert.Equal(
+            leaseReads && answersByLease,
+            leader.Told.OfType<AnswerReadEffect>().Any(answer => answer is { RequestId: 7, Confirmed: true }));
         cluster.Run(TimeSpan.FromMilliseconds(100));
         Assert.Contains(leader.Told.OfType<AnswerReadEffect>(), answer => answer is { RequestId: 7, Confirmed: true });
     }

@@ -20,7 +20,9 @@ public sealed class LogTruncationTests
         LogIndex applied = node.Replica.View.Applied;
 
         TruncateLogEffect first = Truncation(node, replica => replica.StoreCheckpointed(new LogIndex(3)));
-        Assert.Equal((4ul, 1L << 30, RetainedForFollowersBytes), (first.FirstIndexToKeep.Value, first.RetainBytes, first.FollowersRetainBytes));
+        Assert.Equal(
+            (4ul, 1L << 30, RetainedForFollowersBytes),
+            (first.FirstIndexToKeep.Value, first.RetainBytes, first.FollowersRetainBytes));
 
         // No checkpoint need come any more: the same is cut once more, and all of it.
         TruncateLogEffect atOnce = Truncation(node, replica => replica.SpaceChanged(DiskPart.Log, isFull: true));
@@ -42,7 +44,8 @@ public sealed class LogTruncationTests
         ulong applied = cluster.Leader.Replica.View.Applied.Value;
         cluster.Restart(name);
 
-        TruncateLogEffect truncation = Truncation(cluster[name], replica => replica.SpaceChanged(DiskPart.Log, isFull: true));
+        TruncateLogEffect truncation = Truncation(
+            cluster[name], replica => replica.SpaceChanged(DiskPart.Log, isFull: true));
         Assert.Equal((applied + 1, 0L), (truncation.FirstIndexToKeep.Value, truncation.RetainBytes));
     }
 
@@ -67,7 +70,9 @@ public sealed class LogTruncationTests
         Assert.Equal(10, node.Log.Count);
         cluster.Write(10);
 
-        Assert.Equal(applied.Next, Truncation(node, replica => replica.SpaceChanged(DiskPart.Log, isFull: true)).FirstIndexToKeep);
+        Assert.Equal(
+            applied.Next,
+            Truncation(node, replica => replica.SpaceChanged(DiskPart.Log, isFull: true)).FirstIndexToKeep);
         applied = node.Replica.View.Applied;
         Assert.Equal(applied.Next, Truncation(node, replica => replica.StoreCheckpointed(applied)).FirstIndexToKeep);
     }

@@ -24,7 +24,8 @@ public sealed class MembershipTests
         cluster.Run(AWhile);
 
         ReplicaView view = cluster["n4"].Replica.View;
-        Assert.Equal((4ul, cluster.Leader.Replica.View.Identity.ClusterId), (view.Identity.MemberId, view.Identity.ClusterId));
+        Assert.Equal(
+            (4ul, cluster.Leader.Replica.View.Identity.ClusterId), (view.Identity.MemberId, view.Identity.ClusterId));
         Assert.Equal(cluster.Leader.Replica.View.Applied, view.Applied);
         Assert.False(view.Configuration!.Find(new MemberId(4))!.IsLearner);
         Assert.Equal("n4", view.Configuration.Find(new MemberId(4))!.Name);
@@ -87,7 +88,8 @@ public sealed class MembershipTests
         ReplicaCluster cluster = Born();
         cluster.Join("n4");
         cluster.Run(AWhile);
-        Assert.Contains(cluster["n4"].StopReasons, r => r.Contains("harmony member add n4:4053", StringComparison.Ordinal));
+        Assert.Contains(
+            cluster["n4"].StopReasons, r => r.Contains("harmony member add n4:4053", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -96,7 +98,8 @@ public sealed class MembershipTests
         ReplicaCluster cluster = Born();
         cluster.Join("n4", without: cluster.Leader.Name);
         cluster.Run(AWhile);
-        Assert.Contains(cluster["n4"].StopReasons, r => r.Contains("harmony member add n4:4053", StringComparison.Ordinal));
+        Assert.Contains(
+            cluster["n4"].StopReasons, r => r.Contains("harmony member add n4:4053", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -128,7 +131,9 @@ public sealed class MembershipTests
         }
 
         Assert.Equal(ChangeOutcome.Done, cluster.Change(new ReplaceMember(new MemberId(4), new MemberId(5))).Outcome);
-        Assert.Equal([1ul, 2ul, 3ul], cluster.Leader.Replica.View.Configuration!.Members.Where(m => !m.IsLearner).Select(m => m.Id.Value));
+        Assert.Equal(
+            [1ul, 2ul, 3ul],
+            cluster.Leader.Replica.View.Configuration!.Members.Where(m => !m.IsLearner).Select(m => m.Id.Value));
         Assert.True(cluster.Leader.Replica.View.Configuration!.Find(new MemberId(5))!.IsLearner);
     }
 
@@ -137,7 +142,9 @@ public sealed class MembershipTests
     {
         var cluster = new ReplicaCluster("n1", "n2");
         cluster.Run(AWhile);
-        MemberId other = cluster.Leader.Replica.View.Configuration!.Members.First(m => m.Id != cluster.Leader.Replica.View.Leader).Id;
+        MemberId other = cluster.Leader.Replica.View.Configuration!.Members
+            .First(m => m.Id != cluster.Leader.Replica.View.Leader)
+            .Id;
         Assert.Equal(ChangeOutcome.TooFewVoters, cluster.Change(new UpdateMember(other, "nowhere:4053")).Outcome);
         string address = cluster.Leader.Replica.View.Configuration!.Find(other)!.RaftAddress;
         Assert.Equal(ChangeOutcome.Done, cluster.Change(new UpdateMember(other, address)).Outcome);
@@ -170,14 +177,20 @@ public sealed class MembershipTests
     {
         ReplicaCluster cluster = Born();
         ReplicaCluster.Node leader = cluster.Leader;
-        MemberId[] others = [.. leader.Replica.View.Configuration!.Members.Select(m => m.Id).Where(id => id != leader.Replica.View.Leader)];
+        MemberId[] others =
+        [
+            .. leader.Replica.View.Configuration!.Members.Select(m => m.Id)
+                .Where(id => id != leader.Replica.View.Leader),
+        ];
         leader.Replica.ProposeChange(98, new UpdateMember(others[0], "nowhere:4053"));
         cluster.CarryOut(leader);
         cluster.Run(TimeSpan.FromMilliseconds(50));
-        Assert.Equal(ChangeOutcome.Done, leader.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 98).Outcome);
+        Assert.Equal(
+            ChangeOutcome.Done, leader.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 98).Outcome);
         leader.Replica.ProposeChange(99, new UpdateMember(others[1], "nowhere2:4053"));
         cluster.CarryOut(leader);
-        Assert.Equal(ChangeOutcome.Busy, leader.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 99).Outcome);
+        Assert.Equal(
+            ChangeOutcome.Busy, leader.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 99).Outcome);
 
         cluster.Run(AWhile);
         Assert.Equal(ChangeOutcome.TooFewVoters, cluster.Change(new UpdateMember(others[1], "nowhere2:4053")).Outcome);
@@ -188,7 +201,9 @@ public sealed class MembershipTests
     {
         ReplicaCluster cluster = Born();
         string moved = cluster.Leader.Name;
-        Assert.Equal(ChangeOutcome.Done, cluster.Change(new UpdateMember(cluster.Leader.Replica.View.Leader, "new:4053")).Outcome);
+        Assert.Equal(
+            ChangeOutcome.Done,
+            cluster.Change(new UpdateMember(cluster.Leader.Replica.View.Leader, "new:4053")).Outcome);
         cluster.Run(AWhile);
         Assert.NotEqual(moved, cluster.Leader.Name);
         string other = new[] { "n1", "n2", "n3" }.Single(n => n != moved && n != cluster.Leader.Name);
@@ -201,7 +216,8 @@ public sealed class MembershipTests
         var cluster = new ReplicaCluster(options => options with { CheckQuorum = false }, "n1", "n2", "n3");
         cluster.Run(AWhile);
         ReplicaCluster.Node moved = cluster.Leader;
-        Assert.Equal(ChangeOutcome.Done, cluster.Change(new UpdateMember(moved.Replica.View.Leader, "new:4053")).Outcome);
+        Assert.Equal(
+            ChangeOutcome.Done, cluster.Change(new UpdateMember(moved.Replica.View.Leader, "new:4053")).Outcome);
         cluster.Run(AWhile);
         Assert.False(moved.Replica.View.IsLeader);
     }
@@ -249,7 +265,8 @@ public sealed class MembershipTests
         cluster.Join("n4");
         cluster.Run(AWhile);
         Assert.Equal(ChangeOutcome.NotFound, cluster.Change(new ReplaceMember(goes, new MemberId(9))).Outcome);
-        Assert.Equal(ChangeOutcome.NotLearner, cluster.Change(new ReplaceMember(goes, leader.Replica.View.Leader)).Outcome);
+        Assert.Equal(
+            ChangeOutcome.NotLearner, cluster.Change(new ReplaceMember(goes, leader.Replica.View.Leader)).Outcome);
 
         leader.Replica.ProposeChange(77, new ReplaceMember(goes, comes));
         leader.Replica.ProposeChange(78, new RemoveMember(comes));
@@ -257,8 +274,13 @@ public sealed class MembershipTests
         cluster.Run(AWhile);
 
         AnswerChangeEffect[] answers = [.. leader.Told.OfType<AnswerChangeEffect>().Where(a => a.ChangeId >= 77)];
-        Assert.Equal([(78ul, ChangeOutcome.Busy), (77ul, ChangeOutcome.Done)], answers.Select(a => (a.ChangeId, a.Outcome)));
-        ClusterConfiguration[] steps = [.. leader.Log.Where(e => e.Kind == EntryKind.Configuration).Select(e => ClusterConfiguration.Parse(e.Payload.Span))];
+        Assert.Equal(
+            [(78ul, ChangeOutcome.Busy), (77ul, ChangeOutcome.Done)], answers.Select(a => (a.ChangeId, a.Outcome)));
+        ClusterConfiguration[] steps =
+        [
+            .. leader.Log.Where(e => e.Kind == EntryKind.Configuration)
+                .Select(e => ClusterConfiguration.Parse(e.Payload.Span)),
+        ];
         Assert.Equal([false, true, false], steps[^3..].Select(s => s.IsJoint));
         Assert.All(steps, step => Assert.True(step.Members.Count(m => !m.IsLearner) >= 3));
         Assert.Null(steps[^1].Find(goes));
@@ -274,7 +296,10 @@ public sealed class MembershipTests
         cluster.Run(AWhile);
         ReplicaCluster.Node old = cluster.Leader;
 
-        Assert.Equal(ChangeOutcome.Done, cluster.Change(new ReplaceMember(new MemberId(old.Replica.View.Identity.MemberId), new MemberId(4))).Outcome);
+        Assert.Equal(
+            ChangeOutcome.Done,
+            cluster.Change(new ReplaceMember(new MemberId(old.Replica.View.Identity.MemberId), new MemberId(4)))
+                .Outcome);
         Assert.True(old.IsRemoved);
         cluster.Down.Add(old.Name);
         cluster.Run(AWhile);
@@ -286,7 +311,9 @@ public sealed class MembershipTests
     {
         ReplicaCluster cluster = Born();
         ReplicaCluster.Node old = cluster.Leader;
-        Assert.Equal(ChangeOutcome.Done, cluster.Change(new RemoveMember(new MemberId(old.Replica.View.Identity.MemberId))).Outcome);
+        Assert.Equal(
+            ChangeOutcome.Done,
+            cluster.Change(new RemoveMember(new MemberId(old.Replica.View.Identity.MemberId))).Outcome);
         Assert.Single(old.StopReasons);
         Assert.True(old.IsRemoved);
         cluster.Down.Add(old.Name);
@@ -344,9 +371,14 @@ public sealed class MembershipTests
         string away = Follower(cluster);
         cluster.Down.Add(away);
         cluster.Run(AWhile);
-        ReplicaCluster.Node other = new[] { "n1", "n2", "n3" }.Select(n => cluster[n]).Single(n => n.Name != away && n != cluster.Leader);
-        Assert.Equal(ChangeOutcome.TooFewVoters, cluster.Change(new RemoveMember(new MemberId(other.Replica.View.Identity.MemberId))).Outcome);
-        Assert.Equal(ChangeOutcome.Done, cluster.Change(new RemoveMember(new MemberId(cluster[away].Replica.View.Identity.MemberId))).Outcome);
+        ReplicaCluster.Node other =
+            new[] { "n1", "n2", "n3" }.Select(n => cluster[n]).Single(n => n.Name != away && n != cluster.Leader);
+        Assert.Equal(
+            ChangeOutcome.TooFewVoters,
+            cluster.Change(new RemoveMember(new MemberId(other.Replica.View.Identity.MemberId))).Outcome);
+        Assert.Equal(
+            ChangeOutcome.Done,
+            cluster.Change(new RemoveMember(new MemberId(cluster[away].Replica.View.Identity.MemberId))).Outcome);
     }
 
     [Fact]
@@ -355,7 +387,8 @@ public sealed class MembershipTests
         ReplicaCluster cluster = Born();
         ReplicaCluster.Node dead = cluster.Leader;
         ReplicaCluster.Node leader = LeaderAfter(cluster, dead);
-        ReplicaCluster.Node other = new[] { "n1", "n2", "n3" }.Select(n => cluster[n]).Single(n => n != dead && n != leader);
+        ReplicaCluster.Node other =
+            new[] { "n1", "n2", "n3" }.Select(n => cluster[n]).Single(n => n != dead && n != leader);
         cluster.Run(TimeSpan.FromMilliseconds(50));
         var remove = new RemoveMember(new MemberId(other.Replica.View.Identity.MemberId));
         Assert.Equal(ChangeOutcome.Busy, cluster.Change(remove).Outcome);
@@ -394,7 +427,8 @@ public sealed class MembershipTests
         Assert.Single(cluster[away].Snapshots.Installed);
         cluster.Write(3);
         Assert.Equal(cluster.Leader.Replica.View.Applied, cluster[away].Replica.View.Applied);
-        Assert.DoesNotContain(cluster[away].Applied, e => e.Index.Value > 10 && e.Index.Value <= cluster[away].Snapshots.Installed[0]);
+        Assert.DoesNotContain(
+            cluster[away].Applied, e => e.Index.Value > 10 && e.Index.Value <= cluster[away].Snapshots.Installed[0]);
     }
 
     [Fact]
@@ -469,13 +503,15 @@ public sealed class MembershipTests
 
         // The first it hears of its successor replaces the change in its log; nobody else ever had it.
         cluster.Loses = (from, to, message) =>
-            from == deposed.Name || (to == deposed.Name && message is not PeerFrame { Message: AppendEntries { Entries.Count: > 0 } });
+            from == deposed.Name
+            || (to == deposed.Name && message is not PeerFrame { Message: AppendEntries { Entries.Count: > 0 } });
         deposed.Replica.ProposeChange(99, new AddMember("n4:4053", IsLearner: true));
         cluster.CarryOut(deposed);
         cluster.Run(AWhile);
 
         Assert.NotEqual(deposed.Name, cluster.Leader.Name);
-        Assert.Equal(ChangeOutcome.Unknown, deposed.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 99).Outcome);
+        Assert.Equal(
+            ChangeOutcome.Unknown, deposed.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 99).Outcome);
     }
 
     /// <summary>Switches the leader off, and gives the next one as soon as it leads.</summary>

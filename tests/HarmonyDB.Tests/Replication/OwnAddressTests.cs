@@ -6,7 +6,9 @@ using static HarmonyDB.Tests.Replication.ReplicaCluster;
 
 namespace HarmonyDB.Tests.Replication;
 
-/// <summary>Members whose settings have another address than their cluster sends to: they say so, and what to do.</summary>
+/// <summary>
+/// Members whose settings have another address than their cluster sends to: they say so, and what to do.
+/// </summary>
 public sealed class OwnAddressTests
 {
     private static readonly TimeSpan AWhile = TimeSpan.FromSeconds(15);
@@ -27,7 +29,8 @@ public sealed class OwnAddressTests
             ulong id = cluster[name].Replica.View.Identity.MemberId;
             string warning = Assert.Single(Warnings(cluster, name));
             Assert.Contains($"member {id} at {name}:4053", warning, StringComparison.Ordinal);
-            Assert.Contains($"etcdctl member update {id} --peer-urls http://{name}:5053", warning, StringComparison.Ordinal);
+            Assert.Contains(
+                $"etcdctl member update {id} --peer-urls http://{name}:5053", warning, StringComparison.Ordinal);
         }
     }
 
@@ -72,5 +75,7 @@ public sealed class OwnAddressTests
     }
 
     private static IEnumerable<string> Warnings(ReplicaCluster cluster, string name) =>
-        cluster[name].Told.OfType<NoticeEffect>().Where(n => n.IsWarning && n.Text.Contains("raft-address", StringComparison.Ordinal)).Select(n => n.Text);
+        cluster[name].Told.OfType<NoticeEffect>()
+            .Where(n => n.IsWarning && n.Text.Contains("raft-address", StringComparison.Ordinal))
+            .Select(n => n.Text);
 }

@@ -13,7 +13,8 @@ public sealed class ReadTests
         var cluster = new ReplicaCluster("a", "b", "c");
         cluster.Run(TimeSpan.FromSeconds(3));
         ReplicaCluster.Node leader = cluster.Leader;
-        ReplicaCluster.Node follower = new[] { "a", "b", "c" }.Select(name => cluster[name]).First(node => node != leader);
+        ReplicaCluster.Node follower =
+            new[] { "a", "b", "c" }.Select(name => cluster[name]).First(node => node != leader);
         cluster.Loses = (_, to, message) => to == follower.Name && message is PeerFrame { Message: AppendEntries };
         cluster.Write(1);
 
@@ -43,7 +44,9 @@ public sealed class ReadTests
         }
 
         cluster.Run(TimeSpan.FromSeconds(1));
-        Assert.Equal(Enumerable.Range(1, 1500 - 1024).Select(i => new AnswerReadEffect((ulong)i, false)), leader.Told.OfType<AnswerReadEffect>());
+        Assert.Equal(
+            Enumerable.Range(1, 1500 - 1024).Select(i => new AnswerReadEffect((ulong)i, false)),
+            leader.Told.OfType<AnswerReadEffect>());
 
         leader.Told.Clear();
         leader.StoreStands = false;

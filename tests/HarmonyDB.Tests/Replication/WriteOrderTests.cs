@@ -12,8 +12,14 @@ public sealed class WriteOrderTests
     public void R45_SnapshotAndEntriesUnderOneNumber_StopTheNode()
     {
         var order = new WriteOrder(_ => { });
-        var snapshot = new SnapshotMetadata(new LogIndex(5), new Term(1), Raft.Configuration.ForVoters(new MemberId(1)), default);
-        var ready = new Ready { Number = 1, Snapshot = snapshot, Entries = [new Entry(new LogIndex(6), new Term(1), EntryKind.Noop, default)] };
+        var snapshot = new SnapshotMetadata(
+            new LogIndex(5), new Term(1), Raft.Configuration.ForVoters(new MemberId(1)), default);
+        var ready = new Ready
+        {
+            Number = 1,
+            Snapshot = snapshot,
+            Entries = [new Entry(new LogIndex(6), new Term(1), EntryKind.Noop, default)],
+        };
 
         Assert.Throws<InvariantViolationException>(() => order.Write(ready));
     }
@@ -29,7 +35,8 @@ public sealed class WriteOrderTests
         const ulong Last = 100_000;
         for (ulong number = 3; number <= Last; number++)
         {
-            Assert.False(order.Write(new Ready { Number = number, MessagesAfterFlush = [refused, Answer(2, true, 5 + (number % 3))] }));
+            Assert.False(order.Write(
+                new Ready { Number = number, MessagesAfterFlush = [refused, Answer(2, true, 5 + (number % 3))] }));
         }
 
         (ulong Number, IReadOnlyList<RaftMessage> Messages) first = Assert.Single(order.Appended(1));

@@ -26,7 +26,9 @@ public sealed class SlowOperationTests : ClientScenario
         Submit("key", valueBytes: 100);
         ProposeBatch batch = Raft.ExpectMsg<ProposeBatch>();
         Pass(Threshold);
-        EventFilter.Warning(contains: "Put took 300 ms: 10 queue, 50 flush, 150 replicate, 90 apply. Key of 3 bytes, 109 bytes in all, revision 7, 1 commands in its batch. Others as slow: 0.")
+        EventFilter.Warning(
+            contains: "Put took 300 ms: 10 queue, 50 flush, 150 replicate, 90 apply. Key of 3 bytes, 109 bytes in all, "
+                + "revision 7, 1 commands in its batch. Others as slow: 0.")
             .ExpectOne(() => Apply(batch, proposed: 10, durable: 60, committed: 210));
     }
 
@@ -37,7 +39,8 @@ public sealed class SlowOperationTests : ClientScenario
         Submit("key");
         ProposeBatch batch = Raft.ExpectMsg<ProposeBatch>();
         Pass(Threshold);
-        EventFilter.Warning(contains: "0 queue, 280 flush, 0 replicate, 20 apply").ExpectOne(() => Apply(batch, proposed: 0, durable: 280, committed: 5));
+        EventFilter.Warning(contains: "0 queue, 280 flush, 0 replicate, 20 apply")
+            .ExpectOne(() => Apply(batch, proposed: 0, durable: 280, committed: 5));
     }
 
     [Fact]
@@ -89,7 +92,10 @@ public sealed class SlowOperationTests : ClientScenario
 
             Pass(TimeSpan.FromMilliseconds(999));
         });
-        EventFilter.Custom(e => e.Message.ToString() is { } text && text.Contains("Put took 301 ms", StringComparison.Ordinal) && text.EndsWith("Others as slow: 2.", StringComparison.Ordinal)).ExpectOne(() => Pass(TimeSpan.FromMilliseconds(1)));
+        EventFilter.Custom(e => e.Message.ToString() is { } text
+                && text.Contains("Put took 301 ms", StringComparison.Ordinal)
+                && text.EndsWith("Others as slow: 2.", StringComparison.Ordinal))
+            .ExpectOne(() => Pass(TimeSpan.FromMilliseconds(1)));
         EventFilter.Warning(contains: "Slow").Expect(0, TimeSpan.FromSeconds(3), () => Pass(TimeSpan.FromSeconds(2)));
     }
 
@@ -101,11 +107,13 @@ public sealed class SlowOperationTests : ClientScenario
         Follow(term: 2);
         ForwardedBatch batch = Peer.ExpectMsg<ForwardedBatch>();
         Pass(TimeSpan.FromMilliseconds(250));
-        EventFilter.Warning(contains: "Put took 350 ms: 100 queue, 250 on the way to the leader and back.").ExpectOne(() =>
-        {
-            Peer.Reply(new ForwardedBatchAnswer(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9 }]));
-            User.ExpectMsg<CommandAnswer>();
-        });
+        EventFilter.Warning(contains: "Put took 350 ms: 100 queue, 250 on the way to the leader and back.")
+            .ExpectOne(() =>
+            {
+                Peer.Reply(new ForwardedBatchAnswer(
+                    batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 9 }]));
+                User.ExpectMsg<CommandAnswer>();
+            });
     }
 
     [Fact]
@@ -117,11 +125,15 @@ public sealed class SlowOperationTests : ClientScenario
         AskReadIndex question = Raft.ExpectMsg<AskReadIndex>();
         Pass(TimeSpan.FromMilliseconds(50));
         Pass(TimeSpan.FromMilliseconds(200));
-        EventFilter.Warning(contains: "Slow read: it waited 350 ms: 100 queue, 50 until the leader had confirmed it, 200 apply.").ExpectOne(() =>
-        {
-            Raft.Send(Client, new AnswerReadEffect(question.RequestId, true) { IndexKnownAt = TimeSpan.FromMilliseconds(150) });
-            User.ExpectMsg<ReadAnswer>();
-        });
+        EventFilter.Warning(
+                contains: "Slow read: it waited 350 ms: 100 queue, 50 until the leader had confirmed it, 200 apply.")
+            .ExpectOne(() =>
+            {
+                Raft.Send(
+                    Client,
+                    new AnswerReadEffect(question.RequestId, true) { IndexKnownAt = TimeSpan.FromMilliseconds(150) });
+                User.ExpectMsg<ReadAnswer>();
+            });
     }
 
     [Fact]
@@ -141,14 +153,18 @@ public sealed class SlowOperationTests : ClientScenario
     public void Read_NoAnswerByItsDeadline_IsTold()
     {
         Read();
-        EventFilter.Warning(contains: "Slow read: no leader confirmed it within 5000 ms.").ExpectOne(() => Pass(Timeout));
+        EventFilter.Warning(contains: "Slow read: no leader confirmed it within 5000 ms.")
+            .ExpectOne(() => Pass(Timeout));
     }
 
     private void Apply(ProposeBatch batch, int proposed, int durable, int committed)
     {
         Raft.Reply(new AnswerBatchEffect(batch.BatchId, BatchOutcome.Applied, [new CommandResult { Revision = 7 }])
         {
-            Times = new BatchTimes(TimeSpan.FromMilliseconds(proposed), TimeSpan.FromMilliseconds(durable), TimeSpan.FromMilliseconds(committed)),
+            Times = new BatchTimes(
+                TimeSpan.FromMilliseconds(proposed),
+                TimeSpan.FromMilliseconds(durable),
+                TimeSpan.FromMilliseconds(committed)),
         });
         User.ExpectMsg<CommandAnswer>();
     }

@@ -40,7 +40,8 @@ public sealed class DeletionMarkTests
             foreach (string? tag in Tags)
             {
                 int after = random.Next(events.Count);
-                int expected = deleted.Where(p => p > after && (tag is null || events[p - 1].Tag == tag)).Append(0).Max();
+                int expected =
+                    deleted.Where(p => p > after && (tag is null || events[p - 1].Tag == tag)).Append(0).Max();
                 Assert.Equal(expected, await MissedAsync(streams, tag, after));
                 Assert.Equal(0, await MissedAsync(fixture.Journal("other"), tag, 0));
             }

@@ -105,8 +105,8 @@ public sealed class EventStreamTests : IDisposable
             if (query.Of == StreamQuery.Types.Kind.Chunks)
             {
                 _fixture.AfterPage = null;
-                Assert.True(
-                    Streams.SaveSnapshotAsync("a", new StreamSnapshot(5, 1, "new"u8.ToArray())).IsCompletedSuccessfully);
+                Assert.True(Streams.SaveSnapshotAsync("a", new StreamSnapshot(5, 1, "new"u8.ToArray()))
+                    .IsCompletedSuccessfully);
                 _fixture.Sweep();
             }
         };

@@ -17,7 +17,12 @@ internal sealed class RecordingLogger : ILogger
 
     public bool IsEnabled(LogLevel logLevel) => true;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter)
     {
         LastFields = new Dictionary<string, object?>((IEnumerable<KeyValuePair<string, object?>>)state!);
         _lines.Enqueue($"{logLevel} {eventId.Name}: {formatter(state, exception)}");

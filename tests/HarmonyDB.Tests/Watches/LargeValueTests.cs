@@ -43,5 +43,8 @@ public sealed class LargeValueTests
         Assert.Same(copy, LargeValues.Copy(x, "a"u8, revision: 5));
     }
 
-    private static byte[] ArrayOf(ReadOnlyMemory<byte> value) => MemoryMarshal.TryGetArray(value, out var array) ? array.Array! : throw new InvalidOperationException("No array.");
+    private static byte[] ArrayOf(ReadOnlyMemory<byte> value) =>
+        MemoryMarshal.TryGetArray(value, out var array)
+            ? array.Array!
+            : throw new InvalidOperationException("No array.");
 }

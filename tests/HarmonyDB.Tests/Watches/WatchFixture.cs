@@ -50,7 +50,10 @@ internal sealed class WatchFixture : IDisposable
     public void Apply(params CommandBatch[] entries)
     {
         var last = Keyspace.StateMachine.AppliedIndex;
-        _applier.Add(new ApplyEffect([.. entries.Select(e => new Entry(new LogIndex(++last), new Term(1), EntryKind.Command, e.ToByteArray()))]));
+        _applier.Add(new ApplyEffect(
+        [
+            .. entries.Select(e => new Entry(new LogIndex(++last), new Term(1), EntryKind.Command, e.ToByteArray())),
+        ]));
         while (_applier.AnyWaiting)
         {
             _applier.ApplyWaiting(out _);
@@ -173,7 +176,9 @@ internal sealed class WatchReader : IAsyncDisposable
 
         var waited = _waiting;
         _waiting = null;
-        return waited.GetAwaiter().GetResult() ? _responses.Current : throw new InvalidOperationException("A watch ended without an exception.");
+        return waited.GetAwaiter().GetResult()
+            ? _responses.Current
+            : throw new InvalidOperationException("A watch ended without an exception.");
     }
 
     /// <summary>All that is there.</summary>

@@ -8,8 +8,9 @@ using Xunit;
 namespace HarmonyDB.Tests.Watches;
 
 /// <summary>
-/// The guarantees of a watch on seeded histories, with readers of every speed, small buffers, compactions and restarts: events are ordered, unique, none is missing,
-/// those of a revision come together, a watch can be resumed at any revision, and a progress notice is never ahead of the events.
+/// The guarantees of a watch on seeded histories, with readers of every speed, small buffers, compactions and restarts:
+/// events are ordered, unique, none is missing, those of a revision come together, a watch can be resumed at any
+/// revision, and a progress notice is never ahead of the events.
 /// </summary>
 public sealed class WatchGuaranteesTests
 {
@@ -36,12 +37,19 @@ public sealed class WatchGuaranteesTests
         if (everybodyKeepsUp)
         {
             // Whoever has joined is told of everything: then no compaction may take anything from it.
-            limits = limits with { BufferNoticesMaximum = int.MaxValue, BufferBytesMaximum = long.MaxValue, TotalBytesMaximum = long.MaxValue, RoundBytesMaximum = long.MaxValue };
+            limits = limits with
+            {
+                BufferNoticesMaximum = int.MaxValue,
+                BufferBytesMaximum = long.MaxValue,
+                TotalBytesMaximum = long.MaxValue,
+                RoundBytesMaximum = long.MaxValue,
+            };
         }
 
         using var fixture = new WatchFixture(limits, seed);
         var history = new List<string>();
-        var observers = Enumerable.Range(0, 12).Select(i => new Observer(fixture, random, i, everybodyKeepsUp)).ToList();
+        var observers =
+            Enumerable.Range(0, 12).Select(i => new Observer(fixture, random, i, everybodyKeepsUp)).ToList();
         long compacted = 0;
         for (var step = 0; step < 2000; step++)
         {
@@ -57,7 +65,10 @@ public sealed class WatchGuaranteesTests
             {
                 // As a cluster would be run: up to somewhere behind; who is slower than that has to be told so.
                 compacted = random.NextInt64(compacted, fixture.Keyspace.StateMachine.Revision) + 1;
-                fixture.Apply(new CommandBatch { Commands = { new Command { Compact = new CompactCommand { Revision = compacted } } } });
+                fixture.Apply(new CommandBatch
+                {
+                    Commands = { new Command { Compact = new CompactCommand { Revision = compacted } } },
+                });
             }
 
             if (random.Next(300) == 0)
@@ -161,10 +172,13 @@ public sealed class WatchGuaranteesTests
             }
 
             var wanted = history.Where(e => !_gaps.Exists(g => Revision(e) >= g.From && Revision(e) < g.To)).ToList();
-            Assert.True(wanted.SequenceEqual(_events.Select(e => e.Text)), $"{context}: {_events.Count} events instead of {wanted.Count}");
+            Assert.True(
+                wanted.SequenceEqual(_events.Select(e => e.Text)),
+                $"{context}: {_events.Count} events instead of {wanted.Count}");
         }
 
-        private static long Revision(string text) => long.Parse(text.AsSpan(0, text.IndexOf(' ')), System.Globalization.CultureInfo.InvariantCulture);
+        private static long Revision(string text) =>
+            long.Parse(text.AsSpan(0, text.IndexOf(' ')), System.Globalization.CultureInfo.InvariantCulture);
 
         private WatchReader Start()
         {
@@ -193,7 +207,8 @@ public sealed class WatchGuaranteesTests
                 // Told at once and rightly; never a gap without a word.
                 Assert.Equal(compacted, lost.OldestRevision);
                 Assert.True(_next < compacted);
-                Assert.True(!_keepsUp || _next <= _joinedAt, $"lost {_next}, though told of everything after {_joinedAt}");
+                Assert.True(
+                    !_keepsUp || _next <= _joinedAt, $"lost {_next}, though told of everything after {_joinedAt}");
                 _events.RemoveAll(e => e.Revision >= _next);
                 _gaps.Add((_next, compacted));
                 _next = compacted;

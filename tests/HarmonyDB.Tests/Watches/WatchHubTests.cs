@@ -67,7 +67,8 @@ public sealed class WatchHubTests
         }
 
         fixture.Keyspace.Compact(6);
-        Assert.Equal(6, Assert.Throws<CompactedRevisionException>(() => fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 5 }).ReadAll()).OldestRevision);
+        Assert.Equal(6, Assert.Throws<CompactedRevisionException>(() =>
+            fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 5 }).ReadAll()).OldestRevision);
         Assert.Equal(5, Events(fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 6 }).ReadAll()).Count);
     }
 
@@ -97,8 +98,13 @@ public sealed class WatchHubTests
         fixture.Apply(Put("a", "5"), Put("a", "6"), Compact(7));
         fixture.Publish();
         Assert.Equal(
-            ["2 PUT a=1", "3 PUT a=2 was 1", "4 PUT a=3 was 2", "5 PUT a=4 was 3", "6 PUT a=5 was 4", "7 PUT a=6 was 5"], Events(reader.ReadAll()));
-        Assert.Equal(7, Assert.Throws<CompactedRevisionException>(() => fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 6 }).ReadAll()).OldestRevision);
+            [
+                "2 PUT a=1", "3 PUT a=2 was 1", "4 PUT a=3 was 2", "5 PUT a=4 was 3", "6 PUT a=5 was 4",
+                "7 PUT a=6 was 5",
+            ],
+            Events(reader.ReadAll()));
+        Assert.Equal(7, Assert.Throws<CompactedRevisionException>(() =>
+            fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 6 }).ReadAll()).OldestRevision);
     }
 
     [Fact]
@@ -131,7 +137,9 @@ public sealed class WatchHubTests
         fixture.Publish();
         Assert.Equal(["2 PUT a=1"], Events(puts.ReadAll()));
         Assert.Equal(["3 DELETE a"], Events(deletes.ReadAll()));
-        Assert.Equal(["2 PUT a=1"], Events(fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 2, WithoutDeletes = true }).ReadAll()));
+        Assert.Equal(
+            ["2 PUT a=1"],
+            Events(fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 2, WithoutDeletes = true }).ReadAll()));
     }
 
     [Fact]
@@ -162,7 +170,9 @@ public sealed class WatchHubTests
     {
         var limits = new WatchLimits { TotalBytesMaximum = 64 << 10 };
         using var fixture = new WatchFixture(limits);
-        var readers = Enumerable.Range(0, 1000).Select(_ => fixture.Watch(new WatchRequest(Bytes("a"), new byte[] { 0 }))).ToList();
+        var readers = Enumerable.Range(0, 1000)
+            .Select(_ => fixture.Watch(new WatchRequest(Bytes("a"), new byte[] { 0 })))
+            .ToList();
         readers.ForEach(r => r.ReadAll());
         for (var i = 0; i < 20; i++)
         {
@@ -184,11 +194,16 @@ public sealed class WatchHubTests
             fixture.Keyspace.Put("a", new string('x', 100));
         }
 
-        var readers = Enumerable.Range(0, 200).Select(_ => fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 2 })).ToList();
+        var readers = Enumerable.Range(0, 200)
+            .Select(_ => fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 2 }))
+            .ToList();
         Assert.All(readers, r => Assert.True(r.TryRead()!.IsCreated));
         var first = readers.ConvertAll(r => r.TryRead()!);
         var ofOneEvent = WatchEvents.BytesOf(first[0].Events[0]);
-        Assert.InRange(first.Sum(r => r.Events.Sum(WatchEvents.BytesOf)), 0, (limits.TotalBytesMaximum / 4) + (readers.Count * ofOneEvent));
+        Assert.InRange(
+            first.Sum(r => r.Events.Sum(WatchEvents.BytesOf)),
+            0,
+            (limits.TotalBytesMaximum / 4) + (readers.Count * ofOneEvent));
 
         Assert.All(readers.Zip(first), r => Assert.Equal(100, r.Second.Events.Count + Events(r.First.ReadAll()).Count));
         Assert.Equal(0, fixture.Watches.PartsBudget.UsedBytes);
@@ -206,9 +221,14 @@ public sealed class WatchHubTests
 
         fixture.Keyspace.Delete(Bytes("k"), Bytes("l"));
         fixture.Publish();
-        var readers = Enumerable.Range(0, 200).Select(_ => fixture.Watch(new WatchRequest(Bytes("k"), Bytes("l")) { StartRevision = 202 })).ToList();
+        var readers = Enumerable.Range(0, 200)
+            .Select(_ => fixture.Watch(new WatchRequest(Bytes("k"), Bytes("l")) { StartRevision = 202 }))
+            .ToList();
         Assert.All(readers, r => Assert.True(r.TryRead()!.IsCreated));
-        Assert.InRange(readers.Sum(r => r.TryRead()!.Events.Sum(WatchEvents.BytesOf)), 1, (limits.TotalBytesMaximum / 4) + (readers.Count * (4 << 10)));
+        Assert.InRange(
+            readers.Sum(r => r.TryRead()!.Events.Sum(WatchEvents.BytesOf)),
+            1,
+            (limits.TotalBytesMaximum / 4) + (readers.Count * (4 << 10)));
     }
 
     [Fact]
@@ -223,8 +243,12 @@ public sealed class WatchHubTests
         fixture.Keyspace.Delete(Bytes("k00"), Bytes("k02"));
         fixture.Keyspace.Delete(Bytes("k"), Bytes("l"));
         fixture.Publish();
-        var deletes = fixture.Watch(new WatchRequest(Bytes("k"), Bytes("l")) { StartRevision = 22 }).ReadAll().Where(r => !r.IsCreated);
-        Assert.Equal([(2, false), .. Enumerable.Repeat((1, true), 17), (1, false)], deletes.Select(r => (r.Events.Count, r.IsFragment)));
+        var deletes = fixture.Watch(new WatchRequest(Bytes("k"), Bytes("l")) { StartRevision = 22 })
+            .ReadAll()
+            .Where(r => !r.IsCreated);
+        Assert.Equal(
+            [(2, false), .. Enumerable.Repeat((1, true), 17), (1, false)],
+            deletes.Select(r => (r.Events.Count, r.IsFragment)));
     }
 
     [Fact]
@@ -236,7 +260,8 @@ public sealed class WatchHubTests
         put.Commands.AddRange(Enumerable.Range(0, 1000).SelectMany(i => Put($"key{i}", "").Commands));
         fixture.Apply(put);
         fixture.Publish();
-        var readers = Enumerable.Range(0, 100).Select(_ => fixture.Watch(new WatchRequest(Bytes("key"), Bytes("kez")))).ToList();
+        var readers =
+            Enumerable.Range(0, 100).Select(_ => fixture.Watch(new WatchRequest(Bytes("key"), Bytes("kez")))).ToList();
         readers.ForEach(r => r.ReadAll());
 
         // One that is told only here, so that nothing is allocated for readers.
@@ -248,7 +273,9 @@ public sealed class WatchHubTests
 
         for (var i = 0; i < 1000; i++)
         {
-            hub.Join(new Watcher(new WatchTarget(new WatchRequest(Bytes("key"), Bytes("kez"))), progressNotify: false, new WatchBudget(limits.TotalBytesMaximum), limits));
+            hub.Join(new Watcher(
+                new WatchTarget(new WatchRequest(Bytes("key"), Bytes("kez"))), progressNotify: false,
+                new WatchBudget(limits.TotalBytesMaximum), limits));
         }
 
         fixture.Keyspace.Delete(Bytes("key"), Bytes("kez"));
@@ -260,7 +287,9 @@ public sealed class WatchHubTests
         }
 
         fixture.Publish();
-        Assert.All(readers, r => Assert.Equal(Enumerable.Range(0, 1000).Select(i => $"1002 DELETE key{i}").Order(), Events(r.ReadAll()).Order()));
+        Assert.All(readers, r =>
+            Assert.Equal(
+                Enumerable.Range(0, 1000).Select(i => $"1002 DELETE key{i}").Order(), Events(r.ReadAll()).Order()));
     }
 
     [Fact]
@@ -268,7 +297,9 @@ public sealed class WatchHubTests
     {
         using var fixture = new WatchFixture(new WatchLimits { TotalBytesMaximum = 10_000 });
         var progress = new WatchProgress();
-        var unread = Enumerable.Range(0, 40).Select(_ => fixture.Watch(new WatchRequest(Bytes("a"), Bytes("b")) { Progress = progress })).ToList();
+        var unread = Enumerable.Range(0, 40)
+            .Select(_ => fixture.Watch(new WatchRequest(Bytes("a"), Bytes("b")) { Progress = progress }))
+            .ToList();
         unread.ForEach(r => r.ReadAll());
         for (var i = 0; i < 2; i++)
         {
@@ -306,7 +337,8 @@ public sealed class WatchHubTests
         using var fixture = new WatchFixture();
         fixture.Keyspace.Put("a", "1");
         fixture.BusyReads = 2;
-        await using var watch = fixture.Watches.WatchAsync(new WatchRequest(Bytes("a")) { StartRevision = 2 }, default).GetAsyncEnumerator();
+        await using var watch = fixture.Watches.WatchAsync(new WatchRequest(Bytes("a")) { StartRevision = 2 }, default)
+            .GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync() && watch.Current.IsCreated);
         Assert.True(await watch.MoveNextAsync());
         Assert.Equal(["2 PUT a=1"], Events([watch.Current]));
@@ -364,7 +396,8 @@ public sealed class WatchHubTests
     {
         using var fixture = new WatchFixture();
         var progress = new WatchProgress();
-        var reader = fixture.Watch(new WatchRequest(Bytes("a")) { StartRevision = 4, ProgressNotify = true, Progress = progress });
+        var reader = fixture.Watch(
+            new WatchRequest(Bytes("a")) { StartRevision = 4, ProgressNotify = true, Progress = progress });
         Assert.True(Assert.Single(reader.ReadAll()).IsCreated);
         progress.Request();
         fixture.Keyspace.Put("a", "");
@@ -375,7 +408,9 @@ public sealed class WatchHubTests
         // Whoever resumes after this one is where the watch begins.
         fixture.Keyspace.Put("a", "");
         fixture.Publish();
-        Assert.Equal((true, 3L), Assert.Single(reader.ReadAll()) is var answer ? (answer.IsProgress, answer.Header.Revision) : default);
+        Assert.Equal(
+            (true, 3L),
+            Assert.Single(reader.ReadAll()) is var answer ? (answer.IsProgress, answer.Header.Revision) : default);
         fixture.Keyspace.Put("a", "");
         fixture.Publish();
         Assert.Equal(["4 PUT a="], Events(reader.ReadAll()));
@@ -405,7 +440,9 @@ public sealed class WatchHubTests
     [Fact]
     public async Task Progress_AskedForWhileNobodyReads_IsOneNoticeBetweenOthers()
     {
-        var watcher = new Watcher(new WatchTarget(new WatchRequest(Bytes("a"))), progressNotify: false, new WatchBudget(1000), new WatchLimits());
+        var watcher = new Watcher(
+            new WatchTarget(new WatchRequest(Bytes("a"))), progressNotify: false, new WatchBudget(1000),
+            new WatchLimits());
         watcher.Tell(WatchNoticeKind.Joined, 1);
         for (var revision = 1; revision <= 1000; revision++)
         {
@@ -422,7 +459,14 @@ public sealed class WatchHubTests
             told.Add((notice.Kind, notice.Revision));
         }
 
-        Assert.Equal([(WatchNoticeKind.Joined, 1), (WatchNoticeKind.Progress, 1000), (WatchNoticeKind.Events, 1001), (WatchNoticeKind.Progress, 1002)], told);
+        Assert.Equal(
+            [
+                (WatchNoticeKind.Joined, 1),
+                (WatchNoticeKind.Progress, 1000),
+                (WatchNoticeKind.Events, 1001),
+                (WatchNoticeKind.Progress, 1002),
+            ],
+            told);
     }
 
     [Fact]
@@ -438,7 +482,9 @@ public sealed class WatchHubTests
             if (all.Count < 50 || random.Next(2) == 0)
             {
                 var watcher = new Watcher(
-                    new WatchTarget(new WatchRequest(Key(random), random.Next(4) switch { 0 => [], 1 => [0], _ => Key(random) })), false, new WatchBudget(1), new WatchLimits());
+                    new WatchTarget(
+                        new WatchRequest(Key(random), random.Next(4) switch { 0 => [], 1 => [0], _ => Key(random) })),
+                    false, new WatchBudget(1), new WatchLimits());
                 all.Add(watcher);
                 index.Add(watcher);
             }
@@ -452,7 +498,9 @@ public sealed class WatchHubTests
             var key = Key(random);
             index.Find(key, found);
             var wanted = all.Where(w => IsIn(w, key)).ToHashSet();
-            Assert.True(wanted.SetEquals(found) && wanted.Count == found.Count, $"seed {Seed}, round {round}: {found.Count} instead of {wanted.Count}");
+            Assert.True(
+                wanted.SetEquals(found) && wanted.Count == found.Count,
+                $"seed {Seed}, round {round}: {found.Count} instead of {wanted.Count}");
         }
     }
 
@@ -482,10 +530,17 @@ public sealed class WatchHubTests
 
     private static CommandBatch Put(string key, string value) => new()
     {
-        Commands = { new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) } } },
+        Commands =
+        {
+            new Command
+            {
+                Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) },
+            },
+        },
     };
 
-    private static CommandBatch Compact(long revision) => new() { Commands = { new Command { Compact = new CompactCommand { Revision = revision } } } };
+    private static CommandBatch Compact(long revision) =>
+        new() { Commands = { new Command { Compact = new CompactCommand { Revision = revision } } } };
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 

@@ -3,7 +3,10 @@ using Akka.Actor;
 
 namespace HarmonyDB.Benchmarks.Cluster.Bare;
 
-/// <summary>Sends what has gathered to the followers, flushes it meanwhile, and answers when the first of them has it too. One batch at a time.</summary>
+/// <summary>
+/// Sends what has gathered to the followers, flushes it meanwhile, and answers when the first of them has it too. One
+/// batch at a time.
+/// </summary>
 internal sealed class BareLeader : ReceiveActor
 {
     private readonly BareLog _log;
@@ -56,7 +59,8 @@ internal sealed class BareLeader : ReceiveActor
 
     /// <summary>A request, and whoever waits for its answer.</summary>
     /// <param name="bytes">Valid until then.</param>
-    internal sealed class Put(ReadOnlySequence<byte> bytes) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
+    internal sealed class Put(ReadOnlySequence<byte> bytes)
+        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
     {
         public ReadOnlySequence<byte> Bytes => bytes;
     }

@@ -12,8 +12,9 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace HarmonyDB.Benchmarks.Cluster.Bare;
 
 /// <summary>
-/// What Kestrel, Akka.Remote and the disk take of a put, without any database: a request's bytes go to the other members, and are answered when two of three files have flushed them. Nothing is decoded,
-/// agreed on, applied or kept. It is to a cluster what a loop of write and flush is to the log.
+/// What Kestrel, Akka.Remote and the disk take of a put, without any database: a request's bytes go to the other
+/// members, and are answered when two of three files have flushed them. Nothing is decoded, agreed on, applied or kept.
+/// It is to a cluster what a loop of write and flush is to the log.
 /// </summary>
 internal static class BareNode
 {
@@ -39,13 +40,17 @@ internal static class BareNode
         if (member > 0)
         {
             // On remoting's own thread, which spares a switch.
-            system.ActorOf(Props.Create(() => new BareFollower(log)).WithDispatcher("akka.remote.default-remote-dispatcher"), "follower");
+            system.ActorOf(
+                Props.Create(() => new BareFollower(log)).WithDispatcher("akka.remote.default-remote-dispatcher"),
+                "follower");
             await system.WhenTerminated;
             return 0;
         }
 
-        var followers = await Task.WhenAll(ports.Skip(2).Select(port => FindAsync(system.ActorSelection($"akka.tcp://{system.Name}@127.0.0.1:{port}/user/follower"))));
-        var leader = system.ActorOf(Props.Create(() => new BareLeader(log, followers)).WithDispatcher(NodeDispatchers.Log), "leader");
+        var followers = await Task.WhenAll(ports.Skip(2).Select(
+            port => FindAsync(system.ActorSelection($"akka.tcp://{system.Name}@127.0.0.1:{port}/user/follower"))));
+        var leader = system.ActorOf(
+            Props.Create(() => new BareLeader(log, followers)).WithDispatcher(NodeDispatchers.Log), "leader");
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {

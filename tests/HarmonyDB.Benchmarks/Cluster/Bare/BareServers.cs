@@ -32,12 +32,19 @@ internal sealed class BareServers : IServerCluster
             _processes.Start(
                 [
                     "env", "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1",
-                    "dotnet", "exec", "--runtimeconfig", Path.Combine(AppContext.BaseDirectory, "harmony.runtimeconfig.json"), typeof(BareNode).Assembly.Location,
-                    BareNode.Verb, "--member", $"{member}", "--ports", string.Join(',', _ports), "--dir", _processes.Folder,
+                    "dotnet",
+                    "exec",
+                    "--runtimeconfig",
+                    Path.Combine(AppContext.BaseDirectory, "harmony.runtimeconfig.json"),
+                    typeof(BareNode).Assembly.Location,
+                    BareNode.Verb, "--member", $"{member}", "--ports", string.Join(',', _ports), "--dir",
+                    _processes.Folder,
                 ]);
         }
 
-        for (var waited = Stopwatch.StartNew(); !await ListensAsync(cancellationToken); await Task.Delay(PollInterval, cancellationToken))
+        for (var waited = Stopwatch.StartNew();
+            !await ListensAsync(cancellationToken);
+            await Task.Delay(PollInterval, cancellationToken))
         {
             if (waited.Elapsed > ReadyTimeout)
             {

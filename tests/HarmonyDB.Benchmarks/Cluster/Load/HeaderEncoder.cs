@@ -3,8 +3,8 @@ using System.Text;
 namespace HarmonyDB.Benchmarks.Cluster.Load;
 
 /// <summary>
-/// Header blocks of gRPC requests on one connection (HPACK, RFC 7541), as a client library makes them: a field is sent once in full and
-/// entered in the dynamic table, and from then on it is one byte. No Huffman codes.
+/// Header blocks of gRPC requests on one connection (HPACK, RFC 7541), as a client library makes them: a field is sent
+/// once in full and entered in the dynamic table, and from then on it is one byte. No Huffman codes.
 /// </summary>
 internal sealed class HeaderEncoder
 {

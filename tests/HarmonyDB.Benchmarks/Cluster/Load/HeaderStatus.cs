@@ -1,8 +1,8 @@
 namespace HarmonyDB.Benchmarks.Cluster.Load;
 
 /// <summary>
-/// Finds the gRPC status in a header block of an answer. The connection told its peer to keep no dynamic table (SETTINGS_HEADER_TABLE_SIZE 0),
-/// so every field stands for itself and the rest need not be understood.
+/// Finds the gRPC status in a header block of an answer. The connection told its peer to keep no dynamic table
+/// (SETTINGS_HEADER_TABLE_SIZE 0), so every field stands for itself and the rest need not be understood.
 /// </summary>
 internal static class HeaderStatus
 {
@@ -12,9 +12,12 @@ internal static class HeaderStatus
     private const int HuffmanFlag = 0x80;
 
     // "grpc-status" in the Huffman code of RFC 7541, appendix B: Go's HTTP/2 uses it, Kestrel does not.
-    private static readonly byte[] NameCoded = Huffman("100110 101100 101011 00100 010110 01000 01001 00011 01001 101101 01000");
+    private static readonly byte[] NameCoded = Huffman(
+        "100110 101100 101011 00100 010110 01000 01001 00011 01001 101101 01000");
 
-    /// <summary>The status code of the block, 0 for a call that succeeded; <see cref="Missing"/> if it has none.</summary>
+    /// <summary>
+    /// The status code of the block, 0 for a call that succeeded; <see cref="Missing"/> if it has none.
+    /// </summary>
     /// <exception cref="InvalidDataException">The block is not what the connection asked for.</exception>
     public static int Find(ReadOnlySpan<byte> block)
     {
@@ -88,6 +91,11 @@ internal static class HeaderStatus
     private static byte[] Huffman(string bits)
     {
         var text = bits.Replace(" ", "", StringComparison.Ordinal);
-        return [.. text.PadRight((text.Length + 7) / 8 * 8, '1').Chunk(8).Select(octet => Convert.ToByte(new string(octet), 2))];
+        return
+        [
+            .. text.PadRight((text.Length + 7) / 8 * 8, '1')
+                .Chunk(8)
+                .Select(octet => Convert.ToByte(new string(octet), 2)),
+        ];
     }
 }

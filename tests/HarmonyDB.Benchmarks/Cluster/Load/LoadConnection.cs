@@ -8,8 +8,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster.Load;
 
 /// <summary>
-/// One HTTP/2 connection that makes unary gRPC calls as fast as one thread can: what a client library costs would else be most of what is measured on a
-/// machine that servers and clients share. Knows only what the load needs of HTTP/2 (RFC 9113).
+/// One HTTP/2 connection that makes unary gRPC calls as fast as one thread can: what a client library costs would else
+/// be most of what is measured on a machine that servers and clients share. Knows only what the load needs of HTTP/2
+/// (RFC 9113).
 /// </summary>
 /// <remarks>For one thread, but for <see cref="Dispose"/>, which ends it.</remarks>
 internal sealed class LoadConnection : IDisposable
@@ -202,7 +203,9 @@ internal sealed class LoadConnection : IDisposable
                 break;
             }
 
-            Take(rest[3], rest[4], BinaryPrimitives.ReadInt32BigEndian(rest[5..]), rest.Slice(HeaderBytes, length), begin, end, now);
+            Take(
+                rest[3], rest[4], BinaryPrimitives.ReadInt32BigEndian(rest[5..]), rest.Slice(HeaderBytes, length),
+                begin, end, now);
             rest = rest[(HeaderBytes + length)..];
         }
 

@@ -9,11 +9,15 @@ internal static class LoadRun
     private const double Warmup = 0.3;
     private static readonly TimeSpan NoEnd = TimeSpan.FromMinutes(10);
 
-    /// <summary>Given to <see cref="Measure"/>, twenty seconds of load: programs that have just started compile what they run often, and take up to a fifth of the processors for it.</summary>
+    /// <summary>
+    /// Given to <see cref="Measure"/>, twenty seconds of load: programs that have just started compile what they run
+    /// often, and take up to a fifth of the processors for it.
+    /// </summary>
     public static TimeSpan WarmUpDuration { get; } = TimeSpan.FromSeconds(20) / (1 + Warmup);
 
     /// <summary>As much load, which nobody measures.</summary>
-    public static void WarmUp(IServerCluster cluster, Workload workload) => Measure(cluster, workload, WarmUpDuration, seed: 0);
+    public static void WarmUp(IServerCluster cluster, Workload workload) =>
+        Measure(cluster, workload, WarmUpDuration, seed: 0);
 
     /// <summary>Runs a load, after three tenths more of it to warm up.</summary>
     /// <param name="cluster">Whose processes' time is taken.</param>
@@ -25,13 +29,14 @@ internal static class LoadRun
         var begin = Stopwatch.GetTimestamp() + Ticks(duration * Warmup);
         var end = begin + Ticks(duration);
         var processorTime = TimeSpan.Zero;
-        var connections = Run(cluster.Endpoint, workload with { Token = cluster.Token }, begin, end, i => new RandomNumbers(workload.Keys, (seed * 1000) + i), () =>
-        {
-            WaitUntil(begin);
-            var before = cluster.ProcessorTime;
-            WaitUntil(end);
-            processorTime = cluster.ProcessorTime - before;
-        });
+        var connections = Run(cluster.Endpoint, workload with { Token = cluster.Token }, begin, end,
+            i => new RandomNumbers(workload.Keys, (seed * 1000) + i), () =>
+            {
+                WaitUntil(begin);
+                var before = cluster.ProcessorTime;
+                WaitUntil(end);
+                processorTime = cluster.ProcessorTime - before;
+            });
         var latencies = new Durations();
         foreach (var connection in connections)
         {
@@ -62,7 +67,8 @@ internal static class LoadRun
     {
         var count = workload.Connections;
         var connections = Enumerable.Range(0, count).Select(i => new LoadConnection(
-            endpoint, workload, numbers(i), (workload.InFlight / count) + (i < workload.InFlight % count ? 1 : 0), workload.PerSecond / count)).ToList();
+            endpoint, workload, numbers(i), (workload.InFlight / count) + (i < workload.InFlight % count ? 1 : 0),
+            workload.PerSecond / count)).ToList();
         var failures = new Exception?[count];
         var threads = connections.Select((connection, i) => new Thread(() =>
         {
@@ -70,7 +76,8 @@ internal static class LoadRun
             {
                 connection.Run(begin, end);
             }
-            catch (Exception e) when (e is System.Net.Sockets.SocketException or InvalidOperationException or InvalidDataException)
+            catch (Exception e)
+                when (e is System.Net.Sockets.SocketException or InvalidOperationException or InvalidDataException)
             {
                 failures[i] = e;
             }
@@ -87,12 +94,13 @@ internal static class LoadRun
         }
 
         return Array.Find(failures, f => f is not null) is { } failure
-            ? throw new InvalidOperationException($"A connection to {endpoint} broke off under load: {failure.Message}", failure)
+            ? throw new InvalidOperationException(
+                $"A connection to {endpoint} broke off under load: {failure.Message}", failure)
             : connections;
     }
 
-    private static SortedDictionary<string, long> FailuresOf(List<LoadConnection> connections) =>
-        new(connections.SelectMany(c => c.Failures).GroupBy(f => f.Key).ToDictionary(g => g.Key, g => g.Sum(f => f.Value)));
+    private static SortedDictionary<string, long> FailuresOf(List<LoadConnection> connections) => new(
+        connections.SelectMany(c => c.Failures).GroupBy(f => f.Key).ToDictionary(g => g.Key, g => g.Sum(f => f.Value)));
 
     private static long Ticks(TimeSpan time) => (long)(time.TotalSeconds * Stopwatch.Frequency);
 
@@ -113,4 +121,8 @@ internal static class LoadRun
 /// <param name="Milliseconds99">99 in 100 of them took no longer.</param>
 /// <param name="Failures">Calls that ended otherwise, by what they ended with.</param>
 internal sealed record LoadResult(
-    double PerSecond, double PerProcessorSecond, double MedianMilliseconds, double Milliseconds99, IReadOnlyDictionary<string, long> Failures);
+    double PerSecond,
+    double PerProcessorSecond,
+    double MedianMilliseconds,
+    double Milliseconds99,
+    IReadOnlyDictionary<string, long> Failures);

@@ -55,5 +55,6 @@ internal sealed class RequestTemplate
         }
     }
 
-    private static ByteString Key(int number) => ByteString.CopyFromUtf8(KeyPrefix + number.ToString("D8", System.Globalization.CultureInfo.InvariantCulture));
+    private static ByteString Key(int number) =>
+        ByteString.CopyFromUtf8(KeyPrefix + number.ToString("D8", System.Globalization.CultureInfo.InvariantCulture));
 }

@@ -4,14 +4,17 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Benchmarks.Cluster.Load;
 
 /// <summary>
-/// Waits for a socket to the microsecond, on Linux. <see cref="Socket.Poll(TimeSpan, SelectMode)"/> cuts a timeout down to whole milliseconds: each thread of an open loop would spin for the
-/// rest, and together they would take the processors from the servers.
+/// Waits for a socket to the microsecond, on Linux. <see cref="Socket.Poll(TimeSpan, SelectMode)"/> cuts a timeout down
+/// to whole milliseconds: each thread of an open loop would spin for the rest, and together they would take the
+/// processors from the servers.
 /// </summary>
 internal static class SocketWait
 {
     private const short Readable = 1;
 
-    /// <summary>Whether there is something to read, or the connection has ended, before the time is over or a signal comes.</summary>
+    /// <summary>
+    /// Whether there is something to read, or the connection has ended, before the time is over or a signal comes.
+    /// </summary>
     public static bool ForInput(Socket socket, TimeSpan timeout)
     {
         var (seconds, ticks) = Math.DivRem(timeout.Ticks, TimeSpan.TicksPerSecond);

@@ -16,8 +16,9 @@ internal sealed record Workload
     public required int InFlight { get; init; }
 
     /// <summary>
-    /// Requests per second that are due whether or not answers come (an open loop: latency counts from when a request was due, so a server that stalls
-    /// cannot slow the clients that would have seen it); 0 for the next request with each answer.
+    /// Requests per second that are due whether or not answers come (an open loop: latency counts from when a request
+    /// was due, so a server that stalls cannot slow the clients that would have seen it); 0 for the next request with
+    /// each answer.
     /// </summary>
     public double PerSecond { get; init; }
 
