@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using HarmonyDB.Storage.Tree;
-using TreeStore = HarmonyDB.Storage.Tree.Store;
 using HarmonyDB.Testing;
+using TreeStore = HarmonyDB.Storage.Tree.Store;
 
 namespace HarmonyDB.Benchmarks.Store;
 
