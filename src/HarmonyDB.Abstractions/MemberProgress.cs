@@ -11,16 +11,23 @@ namespace HarmonyDB.Client;
 public sealed record MemberProgress(
     ulong MemberId, long? Lag, TimeSpan? LastContact, bool IsDown, int SupportedClusterVersion)
 {
+    /// <summary>The snapshot that it is receiving; null if there is none, or if it runs release 0.2.0.</summary>
+    public SnapshotProgress? Snapshot { get; init; }
+
     /// <summary><see cref="LastContact"/> in milliseconds as messages carry it; -1 if unknown.</summary>
     internal long LastContactMilliseconds => (long?)LastContact?.TotalMilliseconds ?? -1;
 
     /// <summary>Reads the fields of a message, where a negative number means unknown.</summary>
-    internal static MemberProgress FromWire(ulong id, long lag, long lastContactMs, bool isDown, uint version) => new(
+    internal static MemberProgress FromWire(
+        ulong id, long lag, long lastContactMs, bool isDown, uint version, SnapshotProgress? snapshot) => new(
         id,
         lag < 0 ? null : lag,
         lastContactMs is < 0 or >= long.MaxValue / TimeSpan.TicksPerMillisecond
             ? null
             : TimeSpan.FromMilliseconds(lastContactMs),
         isDown,
-        (int)Math.Min(version, int.MaxValue));
+        (int)Math.Min(version, int.MaxValue))
+        {
+            Snapshot = snapshot,
+        };
 }

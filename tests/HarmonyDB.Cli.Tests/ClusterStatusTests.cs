@@ -52,6 +52,31 @@ public sealed class ClusterStatusTests(RealCluster cluster) : IClassFixture<Real
             run.Error);
     }
 
+    [Theory]
+    [InlineData(4L << 30, "1.0 GiB of about 4.0 GiB (25 %)")]
+    [InlineData(1L << 29, "1.0 GiB of about 1.0 GiB (100 %)")]
+    [InlineData(0, "1.0 GiB")]
+    public async Task MemberReceivesASnapshot_ItsProgressIsShown(long totalBytes, string expected)
+    {
+        var fake = new FakeCluster();
+        fake.Members.Add(new Member(0xb2, "n2", "h:4053", [], IsLearner: true));
+        fake.Status!.MemberProgress.Add(new Server.Etcd.MemberProgress
+        {
+            ID = 0xb2,
+            Snapshot = new() { Sender = 0xa1, Index = 9, ReceivedBytes = 1L << 30, TotalBytes = totalBytes },
+        });
+        CommandRun[] runs = [.. Enumerable.Range(0, 3).Select(_ => new CommandRun { ClientFor = _ => fake })];
+        await runs[0].RunAsync("status");
+        await runs[1].RunAsync("status", "--cluster");
+        await runs[2].RunAsync("status", "--cluster", "-w", "json");
+
+        string line = $"member n2 is receiving a snapshot from n1: {expected}\n";
+        Assert.Equal(line, runs[0].Error);
+        Assert.EndsWith(line, runs[1].Output, StringComparison.Ordinal);
+        JsonElement member = JsonDocument.Parse(runs[2].Output).RootElement.GetProperty("members")[1];
+        Assert.Equal(1L << 30, member.GetProperty("snapshot").GetProperty("received_bytes").GetInt64());
+    }
+
     [Fact]
     public void WideTable_OnATerminal_ContinuesBelowWithin80Columns()
     {

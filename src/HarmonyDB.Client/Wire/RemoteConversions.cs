@@ -121,8 +121,9 @@ internal static class RemoteConversions
 
     public static IReadOnlyList<MemberProgress> ToProgress(this Etcd.StatusResponse status) =>
     [
-        .. status.MemberProgress.Select(
-            m => MemberProgress.FromWire(m.ID, m.Lag, m.LastContactMs, m.Down, m.SupportedClusterVersion)),
+        .. status.MemberProgress.Select(m => MemberProgress.FromWire(
+            m.ID, m.Lag, m.LastContactMs, m.Down, m.SupportedClusterVersion,
+            m.Snapshot is { } s ? new SnapshotProgress(s.Sender, s.Index, s.ReceivedBytes, s.TotalBytes) : null)),
     ];
 
     // The answer has them only as text; what is none, such as that there is no leader, is passed over.

@@ -52,6 +52,13 @@ internal sealed class MaintenanceService
             LastContactMs = member.LastContactMilliseconds,
             Down = member.IsDown,
             SupportedClusterVersion = (uint)member.SupportedClusterVersion,
+            Snapshot = member.Snapshot is not { } snapshot ? null : new()
+            {
+                Sender = snapshot.SenderId,
+                Index = snapshot.Index,
+                ReceivedBytes = snapshot.ReceivedBytes,
+                TotalBytes = snapshot.TotalBytes,
+            },
         }));
         if (status.Leader == 0)
         {

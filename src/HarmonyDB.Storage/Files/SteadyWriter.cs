@@ -14,13 +14,20 @@ public sealed class SteadyWriter
     public const int StepBytes = 4 << 20;
 
     private readonly IDiskFile _file;
+    private readonly int _stepBytes;
     private long _unflushedBytes;
 
     /// <summary>Creates it for a file, which stays its owner's.</summary>
     public SteadyWriter(IDiskFile file)
+        : this(file, StepBytes)
+    {
+    }
+
+    internal SteadyWriter(IDiskFile file, int stepBytes)
     {
         ArgumentNullException.ThrowIfNull(file);
         _file = file;
+        _stepBytes = stepBytes;
     }
 
     /// <summary>Writes all of <paramref name="source"/>. Durable after the owner's next <see cref="IDiskFile.Flush"/>, as ever.</summary>
@@ -30,7 +37,7 @@ public sealed class SteadyWriter
     {
         _file.Write(offset, source);
         _unflushedBytes += source.Length;
-        if (_unflushedBytes >= StepBytes)
+        if (_unflushedBytes >= _stepBytes)
         {
             _file.Flush();
             _unflushedBytes = 0;

@@ -80,7 +80,6 @@ internal sealed class RaftActor : ReceiveActor
     /// <summary>Replicates a leader's log or snapshot, and forwards ReadIndex requests to it.</summary>
     private void Follower()
     {
-        On<SnapshotChunk>(FromPeer);
         On<AskReadIndex>(ReadIndex);
         AcceptMemberEvents();
 
@@ -96,8 +95,6 @@ internal sealed class RaftActor : ReceiveActor
 
         AcceptMemberEvents();
 
-        // A leader sends the chunk again after its heartbeat has ended the campaign.
-        Ignore<SnapshotChunk>();
         RejectReads();
         RejectLeaderWork();
     }
@@ -127,11 +124,6 @@ internal sealed class RaftActor : ReceiveActor
         On<ProposeChange>(propose => _replica.ProposeChange(propose.ChangeId, propose.Change));
         Receive<PrepareTransfer>(prepare => _parts.Leases.Tell(prepare));
         On<ProposeTransfer>(propose => _replica.TransferLeadership(propose.ChangeId, propose.Target));
-        On<SnapshotOpened>(opened => _replica.SnapshotOpened(opened.TransferId, opened.Index));
-        On<SnapshotRead>(read => _replica.SnapshotRead(read.TransferId, read.Data, read.IsEnd));
-        On<SnapshotAnswer>(FromPeer);
-
-        Ignore<SnapshotChunk>();
     }
 
     // Raft's own messages, and the reports of work that an earlier role may have started.
@@ -143,6 +135,10 @@ internal sealed class RaftActor : ReceiveActor
         On<LogRangeRead>(read => _replica.LogRangeRead(read.Request, read.Entries));
         On<LogTruncated>(truncated => _replica.LogTruncated(truncated.FirstIndex));
         On<StoreCheckpointed>(checkpointed => _replica.StoreCheckpointed(checkpointed.OlderDurable));
+        On<SnapshotChunk>(FromPeer);
+        On<SnapshotAnswer>(FromPeer);
+        On<SnapshotOpened>(opened => _replica.SnapshotOpened(opened.TransferId, opened.Index, opened.TotalBytes));
+        On<SnapshotRead>(read => _replica.SnapshotRead(read.TransferId, read.Data, read.IsEnd));
         On<SnapshotWritten>(written => _replica.SnapshotWritten(written.Bytes));
         On<SnapshotChecked>(snapshot => _replica.SnapshotChecked(snapshot.Problem));
         On<StoreSwapped>(_ => _replica.StoreSwapped());
@@ -171,9 +167,6 @@ internal sealed class RaftActor : ReceiveActor
         Receive<PrepareTransfer>(prepare => RejectChange(prepare.Transfer.ChangeId, prepare.Transfer.Target));
         Receive<ProposeTransfer>(transfer => RejectChange(transfer.ChangeId, transfer.Target));
         Ignore<CommitNoticeDelay>();
-        Ignore<SnapshotOpened>();
-        Ignore<SnapshotRead>();
-        Ignore<SnapshotAnswer>();
     }
 
     private void RejectChange(ulong changeId, MemberId member) =>
@@ -283,7 +276,7 @@ internal sealed class RaftActor : ReceiveActor
                 _parts.Storage.Tell(effect);
                 break;
             case OpenSnapshotEffect or ReadSnapshotEffect or CloseSnapshotEffect:
-            case WriteSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
+            case WriteSnapshotEffect or ResumeSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
                 _parts.Snapshots.Tell(effect);
                 break;
             case AnswerBatchEffect or AnswerReadEffect:

@@ -3,7 +3,6 @@ using HarmonyDB.DataFolder;
 using HarmonyDB.Dispatch;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
-using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Actors;
@@ -19,24 +18,22 @@ internal sealed class SnapshotActor : ReceiveActor
     private readonly Dictionary<ulong, SnapshotSource> _sources = [];
     private readonly StoreEviction? _eviction;
     private readonly long _started = TimeProvider.System.GetTimestamp();
-    private IActorRef _raft = ActorRefs.Nobody;
 
     /// <summary>Creates the actor for an open data folder.</summary>
     /// <param name="files">The folder.</param>
-    /// <param name="stopping">Cancelled when the actor is to stop, which it can only between two messages: ends a check.</param>
+    /// <param name="stopping">Cancelled when the actor is to stop, which it can only between two messages: ends a verification.</param>
     /// <param name="mayEvict">Whether the store may be given up for a snapshot that has no room beside it.</param>
     public SnapshotActor(NodeFiles files, bool mayEvict, CancellationToken stopping)
     {
         _eviction = mayEvict ? new StoreEviction() : null;
         _files = files;
         _incoming = files.CreateIncomingSnapshot();
-        Receive<OpenSnapshotEffect>(open => Sender.Tell(new SnapshotOpened(open.TransferId, Open(open.TransferId))));
-        Receive<ReadSnapshotEffect>(Read);
-        Receive<SnapshotRead>(read =>
+        Receive<OpenSnapshotEffect>(open => Sender.Tell(Open(open.TransferId)));
+        Receive<ReadSnapshotEffect>(read =>
         {
-            if (_sources.ContainsKey(read.TransferId))
+            if (_sources.TryGetValue(read.TransferId, out SnapshotSource? source))
             {
-                _raft.Tell(read);
+                _ = ReadAsync(read, source, Sender, Self);
             }
         });
         Receive<CloseSnapshotEffect>(close =>
@@ -46,15 +43,19 @@ internal sealed class SnapshotActor : ReceiveActor
                 source.Dispose();
             }
         });
-        Receive<WriteSnapshotEffect>(Write);
-        Receive<CheckSnapshotEffect>(check =>
+        Receive<WriteSnapshotEffect>(write => ReportWritten(_incoming.Write(write)));
+        Receive<ResumeSnapshotEffect>(resume =>
         {
-            Sender.Tell(new SnapshotChecked(_incoming.Check(check, stopping)));
-            if (_incoming.CheckLackedSpace)
+            try
             {
-                NoteLackOfSpace();
+                ReportWritten(_incoming.Resume(resume, stopping));
+            }
+            catch (OperationCanceledException)
+            {
+                // The node stops. Its next start resumes the snapshot.
             }
         });
+        Receive<CheckSnapshotEffect>(check => ReportChecked(_incoming.Check(check)));
         Receive<DiscardSnapshotEffect>(_ => _incoming.Discard());
         Receive<Status.Failure>(failure => throw new InvalidOperationException("Reading the store for a snapshot failed.", failure.Cause));
     }
@@ -74,43 +75,62 @@ internal sealed class SnapshotActor : ReceiveActor
         }
     }
 
-    private LogIndex Open(ulong transferId)
+    // The chunks go straight to the replica, which ignores those of a transfer that it has closed.
+    private static async Task ReadAsync(ReadSnapshotEffect read, SnapshotSource source, IActorRef raft, IActorRef self)
     {
         try
         {
-            var source = new SnapshotSource(_files.Store);
+            bool isEnd = false;
+            for (int i = 0; i < read.Chunks && !isEnd; i++)
+            {
+                (byte[] data, isEnd) = await source.ReadAsync().ConfigureAwait(false);
+                raft.Tell(new SnapshotRead(read.TransferId, data, isEnd), self);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The source was closed.
+        }
+        catch (Exception e)
+        {
+            self.Tell(new Status.Failure(e), self);
+        }
+    }
+
+    private SnapshotOpened Open(ulong transferId)
+    {
+        try
+        {
+            Store store = _files.Store;
+            long totalBytes = SnapshotSource.EstimateBytes(store);
+            var source = new SnapshotSource(store);
             _sources.Add(transferId, source);
-            return source.Index;
+            return new SnapshotOpened(transferId, source.Index, totalBytes);
         }
         catch (TooManyReadersException)
         {
-            // The replica takes a state at 0 for one that is of no use, and the peer is asked again later.
-            return LogIndex.Zero;
+            // The replica treats a state at entry 0 as unusable, and tries again later.
+            return new SnapshotOpened(transferId, LogIndex.Zero, 0);
         }
     }
 
-    private void Read(ReadSnapshotEffect read)
+    private void ReportWritten(string? problem)
     {
-        _raft = Sender;
-        if (_sources.TryGetValue(read.TransferId, out SnapshotSource? source))
+        if (problem is null)
         {
-            // A source that was closed meanwhile ends with a cancellation, which is nobody's failure.
-            source.ReadAsync(read.MaximumBytes).PipeTo(
-                Self, Self, part => new SnapshotRead(read.TransferId, part.Data, part.IsEnd),
-                failure => failure.GetBaseException() is OperationCanceledException ? new SnapshotRead(0, default, false) : new Status.Failure(failure));
+            Sender.Tell(new SnapshotWritten(_incoming.LengthBytes));
+        }
+        else
+        {
+            ReportChecked(problem);
         }
     }
 
-    private void Write(WriteSnapshotEffect part)
+    private void ReportChecked(string? problem)
     {
-        try
+        Sender.Tell(new SnapshotChecked(problem));
+        if (_incoming.LackedSpace)
         {
-            Sender.Tell(new SnapshotWritten(_incoming.Write(part)));
-        }
-        catch (DiskFullException e)
-        {
-            _incoming.Discard();
-            Sender.Tell(new SnapshotChecked(e.Message));
             NoteLackOfSpace();
         }
     }

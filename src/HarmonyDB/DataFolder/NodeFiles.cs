@@ -204,7 +204,8 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>Where snapshots come in.</summary>
-    public IncomingSnapshot CreateIncomingSnapshot() => new(_disk, _directory, Identity.BirthId);
+    public IncomingSnapshot CreateIncomingSnapshot(int flushEveryBytes = SteadyWriter.StepBytes) =>
+        new(_disk, _directory, Identity.BirthId, flushEveryBytes);
 
     /// <summary>
     /// Puts the snapshot that lies aside in the place of the store, durably. The log begins after it already. For the store writer's thread, with no
@@ -287,6 +288,7 @@ internal sealed class NodeFiles : IDisposable
         {
             EarlierConfigurations = [.. configurations.SkipLast(1)],
             OlderDurable = new LogIndex(Store.OlderDurableMark),
+            PartialSnapshot = IncomingSnapshot.FindPartial(_disk, _directory),
             Damage = Identity.Replaces == default ? "" : Quarantine.ReadFinding(_disk, _directory),
         };
     }

@@ -9,6 +9,9 @@ internal interface IPeerMessage;
 /// <summary>A Raft message and the cluster it belongs to.</summary>
 internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMessage
 {
+    /// <summary>On a response to the leader: the snapshot that the sender is receiving, if any.</summary>
+    public Client.SnapshotProgress? IncomingSnapshot { get; init; }
+
     /// <summary>The newest cluster version that the sender supports.</summary>
     public int SupportedVersion { get; init; } = ClusterVersion.Newest;
 
@@ -133,11 +136,30 @@ internal enum LeaseOutcome
 /// <param name="Checksum">CRC32C over offset and data: TCP's own would let one flipped bit in some gigabytes pass.</param>
 /// <param name="IsLast">Whether the stream ends behind it.</param>
 internal sealed record SnapshotChunk(
-    ulong ClusterId, MemberId From, MemberId To, Term Term, ulong TransferId, SnapshotMetadata Snapshot, long Offset, ReadOnlyMemory<byte> Data, uint Checksum, bool IsLast)
-    : IPeerMessage;
+    ulong ClusterId, MemberId From, MemberId To, Term Term, ulong TransferId, SnapshotMetadata Snapshot, long Offset,
+    ReadOnlyMemory<byte> Data, uint Checksum, bool IsLast) : IPeerMessage
+{
+    /// <summary>An estimate of the stream's length; 0 from release 0.2.0 and earlier.</summary>
+    public long TotalBytes { get; init; }
 
-/// <summary>Answer to a <see cref="SnapshotChunk"/>.</summary>
-internal sealed record SnapshotAnswer(ulong ClusterId, MemberId From, MemberId To, ulong TransferId, long ReceivedBytes, SnapshotStatus Status) : IPeerMessage;
+    /// <summary>Whether the sender continues in later terms, and after the receiver's restart.</summary>
+    public bool IsResumable => TotalBytes > 0;
+}
+
+/// <summary>The response to a <see cref="SnapshotChunk"/>.</summary>
+internal sealed record SnapshotAnswer(
+    ulong ClusterId, MemberId From, MemberId To, ulong TransferId, long ReceivedBytes, SnapshotStatus Status)
+    : IPeerMessage
+{
+    /// <summary>How many unacknowledged bytes the receiver accepts; 0 from release 0.2.0 and earlier.</summary>
+    public int WindowBytes { get; init; }
+
+    /// <summary>Whether the sender must go back to <see cref="ReceivedBytes"/>.</summary>
+    public bool IsGap { get; init; }
+
+    /// <summary>Whether the receiver has restarted, and does not know yet how much it has.</summary>
+    public bool IsVerifying { get; init; }
+}
 
 /// <summary>How the receiver of a snapshot stands.</summary>
 internal enum SnapshotStatus

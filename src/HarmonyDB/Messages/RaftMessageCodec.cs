@@ -12,6 +12,7 @@ internal static class RaftMessageCodec
     {
         RaftMessage message = frame.Message;
         var wire = new PeerFrameMessage { ClusterId = frame.ClusterId, From = message.From.Value, To = message.To.Value, Term = message.Term.Value };
+        wire.IncomingSnapshot = SnapshotCodec.ToWire(frame.IncomingSnapshot);
         wire.SupportedVersion = ClusterVersion.ToWire(frame.SupportedVersion);
         switch (message)
         {
@@ -119,6 +120,7 @@ internal static class RaftMessageCodec
         };
         return new PeerFrame(wire.ClusterId, message)
         {
+            IncomingSnapshot = SnapshotCodec.FromWire(wire.IncomingSnapshot),
             SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
             Progress = wire.Heartbeat?.Report is { } report ? [.. report.Members.Select(FromWire)] : null,
         };
@@ -135,12 +137,14 @@ internal static class RaftMessageCodec
                 LastContactMs = member.LastContactMilliseconds,
                 IsDown = member.IsDown,
                 SupportedVersion = (uint)member.SupportedClusterVersion,
+                Snapshot = SnapshotCodec.ToWire(member.Snapshot),
             }),
         },
     };
 
-    private static Client.MemberProgress FromWire(MemberProgressMessage wire) =>
-        Client.MemberProgress.FromWire(wire.MemberId, wire.Lag, wire.LastContactMs, wire.IsDown, wire.SupportedVersion);
+    private static Client.MemberProgress FromWire(MemberProgressMessage wire) => Client.MemberProgress.FromWire(
+        wire.MemberId, wire.Lag, wire.LastContactMs, wire.IsDown, wire.SupportedVersion,
+        SnapshotCodec.FromWire(wire.Snapshot));
 
     private static AppendEntriesMessage ToWire(AppendEntries append)
     {

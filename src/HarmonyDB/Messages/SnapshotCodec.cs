@@ -25,6 +25,7 @@ internal static class SnapshotCodec
         Data = UnsafeByteOperations.UnsafeWrap(chunk.Data),
         Checksum = chunk.Checksum,
         IsLast = chunk.IsLast,
+        TotalBytes = (ulong)chunk.TotalBytes,
     };
 
     /// <summary>The part of a wire form.</summary>
@@ -39,7 +40,10 @@ internal static class SnapshotCodec
         Length(wire.Offset),
         wire.Data.Memory,
         wire.Checksum,
-        wire.IsLast);
+        wire.IsLast)
+    {
+        TotalBytes = Length(wire.TotalBytes),
+    };
 
     /// <summary>The wire form of an answer.</summary>
     public static SnapshotAnswerMessage ToWire(SnapshotAnswer answer) => new()
@@ -50,15 +54,37 @@ internal static class SnapshotCodec
         TransferId = answer.TransferId,
         ReceivedBytes = (ulong)answer.ReceivedBytes,
         Status = (SnapshotAnswerMessage.Types.Status)answer.Status,
+        WindowBytes = answer.WindowBytes,
+        IsGap = answer.IsGap,
+        IsVerifying = answer.IsVerifying,
     };
 
     /// <summary>The answer of a wire form.</summary>
     /// <exception cref="MalformedMessageException">Its status is of no kind this version knows.</exception>
     public static SnapshotAnswer FromWire(SnapshotAnswerMessage wire) => Enum.IsDefined(wire.Status)
         ? new SnapshotAnswer(
-            wire.ClusterId, new MemberId(wire.From), new MemberId(wire.To), wire.TransferId, Length(wire.ReceivedBytes), (SnapshotStatus)wire.Status)
+            wire.ClusterId, new MemberId(wire.From), new MemberId(wire.To), wire.TransferId,
+            Length(wire.ReceivedBytes), (SnapshotStatus)wire.Status)
+        {
+            WindowBytes = wire.WindowBytes,
+            IsGap = wire.IsGap,
+            IsVerifying = wire.IsVerifying,
+        }
         : throw new MalformedMessageException($"The response to a snapshot has status {wire.Status}, which this "
             + "version does not know.");
+
+    /// <summary>The wire form of a receiver's progress, if there is any.</summary>
+    public static SnapshotProgressMessage? ToWire(Client.SnapshotProgress? progress) => progress is null ? null : new()
+    {
+        Sender = progress.SenderId,
+        Index = progress.Index,
+        ReceivedBytes = progress.ReceivedBytes,
+        TotalBytes = progress.TotalBytes,
+    };
+
+    /// <summary>The progress of a wire form, if there is any.</summary>
+    public static Client.SnapshotProgress? FromWire(SnapshotProgressMessage? wire) =>
+        wire is null ? null : new(wire.Sender, wire.Index, wire.ReceivedBytes, wire.TotalBytes);
 
     private static SnapshotMetadata FromWire(SnapshotNameMessage wire) => new(
         new LogIndex(wire.Index),

@@ -11,8 +11,6 @@ namespace HarmonyDB.Node;
 /// <summary>What is done to a node's own store while it serves: snapshots of it, hashes, a shorter file.</summary>
 internal sealed class NodeMaintenance
 {
-    private const int PartBytes = 64 << 10;
-
     // Each holds a state of the store, and a thread while it reads.
     private const int ScansMax = 8;
 
@@ -166,7 +164,7 @@ internal sealed class NodeMaintenance
     {
         try
         {
-            return await source.ReadAsync(PartBytes).ConfigureAwait(false);
+            return await source.ReadAsync().ConfigureAwait(false);
         }
         catch (OperationCanceledException)
             when (!cancellationToken.IsCancellationRequested && incarnation.EndOfScans.IsCancellationRequested)
@@ -218,8 +216,8 @@ internal sealed class NodeMaintenance
         try
         {
             ResponseHeader header = _header(KeyspaceReader.Revision(state));
-            StoreStatistics statistics = store.Statistics;
-            return (new SnapshotSource(store, state), header, statistics.UsedPageCount * statistics.PageSizeBytes);
+            long expectedBytes = SnapshotSource.EstimateBytes(store);
+            return (new SnapshotSource(store, state), header, expectedBytes);
         }
         catch
         {

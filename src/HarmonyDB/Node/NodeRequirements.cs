@@ -110,7 +110,7 @@ internal static class NodeRequirements
     {
         long frameBytes = RemotingFrames.SizeBytes(system.Settings.Config);
         int largest = Math.Max(
-            SnapshotSending.ChunkBytes,
+            SnapshotWindow.ChunkBytes,
             Math.Max(settings.Limits.RequestBytesMaximum, settings.Raft.AppendBytesMaximum));
         long needed = largest + LimitSettings.RequestOverheadBytes;
         return system.Provider.DefaultAddress.Host is null

@@ -100,9 +100,9 @@ internal sealed partial class Replica
     }
 
     /// <summary>Event: the store's state at this index is pinned for a snapshot.</summary>
-    public void SnapshotOpened(ulong transferId, LogIndex index)
+    public void SnapshotOpened(ulong transferId, LogIndex index, long totalBytes)
     {
-        _sending.Opened(transferId, index, _node!, _now);
+        _sending.Opened(transferId, index, totalBytes, _node!, _now);
         Pump();
     }
 

@@ -70,10 +70,10 @@ internal sealed partial class Replica
         _writes = new WriteOrder(Emit);
         _clients = new ClientRequests(Emit);
         _sending = new SnapshotSending(Emit, Send, () => _identity.ClusterId, options.SnapshotPinTimeout, random);
-        _receiving = new SnapshotReceiving(Emit, Send);
+        _receiving = new SnapshotReceiving(Emit, Send, options.SnapshotPinTimeout, restore.PartialSnapshot);
         _space = new DiskSpace(Emit);
         _versions = new MemberVersions(Emit);
-        _monitor = new MemberMonitor(Emit, 3 * raft.ElectionTimeoutMaximum);
+        _monitor = new MemberMonitor(Emit, 3 * raft.ElectionTimeoutMaximum, _sending.ProgressOf);
         _clientUrls = new ClientUrlPublisher(Emit);
         _removal = new Removal(Emit);
         _changes = new MemberChanges(Emit, raft.ElectionTimeoutMaximum);
@@ -251,12 +251,13 @@ internal sealed partial class Replica
                 && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration)
                 && (!IsHeld || IsReleasedBy(frame.Message)):
                 _node.Step(frame.Message);
+                _sending.Heard(frame, _node, _now);
                 _monitor.Heard(frame, _node, Configuration, _now);
                 _leaderHeardAt = frame.Message.From == _node.Leader ? _now : _leaderHeardAt;
                 break;
             case SnapshotChunk chunk when _node is not null && !IsHeld && !_writes.IsInstalling
                 && Admits(chunk.ClusterId, chunk.From, chunk.To, from):
-                _receiving.Take(chunk, _node);
+                _receiving.Take(chunk, _node, _now);
                 break;
             case SnapshotAnswer answer when _node is not null && Admits(answer.ClusterId, answer.From, answer.To, from):
                 _sending.Answered(answer, _node, _now);
@@ -466,7 +467,7 @@ internal sealed partial class Replica
         _clients.AnswerReads(_node.Applied);
         _changes.Settle(_node, Configuration);
         _versions.Settle(_node, Configuration);
-        _receiving.Settle(_node, _writes.IsInstalling);
+        _receiving.Settle(_node, _writes.IsInstalling, _now);
         NoticeRole();
         _removal.Settle(_node, Configuration, _identity);
     }
@@ -495,6 +496,7 @@ internal sealed partial class Replica
 
     private PeerFrame Frame(RaftMessage message) => new(_identity.ClusterId, message)
     {
+        IncomingSnapshot = SnapshotReports.IsCarriedBy(message) ? _receiving.Progress(_now) : null,
         SupportedVersion = _identity.SupportedVersion,
         Progress = _monitor.Attachment(message),
     };

@@ -63,17 +63,28 @@ internal sealed record SwapStoreEffect(LogIndex Index, Term Term) : ReplicaEffec
 /// <summary>Pin the newest state of the store for reading. Report <see cref="Replica.SnapshotOpened"/>.</summary>
 internal sealed record OpenSnapshotEffect(ulong TransferId) : ReplicaEffect;
 
-/// <summary>Read the next chunk of a pinned state's stream. Report <see cref="Replica.SnapshotRead"/>.</summary>
-internal sealed record ReadSnapshotEffect(ulong TransferId, int MaximumBytes) : ReplicaEffect;
+/// <summary>
+/// Read so many chunks of a pinned state's stream, or up to its end. Report <see cref="Replica.SnapshotRead"/> for each.
+/// </summary>
+internal sealed record ReadSnapshotEffect(ulong TransferId, int Chunks) : ReplicaEffect;
 
 /// <summary>Release a pinned state.</summary>
 internal sealed record CloseSnapshotEffect(ulong TransferId) : ReplicaEffect;
 
 /// <summary>
 /// Stage a chunk of an incoming snapshot. At offset 0, first discard what is staged. Report
-/// <see cref="Replica.SnapshotWritten"/>.
+/// <see cref="Replica.SnapshotWritten"/>, or a problem to <see cref="Replica.SnapshotChecked"/>.
 /// </summary>
-internal sealed record WriteSnapshotEffect(long Offset, ReadOnlyMemory<byte> Data) : ReplicaEffect;
+internal sealed record WriteSnapshotEffect(long Offset, ReadOnlyMemory<byte> Data) : ReplicaEffect
+{
+    /// <summary>The transfer, if its sender can continue it after this node has restarted.</summary>
+    public SnapshotTransfer? Resumable { get; init; }
+}
+
+/// <summary>
+/// Verify what was staged of a snapshot before this node started. Report as for <see cref="WriteSnapshotEffect"/>.
+/// </summary>
+internal sealed record ResumeSnapshotEffect(SnapshotTransfer Transfer) : ReplicaEffect;
 
 /// <summary>
 /// Verify the staged snapshot and build a durable store from it, without installing it. Report

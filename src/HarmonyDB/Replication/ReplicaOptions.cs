@@ -95,6 +95,9 @@ internal sealed record ReplicaRestore(
     /// <summary>The applied index of the store's older checkpoint. The log need not reach further back.</summary>
     public LogIndex OlderDurable { get; init; }
 
+    /// <summary>The snapshot that the node was receiving when it stopped, if any.</summary>
+    public PartialSnapshot? PartialSnapshot { get; init; }
+
     /// <summary>The part of this state that the Raft core needs.</summary>
     public RaftRestore ForRaft() => new(
         HardState, FirstIndex, LastIndex, TermBoundaries,

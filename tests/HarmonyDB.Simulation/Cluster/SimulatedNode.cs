@@ -307,7 +307,8 @@ internal sealed partial class SimulatedNode : IDisposable
                 case SwapStoreEffect swap:
                     _store!.Swap(swap);
                     break;
-                case OpenSnapshotEffect or ReadSnapshotEffect or CloseSnapshotEffect or WriteSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
+                case OpenSnapshotEffect or ReadSnapshotEffect or CloseSnapshotEffect:
+                case WriteSnapshotEffect or ResumeSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect:
                     _snapshots!.Add(effect);
                     break;
                 case AnswerChangeEffect answer:

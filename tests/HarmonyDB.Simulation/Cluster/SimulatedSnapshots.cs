@@ -1,7 +1,6 @@
 using HarmonyDB.DataFolder;
 using HarmonyDB.Raft;
 using HarmonyDB.Replication;
-using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Simulation;
@@ -9,6 +8,9 @@ namespace HarmonyDB.Simulation;
 /// <summary>Does what SnapshotActor does: reads the store for other members, and writes and checks what comes in, each after what was asked before it.</summary>
 internal sealed class SimulatedSnapshots : IDisposable
 {
+    // Simulated stores are small, and a crash should still find part of a snapshot flushed.
+    private const int FlushEveryBytes = 32 << 10;
+
     private readonly ClusterSimulation _simulation;
     private readonly SimulatedNode _node;
     private readonly NodeFiles _files;
@@ -24,7 +26,7 @@ internal sealed class SimulatedSnapshots : IDisposable
         _simulation = simulation;
         _node = node;
         _files = files;
-        _incoming = files.CreateIncomingSnapshot();
+        _incoming = files.CreateIncomingSnapshot(FlushEveryBytes);
         _random = random;
     }
 
@@ -42,18 +44,19 @@ internal sealed class SimulatedSnapshots : IDisposable
         switch (_waiting.Dequeue())
         {
             case OpenSnapshotEffect open:
-                replica.SnapshotOpened(open.TransferId, Open(open.TransferId));
+                replica.SnapshotOpened(open.TransferId, Open(open.TransferId), _sources[open.TransferId].Length);
                 break;
             case ReadSnapshotEffect read when _sources.TryGetValue(read.TransferId, out MemoryStream? source):
-                byte[] part = GC.AllocateUninitializedArray<byte>((int)Math.Min(read.MaximumBytes, source.Length - source.Position));
-                source.ReadExactly(part);
-                replica.SnapshotRead(read.TransferId, part, source.Position == source.Length);
+                Read(read, source, replica);
                 break;
             case CloseSnapshotEffect close when _sources.Remove(close.TransferId, out MemoryStream? source):
                 _simulation.SpareStreams.Push(source);
                 break;
             case WriteSnapshotEffect write:
-                Write(write, replica);
+                Report(_incoming.Write(write), replica);
+                break;
+            case ResumeSnapshotEffect resume:
+                Report(_incoming.Resume(resume), replica);
                 break;
             case CheckSnapshotEffect check:
                 replica.SnapshotChecked(_incoming.Check(check));
@@ -78,16 +81,26 @@ internal sealed class SimulatedSnapshots : IDisposable
         _sources.Clear();
     }
 
-    private void Write(WriteSnapshotEffect write, Replica replica)
+    private static void Read(ReadSnapshotEffect read, MemoryStream source, Replica replica)
     {
-        try
+        for (int i = 0; i < read.Chunks && source.Position < source.Length; i++)
         {
-            replica.SnapshotWritten(_incoming.Write(write));
+            int length = (int)Math.Min(SnapshotWindow.ChunkBytes, source.Length - source.Position);
+            byte[] part = GC.AllocateUninitializedArray<byte>(length);
+            source.ReadExactly(part);
+            replica.SnapshotRead(read.TransferId, part, source.Position == source.Length);
         }
-        catch (DiskFullException e)
+    }
+
+    private void Report(string? problem, Replica replica)
+    {
+        if (problem is null)
         {
-            _incoming.Discard();
-            replica.SnapshotChecked(e.Message);
+            replica.SnapshotWritten(_incoming.LengthBytes);
+        }
+        else
+        {
+            replica.SnapshotChecked(problem);
         }
     }
 
@@ -97,7 +110,7 @@ internal sealed class SimulatedSnapshots : IDisposable
         using ReadTransaction state = _files.Store.BeginRead("snapshot");
         MemoryStream stream = _simulation.SpareStreams.TryPop(out MemoryStream? spare) ? spare : new MemoryStream();
         stream.SetLength(0);
-        StoreSnapshot.Write(_files.Store, state, stream, CancellationToken.None);
+        _files.Store.Backup(state, stream);
         stream.Position = 0;
         _sources.Add(transferId, stream);
         return new LogIndex(state.Mark);

@@ -4,6 +4,7 @@ using HarmonyDB.Raft;
 using HarmonyDB.Raft.Messages;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
+using Xunit;
 
 namespace HarmonyDB.Tests.DataFolder;
 
@@ -85,7 +86,8 @@ internal sealed class FollowerOnDisk : IDisposable
 
                 break;
             case WriteSnapshotEffect write:
-                _replica.SnapshotWritten(_incoming.Write(write));
+                Assert.Null(_incoming.Write(write));
+                _replica.SnapshotWritten(_incoming.LengthBytes);
                 break;
             case CheckSnapshotEffect check:
                 _replica.SnapshotChecked(_incoming.Check(check));

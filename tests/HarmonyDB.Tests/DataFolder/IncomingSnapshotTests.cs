@@ -16,6 +16,10 @@ public sealed class IncomingSnapshotTests
     private const ulong OldIndex = 3;
     private const ulong SnapshotIndex = 40;
 
+    private const string IncomingDirectory = DataDirectory + "/incoming";
+
+    private static readonly SnapshotTransfer Transfer = new(new MemberId(2), new Term(1), 7, new LogIndex(SnapshotIndex));
+    private static readonly CheckSnapshotEffect Complete = new(new LogIndex(SnapshotIndex), new Term(1));
     private static readonly Lazy<byte[]> Stream = new(MakeStream);
 
     [Fact]
@@ -66,78 +70,151 @@ public sealed class IncomingSnapshotTests
     }
 
     [Fact]
-    public void Stream_IsLarge_IsFlushedAsItComesSoThatNoLogWaitsForAllOfIt()
+    public void Stream_IsLarge_IsFlushedAsItComesAndNeedsOnlyItsOwnSize()
     {
+        byte[] stream = MakeLargeStream(3 * SteadyWriter.StepBytes);
         using SimulatedDisk disk = Member(OldIndex);
         using NodeFiles files = Open(disk);
         using IncomingSnapshot incoming = files.CreateIncomingSnapshot();
         disk.RecordsOperations = true;
-        byte[] part = new byte[SnapshotSending.ChunkBytes];
         long unflushed = 0;
-        for (long offset = 0; offset < 3 * SteadyWriter.StepBytes; offset += part.Length)
+        for (int offset = 0; offset < stream.Length; offset += SnapshotWindow.ChunkBytes)
         {
-            incoming.Write(new WriteSnapshotEffect(offset, part));
-            unflushed = disk.Operations[^1].Kind == DiskOperationKind.Flush ? 0 : unflushed + part.Length;
-            Assert.True(unflushed < SteadyWriter.StepBytes, $"{unflushed} bytes wait for a flush.");
+            int before = disk.Operations.Count;
+            Assert.Null(incoming.Write(Chunk(stream, offset)));
+            bool isFlushed = disk.Operations.Skip(before).Any(operation => operation.Kind == DiskOperationKind.Flush);
+            unflushed = isFlushed ? 0 : unflushed + SnapshotWindow.ChunkBytes;
+            Assert.InRange(unflushed, 0, SteadyWriter.StepBytes);
         }
+
+        int written = disk.Operations.Count;
+        Assert.Null(incoming.Check(Complete));
+        Assert.DoesNotContain(disk.Operations.Skip(written), operation => operation.Kind == DiskOperationKind.Create);
+        string name = Assert.Single(disk.ListFiles(IncomingDirectory));
+        Assert.InRange(Read(disk, $"{IncomingDirectory}/{name}").Length, stream.Length, stream.Length * 1.1);
+    }
+
+    [Theory]
+    [InlineData(CrashKind.ProcessKilled, 0)]
+    [InlineData(CrashKind.PowerLost, 0)]
+    [InlineData(CrashKind.PowerLostTorn, 1)]
+    [InlineData(CrashKind.PowerLostTorn, 2)]
+    public void Resume_AfterACrashAtAnyDiskOperation_LosesAtMostTwoFlushesAndEndsWithTheSameStore(
+        CrashKind kind, ulong seed)
+    {
+        const int Step = 32 << 10;
+        const int MaxLostBytes = 2 * (Step + (16 << 10));
+        byte[] stream = MakeLargeStream(400_000);
+        using SimulatedDisk member = Member(OldIndex);
+        int resumed = 0;
+        long taken = 0;
+        for (int cut = 1; taken < stream.Length; cut++)
+        {
+            using SimulatedDisk disk = member.CrashedCopy(CrashKind.ProcessKilled, seed);
+            using (NodeFiles files = Open(disk))
+            using (IncomingSnapshot incoming = files.CreateIncomingSnapshot(Step))
+            {
+                taken = 0;
+                disk.InjectFault(null, cut, DiskFault.PowerCut);
+                while (taken < stream.Length && Record.Exception(() => incoming.Write(Chunk(stream, taken))) is null)
+                {
+                    taken = incoming.LengthBytes;
+                }
+
+                disk.ClearFaults();
+            }
+
+            disk.Crash(kind);
+            using NodeFiles again = Open(disk);
+            using IncomingSnapshot resuming = again.CreateIncomingSnapshot(Step);
+            if (Restore(again).PartialSnapshot is { } partial)
+            {
+                resuming.Resume(new ResumeSnapshotEffect(partial.Transfer));
+                Assert.Equal(Transfer, partial.Transfer);
+            }
+
+            Assert.True(resuming.LengthBytes >= taken - MaxLostBytes, $"cut {cut}: {resuming.LengthBytes} of {taken}");
+            resumed += resuming.LengthBytes > Step ? 1 : 0;
+            while (resuming.LengthBytes < stream.Length)
+            {
+                Assert.Null(resuming.Write(Chunk(stream, resuming.LengthBytes)));
+            }
+
+            Assert.Null(resuming.Check(Complete));
+            using Store store = Store.Open($"{IncomingDirectory}/{SnapshotIndex}-1.hdb", new StoreOptions { Disk = disk });
+            using var copy = new MemoryStream();
+            store.Backup(copy);
+            Assert.True(stream.AsSpan(64..^64).SequenceEqual(copy.ToArray().AsSpan(64..^64)), $"cut {cut}");
+        }
+
+        Assert.InRange(resumed, 10, int.MaxValue);
+    }
+
+    [Theory]
+    [InlineData(20)]
+    [InlineData(100_000)]
+    public void Resume_FileWasCorruptedMeanwhile_IsRejectedAndDeleted(int offset)
+    {
+        using SimulatedDisk disk = MemberWithPartial(out string path);
+        byte[] bytes = Read(disk, path);
+        bytes[offset] ^= 1;
+        Write(disk, path, bytes);
+        using NodeFiles files = Open(disk);
+        using IncomingSnapshot incoming = files.CreateIncomingSnapshot(32 << 10);
+
+        Assert.Contains("corrupt", incoming.Resume(new ResumeSnapshotEffect(Transfer)), StringComparison.Ordinal);
+        Assert.Empty(disk.ListFiles(IncomingDirectory));
     }
 
     [Fact]
-    public void W5_Part_AfterOneThatFoundTheDiskFull_IsPassedOverAndTheNextSnapshotIsTaken()
+    public void Resume_NodeStopsAgain_KeepsTheFile()
     {
+        using SimulatedDisk disk = MemberWithPartial(out string path);
+        byte[] before = Read(disk, path);
+        using NodeFiles files = Open(disk);
+        using (IncomingSnapshot incoming = files.CreateIncomingSnapshot(32 << 10))
+        {
+            Assert.Throws<OperationCanceledException>(
+                () => incoming.Resume(new ResumeSnapshotEffect(Transfer), new CancellationToken(canceled: true)));
+        }
+
+        Assert.Equal(before, Read(disk, path));
+    }
+
+    [Theory]
+    [InlineData("stream")]
+    [InlineData("2-1-x-40.partial")]
+    [InlineData("40-1.hdb")]
+    public void Start_FileThatCannotBeResumed_IsDeleted(string name)
+    {
+        using SimulatedDisk disk = MemberWithPartial(out string path);
+        disk.Rename(path, $"{IncomingDirectory}/{name}");
+        using NodeFiles files = Open(disk);
+
+        Assert.Null(Restore(files).PartialSnapshot);
+        Assert.Empty(disk.ListFiles(IncomingDirectory));
+    }
+
+    [Theory]
+    [InlineData(DiskOperationKind.Create)]
+    [InlineData(DiskOperationKind.Write)]
+    public void W5_Stream_FindsTheDiskFull_SaysWhyAndTheNextSnapshotIsTaken(DiskOperationKind operation)
+    {
+        byte[] stream = MakeLargeStream(200_000);
         using SimulatedDisk disk = Member(OldIndex);
         using NodeFiles files = Open(disk);
         using IncomingSnapshot incoming = files.CreateIncomingSnapshot();
-        int half = Stream.Value.Length / 2;
-        disk.InjectFault(DiskOperationKind.Write, 1, DiskFault.DiskFull);
-        Assert.Throws<DiskFullException>(() => incoming.Write(new WriteSnapshotEffect(0, Stream.Value.AsMemory(0, half))));
-        incoming.Discard();
+        disk.InjectFault(operation, 1, DiskFault.DiskFull);
+        Assert.Contains(".partial", incoming.Write(Chunk(stream, 0)), StringComparison.Ordinal);
+        Assert.True(incoming.LackedSpace);
+        Assert.Empty(disk.ListFiles(IncomingDirectory));
 
         // These were on their way when the first one failed.
-        Assert.Equal(0, incoming.Write(new WriteSnapshotEffect(half, Stream.Value.AsMemory(half))));
-        Assert.NotNull(incoming.Check(new CheckSnapshotEffect(new LogIndex(SnapshotIndex), new Term(1))));
+        Assert.NotNull(incoming.Write(Chunk(stream, SnapshotWindow.ChunkBytes)));
+        Assert.NotNull(incoming.Check(Complete));
 
         Install(files);
         Assert.Equal(SnapshotIndex, files.Keyspace.AppliedIndex);
-    }
-
-    [Fact]
-    public void W5_Check_NoRoomToBegin_SaysWhyAndTheNextSnapshotIsTaken()
-    {
-        using SimulatedDisk disk = Member(OldIndex);
-        using NodeFiles files = Open(disk);
-        using IncomingSnapshot incoming = files.CreateIncomingSnapshot();
-        incoming.Write(new WriteSnapshotEffect(0, Stream.Value));
-
-        // The first file that a restored store needs is its lock.
-        disk.InjectFault(DiskOperationKind.Create, 1, DiskFault.DiskFull);
-        Assert.Contains(".lock", incoming.Check(new CheckSnapshotEffect(new LogIndex(SnapshotIndex), new Term(1)))!, StringComparison.Ordinal);
-        Install(files);
-        Assert.Equal(SnapshotIndex, files.Keyspace.AppliedIndex);
-    }
-
-    [Fact]
-    public void Check_NodeStops_IsGivenUpAndLeavesNothing()
-    {
-        using SimulatedDisk disk = Member(OldIndex);
-        using NodeFiles files = Open(disk);
-        using IncomingSnapshot incoming = files.CreateIncomingSnapshot();
-        incoming.Write(new WriteSnapshotEffect(0, Stream.Value));
-        Assert.Equal("the node stops", incoming.Check(new CheckSnapshotEffect(new LogIndex(SnapshotIndex), new Term(1)), new CancellationToken(canceled: true)));
-        Assert.Empty(disk.ListFiles(Path.Combine(Path.GetDirectoryName(StorePath)!, "incoming")));
-    }
-
-    [Fact]
-    public void Restore_EndedWhileTheStoreIsChecked_LeavesNoFile()
-    {
-        const string Path = "/simulated/copy.hdb";
-        using SimulatedDisk disk = Member(OldIndex);
-        using var stopping = new CancellationTokenSource();
-        using var stream = new EndingStream(Stream.Value, stopping);
-        Assert.Throws<OperationCanceledException>(
-            () => StoreSnapshot.Restore(stream, Path, disk, BirthId(9), pages: null, stopping.Token));
-        Assert.Equal(stream.Length, stream.Position);
-        Assert.False(disk.FileExists(Path));
     }
 
     [Fact]
@@ -339,7 +416,7 @@ public sealed class IncomingSnapshotTests
         ApplyKeys(files, index);
         using ReadTransaction state = files.BeginRead();
         using var stream = new MemoryStream();
-        StoreSnapshot.Write(files.Store, state, stream);
+        files.Store.Backup(state, stream);
         return stream.ToArray();
     }
 
@@ -369,19 +446,46 @@ public sealed class IncomingSnapshotTests
         },
     });
 
-    /// <summary>Cancels when its last byte is read.</summary>
-    private sealed class EndingStream(byte[] bytes, CancellationTokenSource end) : MemoryStream(bytes)
-    {
-        public override int Read(Span<byte> buffer)
+    private static WriteSnapshotEffect Chunk(byte[] stream, long offset) =>
+        new(offset, stream.AsMemory((int)offset, (int)Math.Min(SnapshotWindow.ChunkBytes, stream.Length - offset)))
         {
-            int count = base.Read(buffer);
-            if (Position == Length)
+            Resumable = Transfer,
+        };
+
+    // Small and large values, so that a transfer can be interrupted inside an overflow run.
+    private static byte[] MakeLargeStream(int bytes)
+    {
+        using SimulatedDisk disk = Member(OldIndex, birth: 2);
+        using NodeFiles files = Open(disk, birth: 2);
+        using (WriteTransaction write = files.Store.BeginWrite())
+        {
+            var random = new Random(1);
+            for (int i = 0; bytes > 0; i++)
             {
-                end.Cancel();
+                byte[] value = new byte[i % 200 == 0 ? 70_000 : 300];
+                random.NextBytes(value);
+                write.OpenTree("large"u8).Put(BitConverter.GetBytes(i), value);
+                bytes -= value.Length;
             }
 
-            return count;
+            write.Mark = SnapshotIndex;
+            write.Commit(Durability.Deferred);
         }
+
+        using var stream = new MemoryStream();
+        files.Store.Backup(stream);
+        return stream.ToArray();
+    }
+
+    private static SimulatedDisk MemberWithPartial(out string path)
+    {
+        SimulatedDisk disk = Member(OldIndex);
+        using NodeFiles files = Open(disk);
+        using IncomingSnapshot incoming = files.CreateIncomingSnapshot(32 << 10);
+        byte[] stream = MakeLargeStream(400_000);
+        Assert.Null(incoming.Write(Chunk(stream, 0) with { Data = stream.AsMemory(0, 300_000) }));
+        path = $"{IncomingDirectory}/{Assert.Single(disk.ListFiles(IncomingDirectory))}";
+        return disk;
     }
 
     private static long Revision(NodeFiles files)

@@ -252,7 +252,7 @@ public sealed class SnapshotInstallationTests
 
         using ReadTransaction state = files.BeginRead();
         using var stream = new MemoryStream();
-        StoreSnapshot.Write(files.Store, state, stream);
+        files.Store.Backup(state, stream);
         return stream.ToArray();
     }
 

@@ -24,7 +24,7 @@ public sealed class SnapshotSourceTests
 
         byte[] stream = await ReadAllAsync(first);
         Assert.Equal(stream, await ReadAllAsync(second));
-        ulong mark = StoreSnapshot.Restore(new MemoryStream(stream), "/simulated/copy.hdb", disk, BirthId(9));
+        ulong mark = StoreBackup.Restore(new MemoryStream(stream), "/simulated/copy.hdb", disk, BirthId(9)).Mark;
         Assert.Equal(first.Index.Value, mark);
         using Store copy = Store.Open("/simulated/copy.hdb", new StoreOptions { Disk = disk });
         Assert.Equal(large, Get(copy, [1]));
@@ -37,10 +37,10 @@ public sealed class SnapshotSourceTests
         using NodeFiles files = Open(disk);
         Put(files.Store, [1], new byte[1 << 20]);
         var source = new SnapshotSource(files.Store);
-        await source.ReadAsync(PartBytes);
+        await source.ReadAsync();
         Assert.Single(files.Store.Statistics.Readers);
         source.Dispose();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => source.ReadAsync(PartBytes));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => source.ReadAsync().AsTask());
         await Poll.UntilAsync("the state is free", () => Task.FromResult(files.Store.Statistics.Readers.Count == 0));
     }
 
@@ -50,7 +50,7 @@ public sealed class SnapshotSourceTests
         bool isEnd = false;
         while (!isEnd)
         {
-            (byte[] data, isEnd) = await source.ReadAsync(PartBytes);
+            (byte[] data, isEnd) = await source.ReadAsync();
             Assert.True(data.Length == PartBytes || isEnd);
             all.Write(data);
         }

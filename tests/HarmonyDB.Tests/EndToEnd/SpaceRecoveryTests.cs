@@ -117,7 +117,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
             await _cluster.StartAsync(name, settings: ShortLog);
         }
 
-        // 30 MB of history fit on its disk, and 7 MB of keys do, but not both while a snapshot is received.
+        // 30 MB of history fit on its disk, and 14 MB of keys do, but not both.
         EmbeddedNode writer = _cluster["n1"];
         for (int i = 0; i < 300; i++)
         {
@@ -134,7 +134,7 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
             .SelectMany(node => Directory.GetFiles(Path.Combine(_cluster.DataFolder(node.Name), "log")))];
         await Poll.UntilAsync("the others have truncated their logs", async () =>
         {
-            await Task.WhenAll(Enumerable.Range(0, 70).Select(i => writer.PutAsync($"k{i}", Value)));
+            await Task.WhenAll(Enumerable.Range(0, 140).Select(i => writer.PutAsync($"k{i}", Value)));
             await CompactAsync();
             return !segments.Any(File.Exists);
         });

@@ -57,6 +57,14 @@ internal static class MessageSamples
         new SnapshotChunk(0xC1, From, To, Term, 5, Snapshot, 1 << 16, Bytes(300), 0xDEADBEEF, IsLast: false),
         new SnapshotChunk(0xC1, From, To, Term, 5, Snapshot, 0, Bytes(0), 1, IsLast: true),
         new SnapshotAnswer(0xC1, From, To, 5, 1L << 40, SnapshotStatus.Receiving),
+        new SnapshotChunk(0xC1, From, To, Term, 5, Snapshot, 0, Bytes(1), 1, IsLast: false) { TotalBytes = 1L << 40 },
+        new SnapshotAnswer(0xC1, From, To, 5, 9, SnapshotStatus.Receiving) { WindowBytes = 1 << 22, IsGap = true },
+        new SnapshotAnswer(0xC1, From, To, 5, 0, SnapshotStatus.Receiving) { IsVerifying = true },
+        new PeerFrame(0xC1, new HeartbeatResponse(From, To, Term, 1)) { IncomingSnapshot = new(1, 2, 3, 4) },
+        new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2))
+        {
+            Progress = [new(1, 2, null, IsDown: false, 3) { Snapshot = new(4, 5, 6, 7) }],
+        },
         new SnapshotAnswer(0xC1, From, To, 5, 0, SnapshotStatus.Failed),
         new SnapshotAnswer(0xC1, From, To, 5, 7, SnapshotStatus.Complete),
         new LeaseQuestions(0xC1, [new LeaseQuestion(1, 2, Renews: true), new LeaseQuestion(3, long.MinValue, Renews: false)]),
@@ -100,7 +108,8 @@ internal static class MessageSamples
     {
         PeerFrame { Message: AppendEntries append } frame =>
             $"{frame.ClusterId:x} {append with { Entries = [] }} {string.Join(' ', append.Entries.Select(Text))}",
-        PeerFrame frame => $"{frame.ClusterId:x} {frame.Message}",
+        PeerFrame frame =>
+            $"{frame.ClusterId:x} {frame.Message} {frame.IncomingSnapshot} {string.Join(' ', frame.Progress ?? [])}",
         Hello greeting => $"greeting {Text(greeting.Sender)} listed {string.Join(',', greeting.Listed)}",
         HelloResponse answer => $"answer {Text(answer.Sender)} {answer.Configuration?.ToMessage()} at "
             + $"{answer.ConfigurationIndex} refusal '{answer.Refusal}' of {answer.GreetedBirthId} "

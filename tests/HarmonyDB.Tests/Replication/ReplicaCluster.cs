@@ -9,6 +9,7 @@ internal sealed class ReplicaCluster
 {
     private readonly Dictionary<string, Node> _nodes = new(StringComparer.OrdinalIgnoreCase);
     private readonly Queue<(string From, string To, IPeerMessage Message)> _network = new();
+    private readonly Queue<(string From, string To, IPeerMessage Message)> _delayed = new();
     private readonly Func<RaftOptions, RaftOptions> _configure;
     private readonly long _retainForFollowersBytes;
     private readonly TimeSpan _snapshotPinTimeout;
@@ -46,6 +47,12 @@ internal sealed class ReplicaCluster
 
     /// <summary>Says of a message, by who sends it and to whom, whether it is lost on its way.</summary>
     public Func<string, string, IPeerMessage, bool> Loses { get; set; } = (_, _, _) => false;
+
+    /// <summary>Changes a message on its way, as an older release would by not knowing a field.</summary>
+    public Func<IPeerMessage, IPeerMessage> Rewrites { get; set; } = message => message;
+
+    /// <summary>Says whether a message arrives only with the next tick, 10 ms later.</summary>
+    public Func<IPeerMessage, bool> Delays { get; set; } = _ => false;
 
     /// <summary>
     /// The newest cluster version of the release that a node runs from its next start on, if it is old.
@@ -96,8 +103,10 @@ internal sealed class ReplicaCluster
             [.. former.Applied.GroupBy(e => e.Term).Select(entries => (entries.First().Index, entries.Key))], view.Applied)
         {
             OlderDurable = view.Applied,
+            PartialSnapshot = former.Snapshots.Partial,
         };
         _nodes[name] = new Node(identity, former.Members, this, restore: restore);
+        _nodes[name].Snapshots.Inherit(former.Snapshots);
         _nodes[name].Log.AddRange(former.Log);
         _nodes[name].Applied.AddRange(former.Applied);
     }
@@ -167,6 +176,11 @@ internal sealed class ReplicaCluster
     {
         for (TimeSpan end = _now + time; _now < end; _now += TimeSpan.FromMilliseconds(10))
         {
+            while (_delayed.TryDequeue(out (string From, string To, IPeerMessage Message) delayed))
+            {
+                _network.Enqueue(delayed);
+            }
+
             foreach ((string name, Node node) in _nodes.Where(n => !Down.Contains(n.Key)))
             {
                 node.Replica.Tick(_now);
@@ -202,7 +216,8 @@ internal sealed class ReplicaCluster
             case SendEffect send:
                 if (!Loses(node.Name, send.Address[..send.Address.IndexOf(':')], send.Message))
                 {
-                    _network.Enqueue((Address(node.Name), send.Address, send.Message));
+                    (Delays(send.Message) ? _delayed : _network)
+                        .Enqueue((Address(node.Name), send.Address, Rewrites(send.Message)));
                 }
 
                 break;

@@ -6,11 +6,20 @@ namespace HarmonyDB.Tests.Replication;
 /// <summary>Carries out for one node of a <see cref="ReplicaCluster"/> what has to do with snapshots. The state is a run of bytes that says up to where it goes.</summary>
 internal sealed class SnapshotHost
 {
-    private const int StreamBytes = 300_000;
-
-    private readonly Dictionary<ulong, (ulong Index, int Offset)> _sources = [];
+    private readonly Dictionary<ulong, (byte[] Stream, int Offset)> _sources = [];
     private readonly MemoryStream _incoming = new();
     private readonly Queue<ReplicaEffect> _waiting = new();
+    private SnapshotTransfer? _resumable;
+
+    /// <summary>The length of the snapshots that it sends.</summary>
+    public int StreamBytes { get; set; } = 300_000;
+
+    /// <summary>Whether the verification after a restart waits for <see cref="GoOn"/>.</summary>
+    public bool ResumesSlowly { get; set; }
+
+    /// <summary>What a start would find.</summary>
+    public PartialSnapshot? Partial =>
+        _resumable is { } transfer && BytesAside > 0 ? new PartialSnapshot(transfer, BytesAside) : null;
 
     /// <summary>Indexes of the snapshots that were installed.</summary>
     public List<ulong> Installed { get; } = [];
@@ -42,10 +51,22 @@ internal sealed class SnapshotHost
     /// <summary>Parts that wait for a disk that stands still.</summary>
     public int PartsWaiting => _waiting.OfType<WriteSnapshotEffect>().Count();
 
+    /// <summary>Takes over what a node had received before its restart.</summary>
+    public void Inherit(SnapshotHost former)
+    {
+        StreamBytes = former.StreamBytes;
+        _resumable = former._resumable;
+        former._incoming.WriteTo(_incoming);
+    }
+
+    /// <summary>Loses the end of what was received, as a crash would.</summary>
+    public void Lose(long bytes) => _incoming.SetLength(_incoming.Length - bytes);
+
     /// <summary>The disk goes on.</summary>
     public void GoOn(ReplicaCluster.Node node)
     {
         StandsStillFrom = long.MaxValue;
+        ResumesSlowly = false;
         ReplicaEffect[] waiting = [.. _waiting];
         _waiting.Clear();
         foreach (ReplicaEffect effect in waiting)
@@ -68,19 +89,24 @@ internal sealed class SnapshotHost
                 return true;
             case OpenSnapshotEffect open:
                 Opened++;
-                _sources[open.TransferId] = (replica.View.Applied.Value, 0);
-                replica.SnapshotOpened(open.TransferId, replica.View.Applied);
+                _sources[open.TransferId] = (Stream(replica.View.Applied.Value, StreamBytes), 0);
+                replica.SnapshotOpened(open.TransferId, replica.View.Applied, StreamBytes);
                 return true;
             case ReadSnapshotEffect read:
-                (ulong index, int offset) = _sources[read.TransferId];
-                byte[] all = Stream(index);
-                int count = Math.Min(read.MaximumBytes, all.Length - offset);
-                _sources[read.TransferId] = (index, offset + count);
-                replica.SnapshotRead(read.TransferId, all.AsMemory(offset, count), offset + count == all.Length);
+                (byte[] all, int offset) = _sources[read.TransferId];
+                for (int i = 0; i < read.Chunks && offset < all.Length; i++)
+                {
+                    Memory<byte> chunk = all.AsMemory(offset, Math.Min(SnapshotWindow.ChunkBytes, all.Length - offset));
+                    offset += chunk.Length;
+                    replica.SnapshotRead(read.TransferId, chunk, offset == all.Length);
+                }
+
+                _sources[read.TransferId] = (all, offset);
                 return true;
             case CloseSnapshotEffect close:
                 return _sources.Remove(close.TransferId);
             case WriteSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect when _waiting.Count > 0:
+            case ResumeSnapshotEffect when ResumesSlowly:
             case WriteSnapshotEffect late when late.Offset >= StandsStillFrom:
                 _waiting.Enqueue(effect);
                 return true;
@@ -94,9 +120,13 @@ internal sealed class SnapshotHost
                 return true;
             case WriteSnapshotEffect write:
                 Written.Add(write.Offset);
+                _resumable = write.Resumable;
                 _incoming.SetLength(write.Offset);
                 _incoming.Position = write.Offset;
                 _incoming.Write(write.Data.Span);
+                replica.SnapshotWritten(_incoming.Length);
+                return true;
+            case ResumeSnapshotEffect:
                 replica.SnapshotWritten(_incoming.Length);
                 return true;
             case CheckSnapshotEffect when ChecksForEver:
@@ -105,7 +135,8 @@ internal sealed class SnapshotHost
                 _incoming.SetLength(0);
                 return true;
             case CheckSnapshotEffect check:
-                replica.SnapshotChecked(_incoming.ToArray().AsSpan().SequenceEqual(Stream(check.Index.Value)) ? null : "not what was sent");
+                bool isSame = _incoming.ToArray().AsSpan().SequenceEqual(Stream(check.Index.Value, StreamBytes));
+                replica.SnapshotChecked(isSame ? null : "not what was sent");
                 return true;
             case InstallSnapshotEffect install:
                 node.Log.Clear();
@@ -121,9 +152,9 @@ internal sealed class SnapshotHost
         }
     }
 
-    private static byte[] Stream(ulong index)
+    private static byte[] Stream(ulong index, int length)
     {
-        byte[] bytes = new byte[StreamBytes];
+        byte[] bytes = new byte[length];
         new Random((int)index).NextBytes(bytes);
         return bytes;
     }

@@ -232,21 +232,6 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
-    public void Received_SenderLeadsNoMore_IsThrownAway()
-    {
-        ReplicaCluster cluster = Behind(out string away);
-        cluster.Loses = (_, _, message) => message is SnapshotChunk { Offset: >= 2 * PartBytes };
-        cluster.Run(AWhile);
-        Assert.Equal(2 * PartBytes, cluster[away].Snapshots.BytesAside);
-
-        cluster.Loses = (_, _, message) => message is SnapshotChunk;
-        Assert.Equal(ChangeOutcome.Done, cluster.Transfer(MemberId.None).Outcome);
-        cluster.Run(AWhile);
-
-        Assert.Equal(0, cluster[away].Snapshots.BytesAside);
-    }
-
-    [Fact]
     public void Received_AnotherLeadsWhenAllIsChecked_IsInstalledAndGoneOnFrom()
     {
         ReplicaCluster cluster = Behind(out string away);
@@ -399,8 +384,8 @@ public sealed class SnapshotTransferTests
         Assert.Single(cluster[away].Snapshots.Installed);
     }
 
-    // A follower lacks what the leader's log no longer has, and is there again.
-    private static ReplicaCluster Behind(out string away, TimeSpan? pinTimeout = null)
+    /// <summary>A cluster in which a follower has returned, and lacks entries that no log has any more.</summary>
+    internal static ReplicaCluster Behind(out string away, TimeSpan? pinTimeout = null)
     {
         var cluster = new ReplicaCluster(options => options, 0, ["n1", "n2", "n3"], pinTimeout);
         cluster.Run(AWhile);

@@ -28,6 +28,10 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
             terminal.WriteLine(
                 $"cluster {_status.Header.ClusterId:x}: version {_status.ClusterVersion}, "
                 + $"term {_status.Header.RaftTerm}, revision {_status.Header.Revision}");
+            foreach (string line in members.Select(member => member.DescribeSnapshot(node.Members)).OfType<string>())
+            {
+                terminal.WriteLine(line);
+            }
         }
 
         MemberHealth[] down = [.. members.Where(member => member.Progress.IsDown)];
@@ -76,6 +80,15 @@ internal sealed class ClusterStatus(EndpointReport node, IReadOnlyList<MemberHea
             JsonReport.Number(json, "last_contact_ms", (long?)member.Progress.LastContact?.TotalMilliseconds ?? -1);
             json.WriteNumber("supported_cluster_version", member.Progress.SupportedClusterVersion);
             JsonReport.Strings(json, "alarms", Alarms(member));
+            if (member.Progress.Snapshot is { } snapshot)
+            {
+                json.WriteStartObject("snapshot");
+                JsonReport.Number(json, "sender", snapshot.SenderId);
+                JsonReport.Number(json, "index", snapshot.Index);
+                JsonReport.Number(json, "received_bytes", snapshot.ReceivedBytes);
+                JsonReport.Number(json, "total_bytes", snapshot.TotalBytes);
+                json.WriteEndObject();
+            }
         });
     });
 }

@@ -74,6 +74,22 @@ internal sealed record MemberHealth(Member Member, MemberProgress Progress, ulon
         ? $"the leader gets no response from {Member.RaftAddress}"
         : $"the leader last heard from {Member.RaftAddress} {LastContact}"));
 
+    /// <summary>A sentence about the snapshot that the member is receiving; null if there is none.</summary>
+    public string? DescribeSnapshot(IReadOnlyList<Member> members)
+    {
+        if (Progress.Snapshot is not { } snapshot)
+        {
+            return null;
+        }
+
+        long total = Math.Max(snapshot.TotalBytes, snapshot.ReceivedBytes);
+        string share = snapshot.TotalBytes > 0
+            ? $" of about {ByteText.Size(total)} ({(int)(100.0 * snapshot.ReceivedBytes / total)} %)"
+            : "";
+        return $"member {Name} is receiving a snapshot from {MemberId.Name(snapshot.SenderId, members)}: "
+            + ByteText.Size(snapshot.ReceivedBytes) + share;
+    }
+
     private static string Ago(double count, string unit) =>
         string.Create(CultureInfo.InvariantCulture, $"{Math.Floor(count)} {unit} ago");
 }

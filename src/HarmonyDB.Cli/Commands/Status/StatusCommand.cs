@@ -75,6 +75,15 @@ internal sealed class StatusCommand : ICommand
             _host.Terminal.WriteRemark($"warning: {member.DescribeDown()}");
         }
 
+        foreach (string snapshot in reports
+            .SelectMany(MemberHealth.ReportedBy, (report, member) => (report.Members, Health: member))
+            .DistinctBy(reported => reported.Health.Member.Id)
+            .Select(reported => reported.Health.DescribeSnapshot(reported.Members))
+            .OfType<string>())
+        {
+            _host.Terminal.WriteRemark(snapshot);
+        }
+
         return reports.All(report => report.IsHealthy) ? ExitCode.Success : ExitCode.Unavailable;
 
         Task<EndpointReport> AskAsync(Uri endpoint) =>

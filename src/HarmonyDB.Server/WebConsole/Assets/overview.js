@@ -84,7 +84,7 @@ function memberTable(status) {
       el('strong', {}, memberName(member.ID)),
       member.ID === status.header.member_id && el('span.muted', {}, ' (this node)'),
     ],
-    Role: member => role(status, member),
+    Role: member => [role(status, member), snapshot(progressOf(status, member)?.snapshot)],
     'Client URL.mono.minor': member => visible((member.clientURLs ?? []).join(', ')),
     'Lag.number.minor': member => known(member, 'lag', count),
     'Last contact.number.minor': member => known(member, 'last_contact_ms', ms => `${duration(ms / 1000)} ago`),
@@ -100,6 +100,15 @@ function role(status, member) {
     : member.isLearner ? badge('Learner', 'warn')
     : status.leader ? badge('Follower', 'good')
     : badge('Unknown');
+}
+
+function snapshot(progress) {
+  if (!progress) {
+    return null;
+  }
+  const [received, total] = [Number(progress.received_bytes ?? 0), Number(progress.total_bytes ?? 0)];
+  const share = total > 0 ? ` of about ${size(Math.max(total, received))}` : '';
+  return el('div.muted', {}, `Receiving a snapshot from ${memberName(progress.sender)}: ${size(received)}${share}`);
 }
 
 async function transferLeadership(member) {

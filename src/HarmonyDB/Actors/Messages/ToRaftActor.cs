@@ -26,7 +26,8 @@ internal sealed record StoreCheckpointed(LogIndex OlderDurable) : INoSerializati
 internal sealed record LogTruncated(LogIndex FirstIndex) : INoSerializationVerificationNeeded;
 
 /// <summary>From SnapshotActor: the store's state at this index is pinned; 0 when it could not be.</summary>
-internal sealed record SnapshotOpened(ulong TransferId, LogIndex Index) : INoSerializationVerificationNeeded;
+internal sealed record SnapshotOpened(ulong TransferId, LogIndex Index, long TotalBytes)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>From SnapshotActor: the next part of a pinned state.</summary>
 internal sealed record SnapshotRead(ulong TransferId, ReadOnlyMemory<byte> Data, bool IsEnd)

@@ -240,7 +240,7 @@ internal sealed class FolderRecovery
             store = Store.Open(path, options);
         }
 
-        IncomingSnapshot.DiscardAll(disk, directory);
+        IncomingSnapshot.DiscardAll(disk, directory, keepsPartial: true);
         return store!;
     }
 

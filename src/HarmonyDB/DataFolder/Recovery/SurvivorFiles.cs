@@ -219,6 +219,7 @@ internal sealed class SurvivorFiles : IDisposable
         try
         {
             _store = FolderRecovery.OpenNewestStore(_disk, Directory, Log, StoreOptions);
+            IncomingSnapshot.DiscardAll(_disk, Directory);
             FolderChecks.RefuseForeignStore(_store, Identity, Directory);
             if (new KeyspaceStateMachine(_store).AppliedIndex < Log.FirstIndex - 1)
             {

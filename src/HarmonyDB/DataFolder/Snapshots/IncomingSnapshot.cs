@@ -1,142 +1,115 @@
+using System.Globalization;
+using HarmonyDB.Raft;
 using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 using HarmonyDB.Storage.Log;
+using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The folder <c>incoming/</c>: a snapshot on its way in, first as the stream it comes as, then as a store that waits to take the place of the node's own.
-/// SnapshotActor and the simulator run this same class.
+/// The directory <c>incoming/</c>, where a snapshot is written into a store file as it arrives. The file is named after
+/// its transfer until it is complete, and then after its last entry. SnapshotActor and the simulator both run this class.
 /// </summary>
 /// <remarks>
-/// For one thread at a time. The order that survives a crash at any point: the store lies here, whole and durable → the log begins anew after it
-/// (<see cref="LogWriter.Install"/>) → it is renamed over the node's store → the directory is flushed. Before the second step recovery throws
-/// it away, after it recovery does the third again (<see cref="NodeFiles.Open"/>).
+/// For one thread at a time. These steps survive a crash at any point: the store is complete and durable here → the log
+/// is reset to begin after it (<see cref="LogWriter.Install"/>) → it is renamed over the node's store → the directory is
+/// flushed. Before the second step recovery deletes it, and after it recovery repeats the third.
 /// </remarks>
-internal sealed class IncomingSnapshot : IDisposable
+/// <param name="disk">The disk.</param>
+/// <param name="dataDirectory">The node's data directory.</param>
+/// <param name="storeId">The identity of the node's store.</param>
+/// <param name="flushEveryBytes">How much is written between two flushes.</param>
+internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid storeId, int flushEveryBytes) : IDisposable
 {
-    private readonly Disk _disk;
-    private readonly string _dataDirectory;
-    private readonly string _directory;
-    private readonly Guid _storeId;
-    private IDiskFile? _stream;
-    private SteadyWriter? _writer;
-    private long _streamBytes;
+    private const string PartialExtension = ".partial";
 
-    /// <summary>Creates it; the folder is made when the first part comes.</summary>
-    /// <param name="disk">The disk.</param>
-    /// <param name="dataDirectory">The node's data folder.</param>
-    /// <param name="storeId">Identity that the node's store carries.</param>
-    public IncomingSnapshot(Disk disk, string dataDirectory, Guid storeId)
-    {
-        _disk = disk;
-        _dataDirectory = dataDirectory;
-        _directory = DirectoryIn(dataDirectory);
-        _storeId = storeId;
-    }
+    private readonly string _directory = DirectoryIn(dataDirectory);
+    private IDiskFile? _file;
+    private BackupReceiver? _receiver;
 
-    /// <summary>Whether the last <see cref="Check"/> failed because the disk is full.</summary>
-    public bool CheckLackedSpace { get; private set; }
+    /// <summary>Whether the last operation failed because the disk is full.</summary>
+    public bool LackedSpace { get; private set; }
 
-    private string StreamPath => Path.Combine(_directory, "stream");
+    /// <summary>How much of the snapshot has been taken: what <see cref="Replica.SnapshotWritten"/> is told.</summary>
+    public long LengthBytes => _receiver?.LengthBytes ?? 0;
 
-    /// <summary>Writes a part of the stream; the one at offset 0 begins anew.</summary>
-    /// <returns>What <see cref="Replica.SnapshotWritten"/> is to be told: how much there is now; 0 when what comes before the part was discarded.</returns>
-    /// <exception cref="DiskFullException">No space is left; tell <see cref="Replica.SnapshotChecked"/>.</exception>
+    /// <summary>Verifies and writes a part of the stream. The part at offset 0 replaces what was here.</summary>
+    /// <returns>Null, or why the snapshot cannot be used. It is deleted then.</returns>
     /// <exception cref="DeviceFailedException">The device failed: the node stops.</exception>
-    public long Write(WriteSnapshotEffect part)
+    public string? Write(WriteSnapshotEffect part) => Attempt(() =>
     {
         if (part.Offset == 0)
         {
-            CloseStream();
-            DiscardAll(_disk, _dataDirectory);
-            if (!_disk.DirectoryExists(_directory))
-            {
-                _disk.CreateDirectory(_directory);
-                _disk.FlushDirectory(_dataDirectory);
-            }
-
-            _stream = _disk.Open(StreamPath, DiskFileMode.CreateNew);
-            _writer = new SteadyWriter(_stream);
+            Begin(part.Resumable);
         }
 
-        if (_writer is null)
+        if (part.Offset != Receiver.LengthBytes)
         {
-            // The parts before it found no space and were thrown away while this one was on its way here.
-            return 0;
+            throw new InvalidOperationException($"A chunk at {part.Offset} does not follow the {LengthBytes} received.");
         }
 
-        if (part.Offset != _streamBytes)
-        {
-            throw new InvalidOperationException($"A chunk at {part.Offset} does not follow the {_streamBytes} bytes "
-                + "received.");
-        }
+        Receiver.Append(part.Data.Span);
+    });
 
-        _writer.Write(part.Offset, part.Data.Span);
-        _streamBytes += part.Data.Length;
-        return _streamBytes;
-    }
-
-    /// <summary>Checks the stream as a whole and makes a store of it, durable, still aside.</summary>
-    /// <param name="check">What it must hold.</param>
-    /// <param name="stopping">Gives it up, for it can take minutes: the snapshot cannot be used then.</param>
-    /// <returns>What <see cref="Replica.SnapshotChecked"/> is to be told: null, or why the snapshot cannot be used.</returns>
-    /// <exception cref="DeviceFailedException">The device failed: the node stops.</exception>
-    public string? Check(CheckSnapshotEffect check, CancellationToken stopping = default)
+    /// <summary>Verifies what was received before the node started, and continues after it.</summary>
+    /// <param name="resume">The transfer.</param>
+    /// <param name="stopping">Ends the verification, which can take minutes. The file stays for the next start.</param>
+    /// <inheritdoc cref="Write"/>
+    /// <exception cref="OperationCanceledException">The node stops.</exception>
+    public string? Resume(ResumeSnapshotEffect resume, CancellationToken stopping = default) => Attempt(() =>
     {
-        CheckLackedSpace = false;
-        if (_stream is null)
-        {
-            return "none of it was received";
-        }
-
-        string path = StorePath(_directory, check.Index.Value, check.Term.Value);
         try
         {
-            _disk.Delete(path);
-            ulong mark = StoreSnapshot.Restore(
-                new DiskFileStream(_stream, _streamBytes), path, _disk, _storeId, pages: null, stopping);
-            CloseStream();
-            if (mark == check.Index.Value)
-            {
-                return null;
-            }
-
-            _disk.Delete(path);
-            return $"it has applied entry {mark} instead of {check.Index}";
+            Open(resume.Transfer, DiskFileMode.Open);
+            Receiver.Resume(stopping);
         }
-        catch (Exception e) when (e is InvalidDataException or DiskFullException or NotSupportedException)
+        catch (IOException e) when (e is not (DiskFullException or DeviceFailedException or PowerCutException))
         {
-            CheckLackedSpace = e is DiskFullException;
-            Discard();
-            return e.Message;
+            throw new InvalidDataException($"what was received before the restart cannot be read: {e.Message}", e);
         }
-        catch (OperationCanceledException)
-        {
-            Discard();
-            return "the node stops";
-        }
-    }
+    });
 
-    /// <summary>Throws away what lies aside. Some file systems need space to delete: what is left then goes with the next snapshot or start.</summary>
+    /// <summary>Makes the complete snapshot a durable store, still in this directory.</summary>
+    /// <inheritdoc cref="Write"/>
+    public string? Check(CheckSnapshotEffect check) => Attempt(() =>
+    {
+        ulong mark = Receiver.Finish(storeId).Mark;
+        if (mark != check.Index.Value)
+        {
+            throw new InvalidDataException($"it has applied entry {mark} instead of {check.Index}");
+        }
+
+        string partial = _file!.Path;
+        Dispose();
+        disk.Rename(partial, StorePath(_directory, check.Index.Value, check.Term.Value));
+        disk.FlushDirectory(_directory);
+    });
+
+    /// <summary>Deletes what is here.</summary>
     /// <exception cref="DeviceFailedException">The device failed: the node stops.</exception>
     public void Discard()
     {
         try
         {
-            CloseStream();
-            DiscardAll(_disk, _dataDirectory);
+            Dispose();
+            DiscardAll(disk, dataDirectory);
         }
         catch (DiskFullException)
         {
-            // As said above.
+            // Some file systems need space to delete. What is left goes with the next snapshot or start.
         }
     }
 
-    /// <inheritdoc/>
-    public void Dispose() => _stream?.Dispose();
+    /// <summary>Closes the file, and leaves it for the next start.</summary>
+    public void Dispose()
+    {
+        _file?.Dispose();
+        _file = null;
+        _receiver = null;
+    }
 
-    /// <summary>Puts the store that lies aside in the place of the node's own, durably.</summary>
+    /// <summary>Replaces the node's store with the complete one here, durably.</summary>
     internal static void ReplaceStore(Disk disk, string dataDirectory, ulong index, ulong term)
     {
         string directory = DirectoryIn(dataDirectory);
@@ -146,38 +119,99 @@ internal sealed class IncomingSnapshot : IDisposable
         disk.FlushDirectory(directory);
     }
 
-    /// <summary>Whether the store that the log begins after lies aside.</summary>
+    /// <summary>Whether the store that the log begins after is here.</summary>
     internal static bool IsComplete(Disk disk, string dataDirectory, SegmentedLog log) => log.FirstIndex > 1
         && disk.FileExists(StorePath(DirectoryIn(dataDirectory), log.FirstIndex - 1, log.TermAt(log.FirstIndex - 1)));
 
-    /// <summary>Throws away what no log record asks for: snapshots that were not installed when the node stopped (R47).</summary>
-    internal static void DiscardAll(Disk disk, string dataDirectory)
+    /// <summary>The transfer that was interrupted when the node stopped, if it can be resumed.</summary>
+    internal static PartialSnapshot? FindPartial(Disk disk, string dataDirectory)
     {
-        string directory = DirectoryIn(dataDirectory);
-        if (!disk.DirectoryExists(directory))
+        if (Files(disk, dataDirectory).ToArray() is not [{ } path] || TransferOf(path) is not { } transfer)
         {
-            return;
+            return null;
         }
 
-        foreach (string name in disk.ListFiles(directory))
+        using IDiskFile file = disk.Open(path, DiskFileMode.ReadOnly);
+        return new PartialSnapshot(transfer, file.LengthBytes);
+    }
+
+    /// <summary>Deletes snapshots that were not installed (R47).</summary>
+    /// <param name="disk">The disk.</param>
+    /// <param name="dataDirectory">The node's data directory.</param>
+    /// <param name="keepsPartial">Whether one that can be resumed stays, provided that it is the only file.</param>
+    internal static void DiscardAll(Disk disk, string dataDirectory, bool keepsPartial = false)
+    {
+        if (!keepsPartial || FindPartial(disk, dataDirectory) is null)
         {
-            disk.Delete(Path.Combine(directory, name));
+            Array.ForEach([.. Files(disk, dataDirectory)], disk.Delete);
         }
     }
 
+    private BackupReceiver Receiver => _receiver ?? throw new InvalidDataException("its beginning was not received");
+
     private static string DirectoryIn(string dataDirectory) => Path.Combine(dataDirectory, "incoming");
 
-    private static string StorePath(string directory, ulong index, ulong term) => Path.Combine(directory, $"{index}-{term}.hdb");
+    private static string StorePath(string directory, ulong index, ulong term) =>
+        Path.Combine(directory, $"{index}-{term}.hdb");
 
-    private void CloseStream()
+    private static IEnumerable<string> Files(Disk disk, string dataDirectory)
     {
-        if (_stream is not null)
+        string directory = DirectoryIn(dataDirectory);
+        return disk.DirectoryExists(directory)
+            ? disk.ListFiles(directory).Select(name => Path.Combine(directory, name))
+            : [];
+    }
+
+    private static string NameOf(SnapshotTransfer? resumable) => resumable is { } transfer
+        ? $"{transfer.Sender.Value}-{transfer.Term.Value}-{transfer.Id}-{transfer.Index.Value}{PartialExtension}"
+        : "stream";
+
+    private static SnapshotTransfer? TransferOf(string path)
+    {
+        ulong[] numbers =
+        [
+            .. Path.GetFileNameWithoutExtension(path).Split('-')
+                .Select(part => ulong.TryParse(part, CultureInfo.InvariantCulture, out ulong number) ? number : 0),
+        ];
+        SnapshotTransfer? transfer = numbers is [var sender, var term, var id, var index]
+            ? new SnapshotTransfer(new MemberId(sender), new Term(term), id, new LogIndex(index))
+            : null;
+        return NameOf(transfer) == Path.GetFileName(path) ? transfer : null;
+    }
+
+    private void Begin(SnapshotTransfer? resumable)
+    {
+        Dispose();
+        DiscardAll(disk, dataDirectory);
+        if (!disk.DirectoryExists(_directory))
         {
-            _stream.Dispose();
-            _stream = null;
-            _writer = null;
-            _streamBytes = 0;
-            _disk.Delete(StreamPath);
+            disk.CreateDirectory(_directory);
+            disk.FlushDirectory(dataDirectory);
+        }
+
+        Open(resumable, DiskFileMode.CreateNew);
+        disk.FlushDirectory(_directory);
+    }
+
+    private void Open(SnapshotTransfer? resumable, DiskFileMode mode)
+    {
+        _file = disk.Open(Path.Combine(_directory, NameOf(resumable)), mode);
+        _receiver = new BackupReceiver(_file, flushEveryBytes);
+    }
+
+    private string? Attempt(Action operation)
+    {
+        LackedSpace = false;
+        try
+        {
+            operation();
+            return null;
+        }
+        catch (Exception e) when (e is InvalidDataException or DiskFullException or NotSupportedException)
+        {
+            LackedSpace = e is DiskFullException;
+            Discard();
+            return e.Message;
         }
     }
 }

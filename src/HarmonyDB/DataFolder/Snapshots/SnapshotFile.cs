@@ -205,7 +205,7 @@ public static class SnapshotFile
         try
         {
             var pages = new Reports(_ => progress?.Invoke((1 + ((double)file.Position / file.Length)) / 2));
-            StoreSnapshot.Restore(file, storePath, disk, storeId, pages, cancellationToken);
+            StoreBackup.Restore(file, storePath, disk, storeId, pages, cancellationToken);
             return null;
         }
         catch (NotSupportedException e)

@@ -1,21 +1,23 @@
-using System.Buffers;
-using System.IO.Pipelines;
+using System.Threading.Channels;
 using HarmonyDB.Raft;
+using HarmonyDB.Replication;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// A pinned state of the store as a stream that is read part by part. A thread of its own writes the stream and waits when nobody reads: it is never more
-/// than a few parts ahead, however large the store.
+/// A pinned state of the store, as a backup that is read chunk by chunk. A thread of its own writes the chunks, and
+/// stays only a few ahead of the reader.
 /// </summary>
-/// <remarks>One read at a time; otherwise safe for use from any thread. While it is open the store keeps the pages of the state.</remarks>
+/// <remarks>
+/// One read at a time; otherwise safe for use from any thread. The store keeps the state's pages while it is open.
+/// </remarks>
 internal sealed class SnapshotSource : IDisposable
 {
-    private const int PauseBytes = 256 << 10;
-    private const int PieceBytes = 64 << 10;
+    private const int ChunksAhead = 8;
 
-    private readonly Pipe _pipe = new(new PipeOptions(pauseWriterThreshold: PauseBytes, resumeWriterThreshold: PauseBytes / 2, useSynchronizationContext: false));
+    private readonly Channel<(byte[] Data, bool IsEnd)> _chunks = Channel.CreateUnbounded<(byte[], bool)>();
+    private readonly SemaphoreSlim _room = new(ChunksAhead);
     private readonly CancellationTokenSource _closed = new();
 
     /// <summary>Pins the newest state.</summary>
@@ -27,81 +29,101 @@ internal sealed class SnapshotSource : IDisposable
 
     /// <summary>Takes over a state.</summary>
     /// <param name="store">The store.</param>
-    /// <param name="state">Pins the state; disposed by the source from now on.</param>
+    /// <param name="state">Pins the state; the source disposes it.</param>
     public SnapshotSource(Store store, ReadTransaction state)
     {
         Index = new LogIndex(state.Mark);
-        _ = Task.Factory.StartNew(() => Write(store, state), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        _ = Task.Factory.StartNew(
+            () => Write(store, state), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
-    /// <summary>What the state has applied.</summary>
+    /// <summary>The last entry that the state has applied.</summary>
     public LogIndex Index { get; }
 
-    /// <summary>Reads the next part.</summary>
-    /// <param name="maximumBytes">Most bytes.</param>
-    /// <returns>The part, and whether it is the last; the last may be empty.</returns>
-    /// <exception cref="OperationCanceledException">The source was disposed.</exception>
-    /// <exception cref="StoreDamagedException">A page is damaged.</exception>
-    public async Task<(byte[] Data, bool IsEnd)> ReadAsync(int maximumBytes)
+    /// <summary>About how long a snapshot of the newest state is.</summary>
+    public static long EstimateBytes(Store store)
     {
-        ReadResult result = await _pipe.Reader.ReadAtLeastAsync(maximumBytes, _closed.Token).ConfigureAwait(false);
-        ReadOnlySequence<byte> data = result.Buffer.Slice(0, Math.Min(maximumBytes, result.Buffer.Length));
-        byte[] bytes = data.ToArray();
-        bool isEnd = result.IsCompleted && bytes.Length == result.Buffer.Length;
-        _pipe.Reader.AdvanceTo(data.End);
-        return (bytes, isEnd);
+        StoreStatistics statistics = store.Statistics;
+        return statistics.UsedPageCount * statistics.PageSizeBytes;
     }
 
-    /// <summary>Lets go of the state.</summary>
+    /// <summary>Reads the next chunk: <see cref="SnapshotWindow.ChunkBytes"/>, or fewer if it is the last.</summary>
+    /// <exception cref="OperationCanceledException">The source was disposed.</exception>
+    /// <exception cref="StoreDamagedException">A page is corrupt.</exception>
+    public async ValueTask<(byte[] Data, bool IsEnd)> ReadAsync()
+    {
+        // Unlike a read, the wait throws the writer's own exception.
+        await _chunks.Reader.WaitToReadAsync(_closed.Token).ConfigureAwait(false);
+        (byte[] Data, bool IsEnd) chunk = await _chunks.Reader.ReadAsync(_closed.Token).ConfigureAwait(false);
+        _room.Release();
+        return chunk;
+    }
+
+    /// <summary>Releases the state.</summary>
     public void Dispose() => _closed.Cancel();
 
     private void Write(Store store, ReadTransaction state)
     {
-        Exception? failure = null;
         try
         {
+            using var stream = new ChunkStream(this);
             using (state)
             {
-                using var stream = new PipeStream(_pipe.Writer, _closed.Token);
-                StoreSnapshot.Write(store, state, stream, _closed.Token);
+                store.Backup(state, stream, progress: null, _closed.Token);
             }
+
+            Add(stream.Rest(), isEnd: true);
         }
         catch (Exception e)
         {
-            // Whoever reads next gets it: damage stops the node, the end of the transfer does not.
-            failure = e;
+            // The next read throws it: corruption stops the node, and cancellation ends the transfer.
+            _chunks.Writer.Complete(e);
         }
-
-        _pipe.Writer.Complete(failure);
     }
 
-    private sealed class PipeStream(PipeWriter writer, CancellationToken closed) : Stream
+    private void Add(byte[] data, bool isEnd)
     {
+        _room.Wait(_closed.Token);
+        _chunks.Writer.TryWrite((data, isEnd));
+    }
+
+    private sealed class ChunkStream(SnapshotSource source) : Stream
+    {
+        private byte[] _chunk = GC.AllocateUninitializedArray<byte>(SnapshotWindow.ChunkBytes);
+        private int _filledBytes;
+
         public override bool CanRead => false;
 
         public override bool CanSeek => false;
 
         public override bool CanWrite => true;
 
-        public override long Length => throw new NotSupportedException("This stream only writes.");
+        public override long Length => throw new NotSupportedException();
 
         public override long Position
         {
-            get => throw new NotSupportedException("This stream only writes.");
-            set => throw new NotSupportedException("This stream only writes.");
+            get => throw new NotSupportedException();
+            set => throw new NotSupportedException();
         }
+
+        public byte[] Rest() => _chunk[.._filledBytes];
 
         public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
-        // The thread is the stream's own, so that it may wait here for a reader. A large value comes in one piece and is not to be in memory as one.
         public override void Write(ReadOnlySpan<byte> buffer)
         {
             while (!buffer.IsEmpty)
             {
-                ReadOnlySpan<byte> piece = buffer[..Math.Min(buffer.Length, PieceBytes)];
-                writer.Write(piece);
-                writer.FlushAsync(closed).AsTask().GetAwaiter().GetResult();
-                buffer = buffer[piece.Length..];
+                int count = Math.Min(buffer.Length, _chunk.Length - _filledBytes);
+                buffer[..count].CopyTo(_chunk.AsSpan(_filledBytes));
+                buffer = buffer[count..];
+                _filledBytes += count;
+                if (_filledBytes == _chunk.Length)
+                {
+                    source.Add(_chunk, isEnd: false);
+                    _chunk = GC.AllocateUninitializedArray<byte>(SnapshotWindow.ChunkBytes);
+                    _filledBytes = 0;
+                }
             }
         }
 
@@ -109,10 +131,10 @@ internal sealed class SnapshotSource : IDisposable
         {
         }
 
-        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException("This stream only writes.");
+        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException("This stream only writes.");
+        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 
-        public override void SetLength(long value) => throw new NotSupportedException("This stream only writes.");
+        public override void SetLength(long value) => throw new NotSupportedException();
     }
 }

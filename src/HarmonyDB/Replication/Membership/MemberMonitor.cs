@@ -6,12 +6,14 @@ using MemberProgress = HarmonyDB.Client.MemberProgress;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// Reports each member's lag and last contact, for operators; no decision depends on it. The leader makes the report,
-/// logs when a member is lost or back, and attaches the report to its next heartbeat to each member. Pure.
+/// Reports each member's lag, last contact and incoming snapshot. The leader makes the report, logs when a member is
+/// lost or back, and attaches the report to its next heartbeat to each member. Pure.
 /// </summary>
 /// <param name="emit">Receives the effects.</param>
 /// <param name="downAfter">How long a member may be silent before it counts as down.</param>
-internal sealed class MemberMonitor(Action<ReplicaEffect> emit, TimeSpan downAfter)
+/// <param name="snapshotOf">Returns the snapshot that a member is receiving, if any.</param>
+internal sealed class MemberMonitor(
+    Action<ReplicaEffect> emit, TimeSpan downAfter, Func<MemberId, Client.SnapshotProgress?> snapshotOf)
 {
     private readonly Dictionary<MemberId, (TimeSpan At, int Version)> _heard = [];
     private readonly HashSet<MemberId> _lost = [];
@@ -71,7 +73,10 @@ internal sealed class MemberMonitor(Action<ReplicaEffect> emit, TimeSpan downAft
             long? lag = peer.Match == LogIndex.Zero
                 ? null
                 : (long)(node.Commit.Value - Math.Min(node.Commit.Value, peer.Match.Value));
-            report.Add(new MemberProgress(member.Id.Value, lag, isKnown ? now - last.At : null, isDown, last.Version));
+            report.Add(new MemberProgress(member.Id.Value, lag, isKnown ? now - last.At : null, isDown, last.Version)
+            {
+                Snapshot = snapshotOf(member.Id),
+            });
             _unsent.Add(member.Id);
             if (isDown ? _lost.Add(member.Id) : _lost.Remove(member.Id))
             {

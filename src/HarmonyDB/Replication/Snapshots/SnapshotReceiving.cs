@@ -1,171 +1,315 @@
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
 using HarmonyDB.Raft.Messages;
+using SnapshotProgress = HarmonyDB.Client.SnapshotProgress;
 
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// The receiving side of a snapshot transfer. It accepts chunks in order and has them staged and verified as a whole.
-/// Only then does it notify the core, which decides whether to install the snapshot. The member's own state is
-/// untouched until then. Pure: the host writes and verifies.
+/// The receiver's side of a snapshot. It takes the chunks in order and has the host write and verify them. Only then
+/// does it tell Raft, which decides whether to install the snapshot; the member's own state is untouched until then.
+/// Pure.
 /// </summary>
+/// <remarks>
+/// Only the leader begins a transfer. A snapshot is committed state, so the transfer may continue in later terms.
+/// </remarks>
 internal sealed class SnapshotReceiving
 {
-    private const int UnwrittenPartsMaximum = SnapshotSending.UnacknowledgedBytesMaximum / SnapshotSending.ChunkBytes;
+    private const int MaxUnreported = SnapshotWindow.MaxBytes / SnapshotWindow.ChunkBytes;
+
+    // A silent sender is waited for about as long as it would take to receive the same bytes again.
+    private const double AssumedBytesPerSecond = 32 << 20;
+    private const double MinPatienceSeconds = 3;
+    private const double MaxPatienceSeconds = 60;
 
     private readonly Action<ReplicaEffect> _emit;
     private readonly Action<MemberId, IPeerMessage> _send;
-    private SnapshotChunk? _transfer;
-    private long _receivedBytes;
-    private int _unwrittenParts;
-    private bool _checking;
-    private bool _liesAside;
+    private readonly TimeSpan _pinTimeout;
+    private Incoming? _incoming;
+    private bool _hasFiles;
 
-    /// <summary>Starts with no transfer.</summary>
-    /// <param name="emit">Receives the effects.</param>
-    /// <param name="send">Sends a message to a member.</param>
-    public SnapshotReceiving(Action<ReplicaEffect> emit, Action<MemberId, IPeerMessage> send)
+    // Effects that the host has not reported yet. A transfer begins only without any, so no report is of another.
+    private int _unreported;
+
+    /// <summary>Creates it.</summary>
+    /// <param name="emit">Takes effects.</param>
+    /// <param name="send">Takes messages to members.</param>
+    /// <param name="pinTimeout">How long an unfinished snapshot is kept while its sender is silent.</param>
+    /// <param name="partial">What the node had received before it started, if anything.</param>
+    public SnapshotReceiving(
+        Action<ReplicaEffect> emit, Action<MemberId, IPeerMessage> send, TimeSpan pinTimeout, PartialSnapshot? partial)
     {
         _emit = emit;
         _send = send;
+        _pinTimeout = pinTimeout;
+        if (partial is not null)
+        {
+            _incoming = new Incoming(partial.Transfer) { Phase = Phase.Interrupted, WrittenBytes = partial.LengthBytes };
+            _hasFiles = true;
+        }
     }
 
-    /// <summary>Processes a chunk.</summary>
-    public void Take(SnapshotChunk chunk, RaftNode node)
+    private enum Phase
     {
-        // A chunk of an earlier term comes from a deposed leader, which learns that from a heartbeat response.
-        if (chunk.Term < node.Term || !SnapshotSending.IsWhole(chunk))
+        Receiving,
+        Interrupted,
+        Resuming,
+        Checking,
+    }
+
+    /// <summary>
+    /// What the leader is told with each response; null if no snapshot is arriving, or if its sender seems to be gone.
+    /// A new leader begins no transfer of its own while it is told of one.
+    /// </summary>
+    public SnapshotProgress? Progress(TimeSpan now)
+    {
+        if (_incoming is not { } incoming)
+        {
+            return null;
+        }
+
+        // After a start, the wait for the sender begins with the first response to a leader.
+        incoming.HeardAt ??= now;
+        double patience = Math.Min(
+            MaxPatienceSeconds, MinPatienceSeconds + (incoming.WrittenBytes / AssumedBytesPerSecond));
+        (MemberId sender, _, _, LogIndex index) = incoming.Transfer;
+        return (now - incoming.HeardAt.Value).TotalSeconds < patience
+            ? new SnapshotProgress(sender.Value, index.Value, incoming.WrittenBytes, incoming.Latest?.TotalBytes ?? 0)
+            : null;
+    }
+
+    /// <summary>A chunk has arrived.</summary>
+    public void Take(SnapshotChunk chunk, RaftNode node, TimeSpan now)
+    {
+        if (!SnapshotSending.IsWhole(chunk))
         {
             return;
         }
 
         if (chunk.Snapshot.Index <= node.Commit)
         {
-            // The snapshot holds nothing new. The core reports that to the leader, and replication resumes from there.
+            // It brings nothing new. Raft tells the leader so, and replication continues from there.
             Answer(chunk, chunk.Offset + chunk.Data.Length, SnapshotStatus.Complete);
-            node.Step(Message(chunk));
+            Offer(chunk, node);
             return;
         }
 
-        if (_unwrittenParts >= UnwrittenPartsMaximum || (_checking && _unwrittenParts > 0))
+        if ((_incoming?.Transfer == SnapshotTransfer.Of(chunk) ? _incoming : Begin(chunk, node)) is not { } incoming)
         {
-            // The disk is not keeping up. A response would count as progress, and the dropped chunk will be resent.
             return;
         }
 
-        bool isNew = _transfer is null
-            || (chunk.Term, chunk.TransferId).CompareTo((_transfer.Term, _transfer.TransferId)) > 0;
-        if (isNew && chunk.Offset == 0 && !_checking)
+        incoming.Latest = chunk;
+        incoming.HeardAt = now;
+        if (incoming.Phase == Phase.Interrupted)
         {
-            _transfer = chunk;
-            _receivedBytes = 0;
-        }
-        else if (_transfer is null || chunk.TransferId != _transfer.TransferId || chunk.Term != _transfer.Term)
-        {
-            if (isNew && !_checking)
-            {
-                Answer(chunk, 0, SnapshotStatus.Failed);
-            }
-
-            return;
+            incoming.Phase = Phase.Resuming;
+            Request(new ResumeSnapshotEffect(incoming.Transfer));
         }
 
-        if (chunk.Offset != _receivedBytes || _checking)
+        switch (incoming.Phase)
         {
-            // A duplicate, a chunk after a gap, or one during verification. The response shows that this member is
-            // alive, and what it has.
-            Answer(chunk, _receivedBytes, SnapshotStatus.Receiving);
-            return;
-        }
-
-        _receivedBytes += chunk.Data.Length;
-        _unwrittenParts++;
-        _liesAside = true;
-        _emit(new WriteSnapshotEffect(chunk.Offset, chunk.Data));
-        if (chunk.IsLast)
-        {
-            _checking = true;
-            _emit(new CheckSnapshotEffect(chunk.Snapshot.Index, chunk.Snapshot.Term));
+            case Phase.Receiving:
+                TakeData(incoming, chunk, node);
+                break;
+            case Phase.Resuming:
+                _send(chunk.From, Response(chunk, 0, SnapshotStatus.Receiving) with { IsVerifying = true });
+                break;
+            case Phase.Checking when _unreported == 1:
+                Answer(chunk, incoming.WrittenBytes, SnapshotStatus.Receiving);
+                break;
         }
     }
 
-    /// <summary>The host has written this many bytes.</summary>
+    /// <summary>The host has written this much, or has found this much on disk.</summary>
     public void Written(long bytes)
     {
-        PartReported();
-        if (_transfer is not null)
+        _unreported--;
+        if (_incoming is not { Latest: { } latest } incoming)
         {
-            // A late report may belong to the previous transfer.
-            Answer(_transfer, Math.Min(bytes, _receivedBytes), SnapshotStatus.Receiving);
+            return;
+        }
+
+        incoming.WrittenBytes = bytes;
+        if (incoming.Phase == Phase.Resuming)
+        {
+            incoming.Phase = Phase.Receiving;
+            incoming.ReceivedBytes = incoming.AnsweredBytes = bytes;
+            ReportGap(incoming, latest);
+        }
+        else if (_unreported == 0 || bytes - incoming.AnsweredBytes >= SnapshotWindow.MinBytes)
+        {
+            incoming.AnsweredBytes = bytes;
+            Answer(latest, bytes, SnapshotStatus.Receiving);
         }
     }
 
-    /// <summary>The host has verified the snapshot, or could not write or use it.</summary>
+    /// <summary>The host has made a store of the snapshot, or could not write or use it.</summary>
     public void Checked(string? problem, RaftNode node)
     {
-        PartReported();
-        if (_transfer is not { } transfer)
+        _unreported--;
+        if (_incoming is not { Latest: { } latest } incoming)
         {
             return;
         }
 
-        _transfer = null;
-        _checking = false;
-        if (problem is not null)
+        _incoming = null;
+        if (problem is null)
+        {
+            Answer(latest, incoming.ReceivedBytes, SnapshotStatus.Complete);
+            Offer(latest, node);
+        }
+        else
         {
             _emit(new NoticeEffect(
-                NoticeKind.Snapshot,
-                true,
-                $"The snapshot up to entry {transfer.Snapshot.Index} cannot be used: {problem}"));
-            Answer(transfer, 0, SnapshotStatus.Failed);
-            return;
+                NoticeKind.Snapshot, true, $"The snapshot up to entry {latest.Snapshot.Index} cannot be used: {problem}"));
+            Answer(latest, 0, SnapshotStatus.Failed);
         }
-
-        Answer(transfer, _receivedBytes, SnapshotStatus.Complete);
-        InstallSnapshot install = Message(transfer);
-        if (transfer.Term < node.Term && node.Role == Role.Follower && !node.Leader.IsNone)
-        {
-            // The snapshot was committed before this leader's term, so the leader has its entries too and can continue
-            // from there.
-            install = install with { From = node.Leader, Term = node.Term };
-        }
-
-        node.Step(install);
     }
 
     /// <summary>
-    /// Discards the staged snapshot as soon as it is useless: the core did not install it, the sender no longer leads,
-    /// or this member has caught up through entries. Otherwise a copy of the whole store would stay on disk until the
-    /// next snapshot or start.
+    /// Called after each event. Deletes what was received as soon as it will not be installed: Raft did not take it,
+    /// its sender is gone, or the member has caught up by entries.
     /// </summary>
-    /// <param name="node">The core, which has already decided on any snapshot that it was given.</param>
-    /// <param name="isInstalling">Whether the staged snapshot is replacing the store.</param>
-    public void Settle(RaftNode node, bool isInstalling)
+    /// <param name="node">Raft, which has decided about any snapshot that it was offered.</param>
+    /// <param name="isInstalling">Whether the snapshot is replacing the store.</param>
+    /// <param name="now">The monotonic clock.</param>
+    public void Settle(RaftNode node, bool isInstalling, TimeSpan now)
     {
-        // During verification the host is still using the files, and will report when it is done.
-        bool isWanted = _transfer is { } transfer && transfer.Term >= node.Term
-            && transfer.Snapshot.Index > node.Commit;
-        if (!_liesAside || _checking || isWanted)
+        if (!_hasFiles || (_incoming is { } incoming && IsWanted(incoming, node, now)))
         {
             return;
         }
 
-        _liesAside = false;
-        _transfer = null;
-        _receivedBytes = 0;
+        _hasFiles = false;
+        _incoming = null;
         if (!isInstalling)
         {
             _emit(new DiscardSnapshotEffect());
         }
     }
 
-    // A chunk that found no space is reported as a failed check. By the time a real check is reported, no chunk is
-    // outstanding.
-    private void PartReported() => _unwrittenParts = Math.Max(0, _unwrittenParts - 1);
+    private static void Offer(SnapshotChunk chunk, RaftNode node)
+    {
+        if (chunk.Term >= node.Term)
+        {
+            node.Step(new InstallSnapshot(chunk.From, chunk.To, chunk.Term, chunk.Snapshot));
+        }
+        else if (FollowsLeader(node))
+        {
+            // The snapshot was committed before this leader's term, so the leader has its entries and can continue.
+            node.Step(new InstallSnapshot(node.Leader, chunk.To, node.Term, chunk.Snapshot));
+        }
+    }
 
-    private static InstallSnapshot Message(SnapshotChunk chunk) =>
-        new(chunk.From, chunk.To, chunk.Term, chunk.Snapshot);
+    private static bool FollowsLeader(RaftNode node) => node.Role == Role.Follower && !node.Leader.IsNone;
 
-    private void Answer(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) => _send(
-        chunk.From, new SnapshotAnswer(chunk.ClusterId, chunk.To, chunk.From, chunk.TransferId, receivedBytes, status));
+    private static SnapshotAnswer Response(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) =>
+        new(chunk.ClusterId, chunk.To, chunk.From, chunk.TransferId, receivedBytes, status)
+        {
+            WindowBytes = SnapshotWindow.MaxBytes,
+        };
+
+    // A sender of release 0.2.0 or earlier ends its transfer with its term.
+    private bool IsWanted(Incoming incoming, RaftNode node, TimeSpan now)
+    {
+        bool isServed = incoming.Latest is { IsResumable: false }
+            ? incoming.Transfer.Term >= node.Term
+            : now - (incoming.HeardAt ?? now) < _pinTimeout;
+        return incoming.Phase == Phase.Checking || (isServed && incoming.Transfer.Index > node.Commit);
+    }
+
+    private Incoming? Begin(SnapshotChunk chunk, RaftNode node)
+    {
+        if (_incoming?.Phase == Phase.Checking)
+        {
+            return null;
+        }
+
+        var transfer = SnapshotTransfer.Of(chunk);
+        bool isNewest = chunk.Term >= node.Term && (_incoming is null || transfer.IsNewerThan(_incoming.Transfer));
+        if (isNewest && _unreported > 0)
+        {
+            // The sender repeats the chunk, and by then the host has finished with the earlier transfer.
+            _incoming = null;
+            return null;
+        }
+
+        if (!isNewest || chunk.Offset != 0)
+        {
+            Answer(chunk, 0, SnapshotStatus.Failed);
+            return null;
+        }
+
+        return _incoming = new Incoming(transfer);
+    }
+
+    private void TakeData(Incoming incoming, SnapshotChunk chunk, RaftNode node)
+    {
+        long newBytes = chunk.Offset + chunk.Data.Length - incoming.ReceivedBytes;
+        if (chunk.Offset > incoming.ReceivedBytes)
+        {
+            ReportGap(incoming, chunk);
+            return;
+        }
+
+        if (newBytes < 0 || (newBytes == 0 && !chunk.IsLast))
+        {
+            // The response to a duplicate may have been lost. While the host writes, its report brings the next one.
+            if (_unreported == 0)
+            {
+                Answer(chunk, incoming.WrittenBytes, SnapshotStatus.Receiving);
+            }
+
+            return;
+        }
+
+        // The chunk comes again when the disk has caught up, or when there is a leader to install the snapshot for.
+        if (_unreported >= MaxUnreported || (chunk.IsLast && chunk.Term < node.Term && !FollowsLeader(node)))
+        {
+            return;
+        }
+
+        Request(new WriteSnapshotEffect(incoming.ReceivedBytes, chunk.Data[^(int)newBytes..])
+        {
+            Resumable = chunk.IsResumable ? incoming.Transfer : null,
+        });
+        incoming.ReceivedBytes += newBytes;
+        _hasFiles = true;
+        if (chunk.IsLast)
+        {
+            incoming.Phase = Phase.Checking;
+            Request(new CheckSnapshotEffect(chunk.Snapshot.Index, chunk.Snapshot.Term));
+        }
+    }
+
+    private void Request(ReplicaEffect effect)
+    {
+        _unreported++;
+        _emit(effect);
+    }
+
+    private void ReportGap(Incoming incoming, SnapshotChunk chunk) =>
+        _send(chunk.From, Response(chunk, incoming.ReceivedBytes, SnapshotStatus.Receiving) with { IsGap = true });
+
+    private void Answer(SnapshotChunk chunk, long receivedBytes, SnapshotStatus status) =>
+        _send(chunk.From, Response(chunk, receivedBytes, status));
+
+    private sealed class Incoming(SnapshotTransfer transfer)
+    {
+        public SnapshotTransfer Transfer { get; } = transfer;
+
+        public Phase Phase { get; set; }
+
+        /// <summary>The chunk that arrived last; null while the transfer is interrupted.</summary>
+        public SnapshotChunk? Latest { get; set; }
+
+        public TimeSpan? HeardAt { get; set; }
+
+        public long ReceivedBytes { get; set; }
+
+        public long WrittenBytes { get; set; }
+
+        public long AnsweredBytes { get; set; }
+    }
 }

@@ -2,23 +2,17 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using SnapshotProgress = HarmonyDB.Client.SnapshotProgress;
 
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// The leader's side of snapshot transfers. It reads the pinned state of the store in chunks, keeps at most 256 KiB of
-/// each stream unacknowledged, and resends chunks that are not acknowledged in time. A transfer resumes after message
-/// loss, even if the receiver was unreachable for long. It restarts if the receiver has lost its progress. Pure: the
-/// host reads and sends.
+/// The sender's side of snapshot transfers. It reads the pinned state of the store in chunks, and resends those that
+/// are not acknowledged in time. A transfer survives message loss, the receiver's restart and the end of this member's
+/// leadership. Pure: the host reads and sends.
 /// </summary>
 internal sealed class SnapshotSending
 {
-    /// <summary>The size of a chunk in bytes, well below any frame size.</summary>
-    public const int ChunkBytes = 64 << 10;
-
-    /// <summary>The most unacknowledged bytes of one stream.</summary>
-    public const int UnacknowledgedBytesMaximum = 256 << 10;
-
     private const int TransfersMaximum = 2;
 
     // A transfer's total time limit, as a multiple of the pin timeout: 24 hours by default. A slower transfer would pin
@@ -34,9 +28,13 @@ internal sealed class SnapshotSending
     private readonly Action<MemberId, IPeerMessage> _send;
     private readonly Func<ulong> _clusterId;
     private readonly TimeSpan _pinTimeout;
+    private readonly SnapshotReports _reports;
     private readonly SortedDictionary<ulong, Transfer> _transfers = [];
     private readonly Dictionary<MemberId, CatchUp> _catchingUp = [];
     private readonly Dictionary<MemberId, (TimeSpan Pause, TimeSpan Until)> _pausing = [];
+
+    // Peers that need a snapshot and are still receiving one from an earlier term, with its last entry.
+    private readonly Dictionary<MemberId, LogIndex> _awaited = [];
 
     // A response to a transfer from before a restart must not be mistaken for one to a current transfer.
     private ulong _lastId;
@@ -58,15 +56,19 @@ internal sealed class SnapshotSending
         _send = send;
         _clusterId = clusterId;
         _pinTimeout = pinTimeout;
+        _reports = new SnapshotReports(pinTimeout);
         _lastId = random.NextUInt64() >> 1;
     }
 
     /// <summary>When <see cref="Tick"/> is next due.</summary>
     public TimeSpan NextDeadline => _transfers.Count == 0 ? TimeSpan.MaxValue : _transfers.Values.Min(t => t.DueAt);
 
+    /// <summary>The snapshot that a member is receiving, from any sender; null if there is none.</summary>
+    public SnapshotProgress? ProgressOf(MemberId member) => _reports.Of(member);
+
     /// <summary>
     /// The log must keep the entries after this index, or a receiver would need another snapshot at once. This covers
-    /// transfers in progress, and receivers that are catching up after one.
+    /// transfers in progress from any sender, and receivers that are catching up after one.
     /// </summary>
     public LogIndex OldestNeeded(RaftNode node, TimeSpan now)
     {
@@ -86,6 +88,7 @@ internal sealed class SnapshotSending
         return _transfers.Values.Where(t => t.Metadata is not null)
             .Select(t => t.Metadata!.Index)
             .Concat(_catchingUp.Values.Select(c => c.From))
+            .Concat(_reports.Indexes)
             .Aggregate(new LogIndex(ulong.MaxValue), LogIndex.Min);
     }
 
@@ -99,6 +102,12 @@ internal sealed class SnapshotSending
         foreach (SnapshotRequest request in requests)
         {
             _catchingUp.Remove(request.Peer);
+            _awaited.Remove(request.Peer);
+            if (FindInherited(request.Peer, node) is { } index)
+            {
+                _awaited.Add(request.Peer, index);
+                continue;
+            }
 
             // The core dropped the previous request: the peer caught up with the log and fell behind again.
             if (_transfers.Values.FirstOrDefault(t => t.Request.Peer == request.Peer) is { } former)
@@ -129,25 +138,39 @@ internal sealed class SnapshotSending
         }
     }
 
-    /// <summary>Cancels all transfers when leadership is lost.</summary>
+    /// <summary>Raft has processed a peer's frame, which may say that a snapshot has arrived or stalled.</summary>
+    public void Heard(PeerFrame frame, RaftNode node, TimeSpan now)
+    {
+        _reports.Heard(frame, node, now);
+        MemberId peer = frame.Message.From;
+        if (_awaited.TryGetValue(peer, out LogIndex index) && FindInherited(peer, node) != index)
+        {
+            // Raft now probes the peer after that entry, and requests a snapshot again if the peer lacks it.
+            _awaited.Remove(peer);
+            Delivered(peer, index, node, now);
+        }
+    }
+
+    /// <summary>Leadership is lost. Transfers continue only if their receivers are known to support that.</summary>
     public void End()
     {
-        foreach (ulong id in _transfers.Keys)
+        foreach (Transfer transfer in _transfers.Values.Where(t => !t.OutlivesTerm).ToArray())
         {
-            _emit(new CloseSnapshotEffect(id));
+            Close(transfer);
         }
 
-        _transfers.Clear();
+        _awaited.Clear();
         _catchingUp.Clear();
         _pausing.Clear();
     }
 
-    /// <summary>The host has pinned the store's newest state.</summary>
-    public void Opened(ulong id, LogIndex index, RaftNode node, TimeSpan now)
+    /// <summary>The host has pinned the store's newest state, which has about so many bytes.</summary>
+    public void Opened(ulong id, LogIndex index, long totalBytes, RaftNode node, TimeSpan now)
     {
         if (_transfers.TryGetValue(id, out Transfer? transfer))
         {
             transfer.Pinned = index;
+            transfer.TotalBytes = Math.Max(1, totalBytes);
             Describe(transfer, node, now);
         }
     }
@@ -173,24 +196,18 @@ internal sealed class SnapshotSending
     /// <summary>The host has read the next chunk.</summary>
     public void Read(ulong id, ReadOnlyMemory<byte> data, bool isEnd, RaftNode node, TimeSpan now)
     {
-        if (!_transfers.TryGetValue(id, out Transfer? transfer))
+        if (_transfers.TryGetValue(id, out Transfer? transfer))
         {
-            return;
+            transfer.Window.Add(data, isEnd);
+            Continue(transfer, node, now);
         }
-
-        var part = new Part(transfer.SentBytes, data, isEnd);
-        transfer.Reading = false;
-        transfer.Ended = isEnd;
-        transfer.SentBytes += data.Length;
-        transfer.Window.Enqueue(part);
-        Send(transfer, part, node, now);
-        Continue(transfer);
     }
 
-    /// <summary>Processes a receiver's progress report.</summary>
+    /// <summary>A receiver reports its progress.</summary>
     public void Answered(SnapshotAnswer answer, RaftNode node, TimeSpan now)
     {
-        if (!_transfers.TryGetValue(answer.TransferId, out Transfer? transfer) || transfer.Request.Peer != answer.From
+        if (!_transfers.TryGetValue(answer.TransferId, out Transfer? transfer)
+            || transfer.Request.Peer != answer.From
             || transfer.Metadata is null)
         {
             return;
@@ -200,47 +217,22 @@ internal sealed class SnapshotSending
         {
             case SnapshotStatus.Complete:
                 Close(transfer);
-                _pausing.Remove(transfer.Request.Peer);
-                _catchingUp[transfer.Request.Peer] = new CatchUp(transfer.Metadata.Index, node.LastIndex, now);
-                node.SnapshotSent(transfer.Request.Peer, transfer.Metadata.Index);
+                _pausing.Remove(answer.From);
+                Delivered(answer.From, transfer.Metadata.Index, node, now);
                 break;
-            case SnapshotStatus.Failed when transfer.AcknowledgedBytes == 0 && now - transfer.ProgressAt < ResendAfter:
-                // A later chunk has overtaken the first, which is in flight or will be resent soon.
+            case SnapshotStatus.Failed
+                when transfer.Window.AcknowledgedBytes == 0 && now - transfer.ProgressAt < ResendAfter:
+                // A later chunk has overtaken the first, which is on its way or will be resent soon.
                 break;
             case SnapshotStatus.Failed:
                 Pause(transfer, now);
                 Fail(transfer, node, "the receiver cannot use it");
                 break;
-            case SnapshotStatus.Receiving
-                when answer.ReceivedBytes < transfer.AcknowledgedBytes || answer.ReceivedBytes > transfer.SentBytes:
-                // Responses can be reordered. Ignore a stale one.
+            case SnapshotStatus.Receiving when answer.IsVerifying:
+                transfer.ProgressAt = transfer.HeardAt = now;
                 break;
             default:
-                transfer.HeardAt = now;
-                if (answer.ReceivedBytes > transfer.AcknowledgedBytes
-                    || (transfer.Ended && answer.ReceivedBytes == transfer.SentBytes))
-                {
-                    // More data has arrived, or all of it has and is being verified.
-                    transfer.ProgressAt = now;
-                }
-
-                bool isRepeated = answer.ReceivedBytes == transfer.AcknowledgedBytes;
-                transfer.AcknowledgedBytes = answer.ReceivedBytes;
-                if (transfer.ResendAfter == ProbeAfter)
-                {
-                    // The receiver is back. Everything that was in flight when it became unreachable is lost.
-                    transfer.ResendAfter = ResendAfter;
-                    transfer.SentAt = now - ResendAfter;
-                }
-
-                while (transfer.Window.TryPeek(out Part part) && part.Offset + part.Data.Length <= answer.ReceivedBytes
-                    && !part.IsLast)
-                {
-                    transfer.Window.Dequeue();
-                }
-
-                SendMissing(transfer, isRepeated, node, now);
-                Continue(transfer);
+                Acknowledge(transfer, answer, node, now);
                 break;
         }
     }
@@ -251,6 +243,7 @@ internal sealed class SnapshotSending
     /// </summary>
     public void Tick(RaftNode node, TimeSpan now)
     {
+        _reports.Tick(node, now);
         foreach (Transfer transfer in _transfers.Values.ToArray())
         {
             if (now - transfer.ProgressAt >= _pinTimeout)
@@ -278,10 +271,9 @@ internal sealed class SnapshotSending
                 bool isQuiet = now - transfer.HeardAt >= Patience;
                 transfer.SentAt = now;
                 transfer.ResendAfter = isQuiet ? ProbeAfter : ResendAfter;
-                foreach (Part part in transfer.Window.Take(isQuiet ? 1 : int.MaxValue))
-                {
-                    Send(transfer, part, node, now);
-                }
+                transfer.WentBackTo = null;
+                transfer.Window.Repeat(isProbe: isQuiet);
+                Continue(transfer, node, now);
             }
         }
     }
@@ -328,43 +320,84 @@ internal sealed class SnapshotSending
             false,
             $"Sending member {transfer.Request.Peer} a snapshot: "
                 + $"it lacks entries up to {transfer.Request.MinimumIndex}, the store has {metadata.Index}."));
-        Continue(transfer);
+        Continue(transfer, node, now);
     }
 
-    // A receiver accepts chunks only in order. If it responds to a later chunk with an unchanged offset, it has dropped
-    // everything after the missing one. Resend those one by one, each when the previous one has arrived. Waiting for
-    // the resend timer would cost one timeout for each chunk.
-    private void SendMissing(Transfer transfer, bool isRepeated, RaftNode node, TimeSpan now)
+    // The last entry of a snapshot from an earlier term that a peer is receiving, if this leader's log continues it.
+    private LogIndex? FindInherited(MemberId peer, RaftNode node)
     {
-        if (isRepeated)
+        if (_reports.Of(peer) is not { } progress)
         {
-            transfer.DroppedTo = transfer.SentBytes;
+            return null;
         }
 
-        if (transfer.AcknowledgedBytes < transfer.DroppedTo && transfer.AcknowledgedBytes > transfer.SentAgainAt
-            && transfer.Window.TryPeek(out Part missing) && missing.Offset == transfer.AcknowledgedBytes)
-        {
-            transfer.SentAgainAt = missing.Offset;
-            Send(transfer, missing, node, now);
-        }
+        var index = new LogIndex(progress.Index);
+        bool isServed = progress.SenderId != node.Id.Value
+            || _transfers.Values.Any(t => t.Request.Peer == peer && t.Request.Term < node.Term);
+        return isServed && index <= node.LastIndex && index.Next >= node.FirstIndex ? index : null;
     }
 
-    private void Continue(Transfer transfer)
+    private void Delivered(MemberId peer, LogIndex index, RaftNode node, TimeSpan now)
     {
-        if (!transfer.Reading && !transfer.Ended
-            && transfer.SentBytes - transfer.AcknowledgedBytes + ChunkBytes <= UnacknowledgedBytesMaximum)
-        {
-            transfer.Reading = true;
-            _emit(new ReadSnapshotEffect(transfer.Id, ChunkBytes));
-        }
+        _catchingUp[peer] = new CatchUp(index, node.LastIndex, now);
+        node.SnapshotSent(peer, index);
     }
 
-    private void Send(Transfer transfer, Part part, RaftNode node, TimeSpan now)
+    private void Acknowledge(Transfer transfer, SnapshotAnswer answer, RaftNode node, TimeSpan now)
     {
-        transfer.SentAt = now;
-        _send(transfer.Request.Peer, new SnapshotChunk(
-            _clusterId(), node.Id, transfer.Request.Peer, transfer.Request.Term, transfer.Id, transfer.Metadata!,
-            part.Offset, part.Data, Checksum(part.Offset, part.Data.Span), part.IsLast));
+        SnapshotWindow window = transfer.Window;
+        long bytes = answer.ReceivedBytes;
+        if (bytes > window.ReadBytes || (bytes < window.AcknowledgedBytes && !answer.IsGap))
+        {
+            // Responses can overtake each other.
+            return;
+        }
+
+        transfer.HeardAt = now;
+        transfer.ResendAfter = ResendAfter;
+        transfer.OutlivesTerm = answer.WindowBytes > 0;
+        if (bytes > window.AcknowledgedBytes || (window.HasEnded && bytes == window.ReadBytes))
+        {
+            // More has arrived, or all has and is being verified.
+            transfer.ProgressAt = now;
+        }
+
+        // A receiver drops all chunks after a missing one, and reports the same gap for each.
+        if (answer.IsGap && transfer.WentBackTo != bytes)
+        {
+            transfer.WentBackTo = bytes;
+            if (!window.TryGoBack(bytes))
+            {
+                Fail(transfer, node, "the receiver has lost too much of it");
+                return;
+            }
+        }
+
+        window.Acknowledge(Math.Max(bytes, window.AcknowledgedBytes), answer.WindowBytes, now);
+        Continue(transfer, node, now);
+    }
+
+    private void Continue(Transfer transfer, RaftNode node, TimeSpan now)
+    {
+        if (transfer.Metadata is not { } metadata)
+        {
+            return;
+        }
+
+        SnapshotRequest request = transfer.Request;
+        while (transfer.Window.TryTakeNext(out SnapshotWindow.Chunk next))
+        {
+            transfer.SentAt = now;
+            var chunk = new SnapshotChunk(
+                _clusterId(), node.Id, request.Peer, request.Term, transfer.Id, metadata,
+                next.Offset, next.Data, Checksum(next.Offset, next.Data.Span), next.IsLast);
+            _send(request.Peer, chunk with { TotalBytes = transfer.TotalBytes });
+        }
+
+        if (transfer.Window.RequestChunks() is > 0 and int count)
+        {
+            _emit(new ReadSnapshotEffect(transfer.Id, count));
+        }
     }
 
     private void Fail(Transfer transfer, RaftNode node, string reason)
@@ -380,7 +413,7 @@ internal sealed class SnapshotSending
     private void Pause(Transfer transfer, TimeSpan now)
     {
         TimeSpan pause = PauseMinimum;
-        if (transfer.AcknowledgedBytes > 0
+        if (transfer.Window.AcknowledgedBytes > 0
             && _pausing.TryGetValue(transfer.Request.Peer, out (TimeSpan Pause, TimeSpan Until) last))
         {
             pause = 2 * last.Pause < PauseMaximum ? 2 * last.Pause : PauseMaximum;
@@ -401,8 +434,6 @@ internal sealed class SnapshotSending
     /// <param name="ProgressAt">When it last made progress.</param>
     private readonly record struct CatchUp(LogIndex From, LogIndex To, TimeSpan ProgressAt);
 
-    private readonly record struct Part(long Offset, ReadOnlyMemory<byte> Data, bool IsLast);
-
     private sealed class Transfer(ulong id, SnapshotRequest request, TimeSpan now)
     {
         public ulong Id { get; } = id;
@@ -411,25 +442,19 @@ internal sealed class SnapshotSending
 
         public TimeSpan BeganAt { get; } = now;
 
-        public Queue<Part> Window { get; } = new();
+        public SnapshotWindow Window { get; } = new(now);
 
         public LogIndex Pinned { get; set; }
 
         public SnapshotMetadata? Metadata { get; set; }
 
-        public long SentBytes { get; set; }
+        public long TotalBytes { get; set; }
 
-        public long AcknowledgedBytes { get; set; }
+        /// <summary>Whether the receiver accepts chunks of an earlier term, unlike one of release 0.2.0.</summary>
+        public bool OutlivesTerm { get; set; }
 
-        /// <summary>The end of the chunks that the receiver dropped because an earlier one is missing.</summary>
-        public long DroppedTo { get; set; }
-
-        /// <summary>The offset of the chunk that was last resent for that reason.</summary>
-        public long SentAgainAt { get; set; } = -1;
-
-        public bool Reading { get; set; }
-
-        public bool Ended { get; set; }
+        /// <summary>The gap that was last responded to.</summary>
+        public long? WentBackTo { get; set; }
 
         /// <summary>When the receiver last made progress.</summary>
         public TimeSpan ProgressAt { get; set; } = now;
