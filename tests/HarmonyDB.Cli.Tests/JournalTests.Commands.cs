@@ -112,7 +112,7 @@ public sealed partial class JournalTests
         await FillAsync(streams);
         await streams.AppendAsync(new("marked", [new(1, marker)]));
         (string file, string data) =
-            (Path.Combine(cluster.Root.FullName, "backup"), Path.Combine(cluster.Root.FullName, "restored"));
+            (Path.Combine(cluster.Root.FullName, "backup.gz"), Path.Combine(cluster.Root.FullName, "restored"));
         string address = $"127.0.0.1:{FreePorts.Take(1)[0]}";
         CommandRun[] runs =
         [
@@ -120,6 +120,7 @@ public sealed partial class JournalTests
             await cluster.RunAsync(
                 "snapshot", "restore", file, "--data-dir", data, "--name", "r", "--raft-address", address),
         ];
+        Assert.Equal([0x1f, 0x8b], (await File.ReadAllBytesAsync(file))[..2]);
         Assert.All(
             runs, run => Assert.Matches(@"[1-9][\d,]* events and [1-9]\d* snapshots? of \d+ streams", run.Output));
         Assert.Matches(

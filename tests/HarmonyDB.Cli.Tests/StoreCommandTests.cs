@@ -219,6 +219,23 @@ public sealed class StoreCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Backup_NameEndsInGz_IsCompressedAndRestoreRecognisesIt()
+    {
+        (string backup, string restored) = (Path.Combine(_folder, "s.gz"), Path.Combine(_folder, "restored.hdb"));
+        await RunAsync("store", "backup", _file, backup);
+        byte[] bytes = await File.ReadAllBytesAsync(backup);
+        Assert.Equal([0x1f, 0x8b], bytes[..2]);
+
+        await File.WriteAllBytesAsync(backup, bytes[..(bytes.Length / 2)]);
+        Assert.Equal(ExitCode.Failed, (await RunAsync("store", "restore", restored, backup)).ExitCode);
+        await File.WriteAllBytesAsync(backup, bytes);
+        var run = await RunAsync("store", "restore", restored, backup);
+
+        Assert.Equal((ExitCode.Success, ""), (run.ExitCode, run.Error));
+        Assert.Equal((await RunAsync("store", "dump", _file)).Output, (await RunAsync("store", "dump", restored)).Output);
+    }
+
+    [Fact]
     public async Task Restore_DamagedOrCutOrMissingBackup_SaysSoAndLeavesNoFile()
     {
         var backup = Path.Combine(_folder, "s.backup");

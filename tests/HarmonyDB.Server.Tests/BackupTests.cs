@@ -45,6 +45,27 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
+    public async Task Compress_IsTurnedOn_BackupsOfBothKindsCountTowardsTheLimit()
+    {
+        await using (HarmonyNode plain = await StartAsync("interval = 1d"))
+        {
+            await plain.Database.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+            await UntilAsync(() => Directory.Exists(Backups) && Directory.GetFiles(Backups).Length == 1);
+        }
+
+        string uncompressed = Directory.GetFiles(Backups)[0];
+        await using (await StartAsync("interval = 1s, keep = 1, compress = on"))
+        {
+            await UntilAsync(() => !File.Exists(uncompressed));
+        }
+
+        string made = Directory.GetFiles(Backups)[0];
+        Assert.EndsWith("Z.snapshot.gz", made, StringComparison.Ordinal);
+        Assert.Equal([0x1f, 0x8b], (await File.ReadAllBytesAsync(made))[..2]);
+        Assert.Equal(1, SnapshotFile.Inspect(made, _root).Keys);
+    }
+
+    [Fact]
     public async Task Restart_ContinuesTheScheduleAndTheAge()
     {
         await using (await StartAsync("interval = 1d"))

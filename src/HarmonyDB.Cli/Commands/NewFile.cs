@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using HarmonyDB.Cli.Errors;
 
 namespace HarmonyDB.Cli.Commands;
@@ -21,4 +22,9 @@ internal static class NewFile
             : throw new CommandException(
                 ExitCode.Failed, $"the directory {directory} does not exist", "create it first");
     }
+
+    /// <summary>A stream that compresses a backup into a file whose name ends in <c>.gz</c>; otherwise null.</summary>
+    public static Stream? Compress(string path, Stream file) => path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)
+        ? new GZipStream(file, CompressionLevel.Fastest, leaveOpen: true)
+        : null;
 }

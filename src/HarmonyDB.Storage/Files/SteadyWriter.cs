@@ -13,6 +13,9 @@ public sealed class SteadyWriter
     /// <summary>After so many bytes it flushes: a device writes them in some hundredths of a second.</summary>
     public const int StepBytes = 4 << 20;
 
+    // A larger file is dropped from the page cache as it is written, so that it does not displace data in use.
+    private const long MaxCachedBytes = 1L << 30;
+
     private readonly IDiskFile _file;
     private readonly int _stepBytes;
     private long _unflushedBytes;
@@ -41,6 +44,10 @@ public sealed class SteadyWriter
         {
             _file.Flush();
             _unflushedBytes = 0;
+            if (offset > MaxCachedBytes)
+            {
+                _file.DropCache();
+            }
         }
     }
 }

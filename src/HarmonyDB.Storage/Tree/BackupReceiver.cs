@@ -18,17 +18,12 @@ public sealed class BackupReceiver
     private const int WriteBytes = 16 << 10;
     private const int ReadBytes = 1 << 20;
 
-    // A larger file is dropped from the page cache as it is written, so that it does not displace data in use.
-    private const long MaxCachedBytes = 1L << 30;
-    private const int DropEveryBytes = 64 << 20;
-
     private readonly IDiskFile _file;
     private readonly int _flushEveryBytes;
     private readonly SteadyWriter _writer;
     private readonly BackupReader _reader;
     private readonly MemoryStream _unwritten = new();
     private long _fileBytes;
-    private long _dropAt = MaxCachedBytes;
 
     /// <summary>Creates it for an empty file, or for one to <see cref="Resume"/>.</summary>
     /// <param name="file">The file, which stays its owner's.</param>
@@ -78,7 +73,6 @@ public sealed class BackupReceiver
             cancellationToken.ThrowIfCancellationRequested();
             Span<byte> part = buffer.AsSpan(0, (int)Math.Min(ReadBytes, _fileBytes - offset));
             _reader.Append(part[.._file.Read(offset, part)]);
-            LimitCache(offset);
         }
 
         _file.SetLength(_fileBytes);
@@ -167,16 +161,6 @@ public sealed class BackupReceiver
             _writer.Write(_fileBytes, _unwritten.GetBuffer().AsSpan(0, (int)_unwritten.Length));
             _fileBytes += _unwritten.Length;
             _unwritten.SetLength(0);
-            LimitCache(_fileBytes);
-        }
-    }
-
-    private void LimitCache(long offset)
-    {
-        if (offset >= _dropAt)
-        {
-            _dropAt = offset + DropEveryBytes;
-            _file.DropCache();
         }
     }
 }

@@ -6,11 +6,15 @@ namespace HarmonyDB.Configuration;
 /// <param name="Keep">How many of this node's backups are kept, at least 1.</param>
 public sealed record BackupSettings(string Directory, TimeSpan Interval, int Keep)
 {
+    /// <summary>Whether the files are compressed with gzip.</summary>
+    public bool Compress { get; init; }
+
     /// <summary>Reads the settings; null if backups are off.</summary>
     internal static BackupSettings? From(SettingsReader reader, string dataDirectory)
     {
         TimeSpan interval = reader.Duration("harmony.backup.interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(31));
         int keep = reader.Number("harmony.backup.keep", 1, 100_000);
+        bool compress = reader.Switch("harmony.backup.compress");
         if (reader.IsOff("harmony.backup.dir") || reader.FilePath("harmony.backup.dir") is not { Length: > 0 } given)
         {
             return null;
@@ -25,7 +29,7 @@ public sealed record BackupSettings(string Directory, TimeSpan Interval, int Kee
                 + "Name a directory outside, best on another disk.");
         }
 
-        return new BackupSettings(directory, interval, keep);
+        return new BackupSettings(directory, interval, keep) { Compress = compress };
     }
 
     private static string AsPrefix(string path) =>

@@ -20,12 +20,15 @@ internal static class KeyspaceReader
             return StateRecord.Read(stored);
         }
 
-        // Every batch writes the record, so only a store that has never applied one lacks it.
-        return transaction.Mark == 0
-            ? KeyspaceState.Initial
-            : throw new KeyspaceCorruptException(
-                $"Entries up to {transaction.Mark} are applied, but the keyspace has no state record.");
+        return StateWithoutRecord(transaction.Mark);
     }
+
+    /// <summary>The state of a store that has no state record, which is valid only before the first entry.</summary>
+    /// <exception cref="KeyspaceCorruptException">The store has applied entries.</exception>
+    public static KeyspaceState StateWithoutRecord(ulong applied) => applied == 0
+        ? KeyspaceState.Initial
+        : throw new KeyspaceCorruptException(
+            $"Entries up to {applied} are applied, but the keyspace has no state record.");
 
     /// <summary>The revision that a snapshot reflects.</summary>
     /// <inheritdoc cref="State" path="/exception"/>

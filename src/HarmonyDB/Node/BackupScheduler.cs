@@ -50,7 +50,8 @@ internal sealed class BackupScheduler(LocalNode node, BackupSettings settings, N
     private async Task LoopAsync(CancellationToken stopping)
     {
         await UntilAsync(() => node.View.Identity.ClusterId != 0, stopping).ConfigureAwait(false);
-        var directory = new BackupDirectory(settings.Directory, node.Settings.Name, node.View.Identity.ClusterId);
+        var directory = new BackupDirectory(
+            settings.Directory, node.Settings.Name, node.View.Identity.ClusterId, settings.Compress);
         bool hasBackup = FindLast(directory);
         await UntilAsync(() => !node.View.Leader.IsNone && node.Incarnation.IsServing, stopping).ConfigureAwait(false);
         TimeSpan wait = hasBackup ? settings.Interval - Age : TimeSpan.Zero;

@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Security.Cryptography;
 using Akka.Configuration;
 using HarmonyDB.Client;
@@ -27,6 +28,49 @@ public sealed class MaintenanceTests : IAsyncLifetime
     {
         await Task.WhenAll(_nodes.Select(n => n.StopAsync()));
         _folder.Dispose();
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task Save_Compressed_IsVerifiedWithoutACopyAndRestoredUnderAnyName()
+    {
+        EmbeddedNode node = await StartAsync("n1");
+        await Task.WhenAll(Enumerable.Range(0, 300).Select(i => node.PutAsync($"k{i}", new string('a', 20 * i))));
+        string path = _folder.File("a.snapshot.gz");
+
+        SnapshotContent saved = await SnapshotFile.SaveAsync(node.Database, path);
+
+        byte[] compressed = await File.ReadAllBytesAsync(path);
+        Assert.Equal((300L, (await node.Database.HashAsync()).Hash), (saved.Keys, saved.Hash));
+        Assert.InRange(compressed.Length, 1, 300_000);
+        Assert.Equal(saved, SnapshotFile.Inspect(path, _folder.File("no such directory")));
+        await Assert.ThrowsAsync<IOException>(() => SnapshotFile.SaveAsync(node.Database, path));
+        Assert.Equal([path], Directory.GetFileSystemEntries(_folder.FullPath, "*snapshot*"));
+
+        // Members restored from the compressed and the unpacked file are one cluster.
+        File.Move(path, _folder.File("packed"));
+        await using (var gzip = new GZipStream(new MemoryStream(compressed), CompressionMode.Decompress))
+        await using (FileStream unpacked = File.Create(_folder.File("unpacked")))
+        {
+            await gzip.CopyToAsync(unpacked);
+        }
+
+        (RestoredMember first, RestoredMember second) = (Restore("packed"), Restore("unpacked"));
+        Assert.Equal((second.ClusterId, second.Content.Hash), (first.ClusterId, first.Content.Hash));
+        Assert.Equal(300, first.Content.Keys);
+
+        AssertRefused(compressed[..(compressed.Length / 2)]);
+        AssertRefused([.. compressed, .. compressed]);
+        compressed[compressed.Length / 2] ^= 0x10;
+        AssertRefused(compressed);
+
+        RestoredMember Restore(string file) => SnapshotFile.Restore(
+            _folder.File(file),
+            _folder.File($"{file}-data"),
+            new NewClusterOptions
+            {
+                Name = file,
+                InitialCluster = new Dictionary<string, string> { ["packed"] = "a:1", ["unpacked"] = "b:1" },
+            });
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]

@@ -13,7 +13,10 @@ namespace HarmonyDB.Cli.Commands.Snapshots;
 /// <summary><c>harmony snapshot save</c>: downloads a snapshot from the first endpoint that delivers one.</summary>
 internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
-    private readonly Argument<string> _file = new("FILE") { Description = "A new file, or - for standard output." };
+    private readonly Argument<string> _file = new("FILE")
+    {
+        Description = "A new file, compressed with gzip if its name ends in .gz; or - for standard output.",
+    };
 
     private bool _hasWrittenOutput;
 
@@ -21,7 +24,8 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
     public string[] Examples =>
     [
         "harmony snapshot save monday.snapshot",
-        "harmony snapshot save - | gzip > monday.snapshot.gz",
+        "harmony snapshot save monday.snapshot.gz",
+        "harmony snapshot save - | zstd > monday.snapshot.zst",
     ];
 
     /// <inheritdoc/>
@@ -76,7 +80,11 @@ internal sealed class SnapshotSaveCommand(CommandHost host, GlobalOptions global
         {
             await using (var file = new DiskFileStream(disk, temporary, isPrivate: true))
             {
-                await DownloadAsync(client, endpoint, file, cancellationToken);
+                await using (Stream? gzip = NewFile.Compress(path, file))
+                {
+                    await DownloadAsync(client, endpoint, gzip ?? file, cancellationToken);
+                }
+
                 file.FlushToDevice();
             }
 

@@ -13,7 +13,7 @@ internal sealed class SnapshotStatusCommand : ICommand
     private readonly CommandHost _host;
     private readonly GlobalOptions _globals;
     private readonly Argument<string> _file =
-        new("FILE") { Description = "A snapshot of HarmonyDB, or of etcd 3.4 to 3.6." };
+        new("FILE") { Description = "A snapshot of HarmonyDB, plain or gzip; or one of etcd 3.4 to 3.6." };
     private readonly Option<bool> _skipHashCheck = SnapshotFiles.SkipHashCheckOption();
 
     public SnapshotStatusCommand(CommandHost host, GlobalOptions globals)
@@ -27,7 +27,7 @@ internal sealed class SnapshotStatusCommand : ICommand
 
     /// <inheritdoc/>
     public string Notes =>
-        "It reads all of FILE, and needs as much temporary space. The exit code is 1 if it is corrupt.";
+        "It reads all of FILE. Only a snapshot of etcd needs temporary space. The exit code is 1 if it is corrupt.";
 
     /// <inheritdoc/>
     public Command Describe()

@@ -11,14 +11,14 @@ internal sealed class StoreBackupCommand(CommandHost host, GlobalOptions globals
 {
     private readonly Argument<string> _target = new("BACKUP_FILE")
     {
-        Description = "The file to create, or - for standard output. An existing file is not overwritten.",
+        Description = "A new file, compressed with gzip if its name ends in .gz; or - for standard output.",
     };
 
     /// <inheritdoc/>
     public override string[] Examples =>
     [
         "harmony store backup data/store.hdb monday.backup",
-        "harmony store backup data/store.hdb - | gzip > monday.backup.gz",
+        "harmony store backup data/store.hdb monday.backup.gz",
     ];
 
     /// <inheritdoc/>
@@ -56,17 +56,19 @@ internal sealed class StoreBackupCommand(CommandHost host, GlobalOptions globals
         var summary = await StoreReplacement.WriteAsync(Disk, file, async temporary =>
         {
             await using var output = new DiskFileStream(Disk, temporary, isPrivate: true);
+            await using Stream? gzip = NewFile.Compress(file, output);
             var written = await WithPagesAsync(
                 "backing up",
                 store.Statistics.UsedPageCount,
-                report => store.Backup(output, new Reports<long>(report), cancellationToken));
+                report => store.Backup(gzip ?? output, new Reports<long>(report), cancellationToken));
+            gzip?.Dispose();
             output.FlushToDevice();
             return written;
         });
         Terminal.WriteLine(IsJson(arguments)
             ? Json(summary)
             : $"{ByteText.Number(summary.PageCount)} pages of transaction {summary.TxId} written to {target}: "
-                + $"{ByteText.Size(summary.LengthBytes)}");
+                + $"{ByteText.Size(new FileInfo(file).Length)}");
         return ExitCode.Success;
     }
 }

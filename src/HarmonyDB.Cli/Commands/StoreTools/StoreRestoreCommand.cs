@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.IO.Compression;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
@@ -11,12 +12,12 @@ internal sealed class StoreRestoreCommand(CommandHost host, GlobalOptions global
 {
     private readonly Argument<string> _source = new("BACKUP_FILE")
     {
-        Description = "The output of 'harmony store backup', or - for standard input.",
+        Description = "The output of 'harmony store backup', plain or gzip; or - for standard input.",
     };
 
     /// <inheritdoc/>
     public override string[] Examples =>
-        ["harmony store restore new.hdb monday.backup", "zcat monday.backup.gz | harmony store restore new.hdb -"];
+        ["harmony store restore new.hdb monday.backup", "harmony store restore new.hdb monday.backup.gz"];
 
     /// <inheritdoc/>
     public override string Notes =>
@@ -37,7 +38,10 @@ internal sealed class StoreRestoreCommand(CommandHost host, GlobalOptions global
     protected override async Task<int> RunAsync(string path, ParseResult arguments, CancellationToken cancellationToken)
     {
         path = FullPathOfNewFile(path);
-        await using var input = OpenSource(arguments.GetRequiredValue(_source), cancellationToken);
+        await using var source = OpenSource(arguments.GetRequiredValue(_source), cancellationToken);
+        await using GZipStream? gzip =
+            source.PeekLine(2) is [0x1f, 0x8b, ..] ? new(source, CompressionMode.Decompress, leaveOpen: true) : null;
+        Stream input = gzip ?? (Stream)source;
         var summary = await StoreReplacement.WriteAsync(Disk, path, temporary => WithPagesAsync(
             "restoring", 0,
             report => StoreBackup.Restore(input, temporary, Disk, new Reports<long>(report), cancellationToken)));

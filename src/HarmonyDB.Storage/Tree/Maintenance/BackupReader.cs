@@ -35,6 +35,9 @@ internal sealed unsafe class BackupReader(Action<byte[]>? takePage)
     /// <summary>The number of trees, once the backup is complete.</summary>
     internal ulong TreeCount { get; private set; }
 
+    /// <inheritdoc cref="BackupStructure.Trees"/>
+    internal IReadOnlyList<BackupTree> Trees => _structure.Trees;
+
     /// <summary>Bytes taken so far.</summary>
     internal long LengthBytes { get; private set; }
 

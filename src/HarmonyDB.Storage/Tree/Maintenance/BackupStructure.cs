@@ -17,13 +17,16 @@ internal sealed class BackupStructure
     private byte[] _key = new byte[StoreLimits.MaxKeyBytes];
     private byte[] _previousKey = new byte[StoreLimits.MaxKeyBytes];
 
+    /// <summary>The trees that have entries, once <see cref="Finish"/> has succeeded.</summary>
+    internal IReadOnlyList<BackupTree> Trees { get; private set; } = [];
+
     internal void AddRun(BackupRun run) => _runs.Add(run.FirstPageId, run);
 
     /// <summary>Takes a node whose layout is valid.</summary>
     /// <returns>What is wrong with it, or null.</returns>
     internal string? AddNode(NodePage node, int pageSizeBytes, bool allowsLongKeys)
     {
-        var subtree = new Subtree { Level = node.Level, Transaction = node.Transaction };
+        var subtree = new Subtree { Level = node.Level, Transaction = node.Transaction, FirstPage = node.Id };
         int previousBytes = -1;
         for (int i = 0; i < node.Count; i++)
         {
@@ -68,11 +71,12 @@ internal sealed class BackupStructure
         }
 
         if ((names is null ? [] : names.Trees) is not { } trees
-            || !trees.TrueForAll(tree => _subtrees.Remove(tree.Record.Root)))
+            || !trees.TrueForAll(tree => _subtrees.Remove(tree.Root)))
         {
             return "a tree is missing, has two names, or does not have as many entries as it counts";
         }
 
+        Trees = trees;
         ulong unused = _subtrees.Keys.Concat(_runs.Keys).FirstOrDefault();
         return unused == 0 ? null : $"nothing points to page {unused}";
     }
@@ -128,7 +132,7 @@ internal sealed class BackupStructure
     }
 
     // Only the trailer tells which tree is the tree of trees. Until then any tree may be whose values all fit.
-    private bool TryAddTree(List<(byte[] Name, TreeRecord Record)> trees, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    private bool TryAddTree(List<BackupTree> trees, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
         if (value.Length != TreeRecord.SizeBytes)
         {
@@ -142,8 +146,13 @@ internal sealed class BackupStructure
             return record.Count == 0;
         }
 
-        trees.Add((name.ToArray(), record));
-        return _subtrees.TryGetValue(record.Root, out Subtree? tree) && tree.Entries == record.Count;
+        if (!_subtrees.TryGetValue(record.Root, out Subtree? tree) || tree.Entries != record.Count)
+        {
+            return false;
+        }
+
+        trees.Add(new BackupTree(name.ToArray(), record.Count, tree.FirstPage, record.Root));
+        return true;
     }
 
     private string? AddChild(Subtree branch, NodePage node, int index, ReadOnlySpan<byte> separator)
@@ -166,6 +175,7 @@ internal sealed class BackupStructure
         }
 
         branch.Entries += child.Entries;
+        branch.FirstPage = Math.Min(branch.FirstPage, child.FirstPage);
         branch.FirstKey ??= child.FirstKey;
         branch.LastKey = child.LastKey ?? branch.LastKey;
         if (child.Trees is null || branch.Trees?.Count + child.Trees.Count > _subtrees.Count)
@@ -186,6 +196,8 @@ internal sealed class BackupStructure
 
         internal required ulong Transaction { get; init; }
 
+        internal required ulong FirstPage { get; set; }
+
         internal long Entries { get; set; }
 
         internal byte[]? FirstKey { get; set; }
@@ -193,6 +205,9 @@ internal sealed class BackupStructure
         internal byte[]? LastKey { get; set; }
 
         /// <summary>The trees with entries that it names; null if it cannot be part of the tree of trees.</summary>
-        internal List<(byte[] Name, TreeRecord Record)>? Trees { get; set; } = [];
+        internal List<BackupTree>? Trees { get; set; } = [];
     }
 }
+
+/// <summary>A tree of a backup. Its nodes lie between its first leaf and its root, with no other tree's.</summary>
+internal sealed record BackupTree(byte[] Name, long Count, ulong FirstPage, ulong Root);

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
 using HarmonyDB.Storage.Files;
@@ -8,21 +9,43 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// A snapshot of a cluster in a file: what <see cref="Client.IHarmonyDb.SnapshotAsync"/> gives, and etcd's
+/// A snapshot of a cluster in a file: what <see cref="IHarmonyDb.SnapshotAsync"/> gives, and etcd's
 /// <c>Maintenance/Snapshot</c>.
 /// </summary>
 /// <remarks>
-/// Snapshots that etcd 3.4 to 3.6 wrote are read too, with their revisions, history, leases, users and roles. Safe for
-/// use from any thread. No node has to run.
+/// Snapshots that etcd 3.4 to 3.6 wrote are read too, with their revisions, history, leases, users and roles.
+/// HarmonyDB's own may be compressed with gzip, whatever their name. Safe for use from any thread.
 /// </remarks>
 public static class SnapshotFile
 {
     private const int ReadBytes = 1 << 20;
 
-    /// <summary>Reads all of a snapshot, checks it, and says what is in it.</summary>
+    /// <summary>
+    /// Saves a snapshot of a running database. The file appears when it is complete, flushed and verified, and only its
+    /// owner can read it.
+    /// </summary>
+    /// <param name="database">The database, on a node with or without data, or over the network.</param>
+    /// <param name="path">A new file. It is compressed with gzip if its name ends in <c>.gz</c>.</param>
+    /// <param name="cancellationToken">Ends it; no file is left.</param>
+    /// <exception cref="IOException">The file exists or cannot be written, or there is no space.</exception>
+    /// <exception cref="InvalidDataException">What was written is not a valid snapshot.</exception>
+    /// <exception cref="HarmonyException"><see cref="IHarmonyDb.SnapshotAsync"/> has failed.</exception>
+    public static Task<SnapshotContent> SaveAsync(
+        IHarmonyDb database, string path, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(database);
+        string file = Path.GetFullPath(path);
+        string scratch = Path.Combine(Path.GetDirectoryName(file) ?? file, $".snapshot-{Guid.NewGuid():n}");
+        return Path.Exists(file)
+            ? Task.FromException<SnapshotContent>(
+                new IOException($"'{file}' exists already. Save to another name, or remove it first."))
+            : SnapshotWriter.SaveAsync(database.SnapshotAsync(cancellationToken), file, scratch, cancellationToken);
+    }
+
+    /// <summary>Reads all of a snapshot, verifies it as a restore would, and says what is in it.</summary>
     /// <param name="path">The file.</param>
     /// <param name="scratchDirectory">
-    /// An existing directory with space for the store in it, where one is made and deleted again.
+    /// An existing directory. It is used only for a snapshot of etcd, which is converted there and deleted again.
     /// </param>
     /// <param name="cancellationToken">Ends it between two parts of the file.</param>
     /// <exception cref="InvalidDataException">The file is not a snapshot, or is truncated or corrupt.</exception>
@@ -33,7 +56,7 @@ public static class SnapshotFile
 
     /// <inheritdoc cref="Inspect(string, string, CancellationToken)"/>
     /// <param name="path">The file.</param>
-    /// <param name="scratchDirectory">An existing directory with space for a store, which is deleted again.</param>
+    /// <param name="scratchDirectory">An existing directory, used only for a snapshot of etcd.</param>
     /// <param name="skipHashCheck">As <see cref="NewClusterOptions.SkipHashCheck"/>.</param>
     /// <param name="progress">As <see cref="NewClusterOptions.Progress"/>.</param>
     /// <param name="cancellationToken">Ends it between two parts of the file.</param>
@@ -43,9 +66,16 @@ public static class SnapshotFile
     {
         ArgumentException.ThrowIfNullOrEmpty(scratchDirectory);
         using FileStream file = Open(path);
-        var disk = new SystemDisk();
+        if (!BoltFile.HasMagic(file))
+        {
+            BackupContent backup = Read(
+                file, (source, pages) => BackupContent.Verify(source, pages, cancellationToken), progress,
+                cancellationToken);
+            return Describe(backup, file, cancellationToken);
+        }
 
         // Only its owner can enter it: the scratch directory may be shared.
+        var disk = new SystemDisk();
         string own = Path.Combine(scratchDirectory, $"snapshot-{Guid.NewGuid():n}");
         string storePath = Path.Combine(own, "store.hdb");
         disk.CreateDirectory(own);
@@ -95,10 +125,6 @@ public static class SnapshotFile
     }
 
     /// <summary>
-    /// Creates the data directory of a member of a new cluster from a snapshot: of its only voter, or of one of those
-    /// in <see cref="NewClusterOptions.InitialCluster"/>.
-    /// </summary>
-    /// <summary>
     /// Restores a snapshot for an application that embeds the database: a single local node, or one whose members come
     /// from Akka.Cluster. The directory then starts at any address, and the other nodes join it.
     /// </summary>
@@ -110,6 +136,10 @@ public static class SnapshotFile
         string path, string dataDirectory, CancellationToken cancellationToken = default) =>
         Restore(path, dataDirectory, "local", "localhost:4053", [], cancellationToken);
 
+    /// <summary>
+    /// Creates the data directory of a member of a new cluster from a snapshot: of its only voter, or of one of those
+    /// in <see cref="NewClusterOptions.InitialCluster"/>.
+    /// </summary>
     /// <inheritdoc cref="Restore(string, string, string, string, IReadOnlyList{string}, CancellationToken)"/>
     /// <param name="path">The snapshot.</param>
     /// <param name="dataDirectory">The directory, which must be empty or not exist.</param>
@@ -127,7 +157,7 @@ public static class SnapshotFile
 
         using FileStream file = Open(path);
         NewCluster cluster = options.InitialCluster is { Count: > 1 }
-            ? NewCluster.OfSeveral(options, HashOf(file, options.SkipHashCheck))
+            ? NewCluster.OfSeveral(options, HashOf(file, options.SkipHashCheck, cancellationToken))
             : NewCluster.OfOne(options, Guid.NewGuid());
         FolderIdentity identity = cluster.Identity;
         string storePath = NodeFiles.StorePath(directory);
@@ -154,22 +184,16 @@ public static class SnapshotFile
     // A small buffer: etcd's pages are not read in the order of the file.
     private static FileStream Open(string path) => new(path, FileMode.Open, FileAccess.Read, FileShare.Read);
 
-    // The hash at the end of the file is enough if the restore verifies it. Leaves the file at its beginning.
-    private static byte[] HashOf(FileStream file, bool skipHashCheck)
+    // The hash at the end of the content is enough if the restore verifies it.
+    private static byte[] HashOf(FileStream file, bool skipHashCheck, CancellationToken cancellationToken)
     {
-        byte[] hash = new byte[SnapshotTrailer.HashBytes];
-        if (skipHashCheck || file.Length < hash.Length)
+        if (skipHashCheck && !SnapshotReader.IsCompressed(file))
         {
-            SHA256.HashData(file, hash);
-        }
-        else
-        {
-            file.Seek(-hash.Length, SeekOrigin.End);
-            file.ReadExactly(hash);
+            return SHA256.HashData(file);
         }
 
-        file.Position = 0;
-        return hash;
+        using var reader = new SnapshotReader(file, cancellationToken);
+        return reader.ReadStoredHash();
     }
 
     // Returns null unless etcd wrote the file.
@@ -187,7 +211,7 @@ public static class SnapshotFile
             // Converting takes about four times as long as hashing.
             if (!skipHashCheck)
             {
-                CheckHash(file, isEtcd: true, done => progress?.Invoke(done / 5), cancellationToken);
+                CheckEtcdHash(file, done => progress?.Invoke(done / 5), cancellationToken);
             }
 
             try
@@ -201,14 +225,53 @@ public static class SnapshotFile
             }
         }
 
-        CheckHash(file, isEtcd: false, done => progress?.Invoke(done / 2), cancellationToken);
+        Read(
+            file, (source, pages) => StoreBackup.Restore(source, storePath, disk, storeId, pages, cancellationToken),
+            progress, cancellationToken);
+        return null;
+    }
+
+    // One pass over a snapshot of HarmonyDB: the backup in it, and then its hash.
+    private static T Read<T>(
+        FileStream file, Func<Stream, IProgress<long>, T> readBackup, Action<double>? progress,
+        CancellationToken cancellationToken)
+    {
+        using var reader = new SnapshotReader(file, cancellationToken);
         try
         {
-            var pages = new Reports(_ => progress?.Invoke((1 + ((double)file.Position / file.Length)) / 2));
-            StoreBackup.Restore(file, storePath, disk, storeId, pages, cancellationToken);
-            return null;
+            T result = readBackup(reader, new Reports(_ => progress?.Invoke((double)file.Position / file.Length)));
+            reader.VerifyTrailer();
+            return result;
+        }
+        catch (InvalidDataException e)
+        {
+            bool mayBeEtcd = reader.Position is > 0 and < SnapshotTrailer.BlockBytes && SnapshotReader.IsCompressed(file);
+            throw new InvalidDataException(
+                $"'{file.Name}' is corrupt, truncated or not a snapshot. {e.Message}"
+                    + (mayBeEtcd ? " A compressed snapshot of etcd must be unpacked first." : ""),
+                e);
         }
         catch (NotSupportedException e)
+        {
+            throw new InvalidDataException(e.Message, e);
+        }
+    }
+
+    // Reads two small trees again, in the order of their names.
+    private static SnapshotContent Describe(BackupContent backup, FileStream file, CancellationToken cancellationToken)
+    {
+        using var reader = new SnapshotReader(file, cancellationToken);
+        try
+        {
+            StreamTotals streams = backup.ReadSmallEntries(StreamLayout.NameOf(StreamTree.Journals), reader.ReadAt)
+                .Aggregate(default(StreamTotals), (totals, journal) => totals.Add(journal.Value));
+            byte[]? stored = backup.ReadSmallEntries(KeyspaceLayout.SystemTree, reader.ReadAt)
+                .FirstOrDefault(entry => KeyspaceLayout.StateKey.SequenceEqual(entry.Key)).Value;
+            ulong applied = backup.Summary.Mark;
+            KeyspaceState state = stored is null ? KeyspaceReader.StateWithoutRecord(applied) : StateRecord.Read(stored);
+            return Describe(state, applied, backup.CountOf(KeyspaceLayout.LatestTree), streams, file.Length);
+        }
+        catch (KeyspaceCorruptException e)
         {
             throw new InvalidDataException(e.Message, e);
         }
@@ -229,26 +292,27 @@ public static class SnapshotFile
         }
 
         long keys = read.TryOpenTree(KeyspaceLayout.LatestTree, out TreeReader latest) ? latest.Count : 0;
-        var streams = StreamTotals.Of(read);
-        return new SnapshotContent(state.Revision, read.Mark, keys, state.Hash.Value, fileBytes)
+        return Describe(state, read.Mark, keys, StreamTotals.Of(read), fileBytes);
+    }
+
+    private static SnapshotContent Describe(
+        KeyspaceState state, ulong applied, long keys, StreamTotals streams, long fileBytes) =>
+        new(state.Revision, applied, keys, state.Hash.Value, fileBytes)
         {
             Streams = streams.Streams,
             Events = streams.Events,
             StreamSnapshots = streams.Snapshots,
         };
-    }
 
     // Leaves the file at its beginning.
-    private static void CheckHash(
-        FileStream file, bool isEtcd, Action<double> progress, CancellationToken cancellationToken)
+    private static void CheckEtcdHash(FileStream file, Action<double> progress, CancellationToken cancellationToken)
     {
         if (file.Length % SnapshotTrailer.BlockBytes != SnapshotTrailer.HashBytes)
         {
-            throw new InvalidDataException(isEtcd
-                ? $"'{file.Name}' is an etcd database without a SHA-256 at its end: a snapshot that ends early, or "
-                    + "member/snap/db of a data directory. That one needs --skip-hash-check, and may lack the newest "
-                    + "writes."
-                : $"'{file.Name}' is not a snapshot, or ends early: {file.Length} bytes is not a valid length.");
+            throw new InvalidDataException(
+                $"'{file.Name}' is an etcd database without a SHA-256 at its end: a snapshot that ends early, or "
+                + "member/snap/db of a data directory. That one needs --skip-hash-check, and may lack the newest "
+                + "writes.");
         }
 
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -282,7 +346,7 @@ public static class SnapshotFile
 /// <param name="Revision">Its revision.</param>
 /// <param name="AppliedIndex">The last log entry in it.</param>
 /// <param name="Keys">Number of keys.</param>
-/// <param name="Hash">Hash of its content, as <see cref="Client.IHarmonyDb.HashAsync"/> gives it at that entry.</param>
+/// <param name="Hash">Hash of its content, as <see cref="IHarmonyDb.HashAsync"/> gives it at that entry.</param>
 /// <param name="FileBytes">Length of the file.</param>
 public sealed record SnapshotContent(long Revision, ulong AppliedIndex, long Keys, ulong Hash, long FileBytes)
 {

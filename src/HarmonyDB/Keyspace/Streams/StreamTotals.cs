@@ -23,15 +23,20 @@ internal readonly record struct StreamTotals(long Streams, long Events, long Sna
         using Cursor cursor = journals.OpenCursor();
         for (bool found = cursor.SeekFirst(); found; found = cursor.Next())
         {
-            var journal = JournalRecord.Read(cursor.Value);
-            totals = new StreamTotals(
-                totals.Streams + journal.Streams,
-                totals.Events + journal.Events,
-                totals.Snapshots + journal.Snapshots,
-                totals.StoredBytes + journal.EventBytes + journal.SnapshotBytes
-                    + (IndexBytesPerEvent * journal.Events));
+            totals = totals.Add(cursor.Value);
         }
 
         return totals;
+    }
+
+    /// <summary>Adds the counters of one journal's stored record.</summary>
+    public StreamTotals Add(ReadOnlySpan<byte> journalRecord)
+    {
+        var journal = JournalRecord.Read(journalRecord);
+        return new StreamTotals(
+            Streams + journal.Streams,
+            Events + journal.Events,
+            Snapshots + journal.Snapshots,
+            StoredBytes + journal.EventBytes + journal.SnapshotBytes + (IndexBytesPerEvent * journal.Events));
     }
 }
