@@ -46,12 +46,24 @@ cat >"$work/sample/Counter.csproj" <<PROJECT
     <NoWarn>NU1603</NoWarn>
   </PropertyGroup>
   <ItemGroup>
+    <RuntimeHostConfigurationOption Include="System.Threading.ThreadPool.UnfairSemaphoreSpinLimit"
+                                    Value="\$(OwnSpinLimit)" Condition="'\$(OwnSpinLimit)' != ''" />
     <PackageReference Include="Akka.Cluster.Hosting" Version="$(version_of Akka.Cluster.Hosting)" />
     <PackageReference Include="Microsoft.Extensions.Hosting" Version="$(version_of Microsoft.Extensions.Hosting)" />
 $(printf "    <PackageReference Include=\"%s\" Version=\"$version\" />\n" "${libraries[@]}")
   </ItemGroup>
 </Project>
 PROJECT
+
+cat >"$work/sample/RuntimeSettings.cs" <<'SOURCE'
+internal static class RuntimeSettings
+{
+    [System.Runtime.CompilerServices.ModuleInitializer]
+    internal static void Print() => Console.WriteLine(
+        $"spin limit {AppContext.GetData("System.Threading.ThreadPool.UnfairSemaphoreSpinLimit")}, "
+        + $"large objects from {GC.GetConfigurationVariables()["LOHThreshold"]}");
+}
+SOURCE
 
 # The packages go into a cache of their own, so that no later restore finds this build under a release's version.
 restored=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')
@@ -71,7 +83,16 @@ for name in "${libraries[@]}"; do
 done
 echo "${#libraries[@]} packages of version $version: ${libraries[*]}"
 
-(cd "$work" && dotnet out/Counter.dll) || fail "the sample failed against the packages"
+(cd "$work" && dotnet out/Counter.dll) | tee "$work/output" || fail "the sample failed against the packages"
+grep -qF 'spin limit 0, large objects from 524288' "$work/output" || fail "the runtime settings are not in effect"
+
+# The values of the two runtime settings in the sample's project, with a further property.
+runtime_settings() {
+  dotnet msbuild "$work/sample" -getItem:RuntimeHostConfigurationOption "-p:$1" |
+    sed -n '/"Identity": ".*\(SpinLimit\|LOHThreshold\)"/{n;s/[^0-9]//gp}' | xargs
+}
+[ "$(runtime_settings OwnSpinLimit=7)" = "7 524288" ] || fail "the application's own runtime setting does not win"
+[ -z "$(runtime_settings HarmonyRuntimeSettings=false)" ] || fail "the runtime settings cannot be turned off"
 
 dotnet pack src/HarmonyDB.Cli -c Release --no-build -o "$feed" -m:1 --nologo -v q
 (cd "$work" && dotnet tool install HarmonyDB.Cli --version "$version" --source "$feed" --tool-path tool)
