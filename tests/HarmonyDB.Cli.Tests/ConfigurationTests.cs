@@ -69,7 +69,7 @@ public sealed class ConfigurationTests : IDisposable
         Assert.Equal("", run.Output);
     }
 
-    private static string RepositoryRoot()
+    internal static string RepositoryRoot()
     {
         var folder = new DirectoryInfo(AppContext.BaseDirectory);
         while (!File.Exists(Path.Combine(folder.FullName, "HarmonyDB.sln")))

@@ -26,7 +26,7 @@ internal static class TypeUsage
 
         int LayerOf(TypeReference type)
         {
-            string folder = moved?.GetValueOrDefault(Outermost(type).Name)
+            string folder = moved?.GetValueOrDefault(Outermost(type).Name.Split('`')[0])
                 ?? Outermost(type).Namespace[root.Length..].Split('.').ElementAtOrDefault(1) ?? "";
             Assert.Contains(folder, layers);
             return Array.IndexOf(layers, folder);

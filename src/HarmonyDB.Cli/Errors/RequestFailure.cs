@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-using System.Security.Authentication;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
 using HarmonyDB.Server.Grpc;
@@ -60,44 +58,42 @@ internal sealed record RequestFailure(FailureKind Kind, string Message)
         _ => null,
     };
 
-    private static string? ConnectionRemedyOf(EtcdException call) => call switch
+    private static string? ConnectionRemedyOf(EtcdException call) => CallFailure.ProblemOf(call) switch
     {
-        { Detail: CallFailure.ClosedAfterHandshake } =>
+        ConnectionProblem.ClientCertificateRejected =>
             "--cert and --key with a client certificate from a CA in the node's trusted-ca-file",
-        _ when call.Detail.Contains("clear text there", StringComparison.Ordinal) =>
-            "an endpoint with http://, and no TLS options",
-        _ when call.Detail.Contains("TLS there", StringComparison.Ordinal) =>
+        ConnectionProblem.NodeSpeaksClearText => "an endpoint with http://, and no TLS options",
+        ConnectionProblem.NodeSpeaksTls =>
             "--cacert with the CA of the node's certificate, and an endpoint with https://",
-        _ when CallFailure.Chain(call).Any(cause => cause is AuthenticationException) =>
+        ConnectionProblem.NodeCertificateRejected =>
             "--cacert with the CA of the node's certificate, and an endpoint whose host is in that certificate",
-        _ => CallFailure.Chain(call).OfType<SocketException>().FirstOrDefault()?.SocketErrorCode switch
-        {
-            SocketError.ConnectionRefused =>
-                "harmony start to run a node; --endpoints or HARMONY_ENDPOINTS to name a running one",
-            SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData =>
-                "a host name that resolves on this machine, in --endpoints or HARMONY_ENDPOINTS",
-            _ => null,
-        },
+        ConnectionProblem.Refused =>
+            "harmony start to run a node; --endpoints or HARMONY_ENDPOINTS to name a running one",
+        ConnectionProblem.UnknownHost =>
+            "a host name that resolves on this machine, in --endpoints or HARMONY_ENDPOINTS",
+        _ => null,
     };
 
-    private static FailureKind KindOf(EtcdException call)
+    private static FailureKind KindOf(EtcdException call) => (call.StatusCode, RemoteFailures.Of(call)) switch
     {
-        return call.StatusCode switch
-        {
-            _ when call.MayHaveHappened => FailureKind.OutcomeUnknown,
-            GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded => FailureKind.Unavailable,
-            GrpcStatusCode.ResourceExhausted when Says("database space exceeded") => FailureKind.NoSpace,
-            GrpcStatusCode.ResourceExhausted when Says("message larger than max") => FailureKind.TooLarge,
-            GrpcStatusCode.ResourceExhausted => FailureKind.Busy,
-            GrpcStatusCode.NotFound => FailureKind.NotFound,
-            GrpcStatusCode.FailedPrecondition when Says("name not found") => FailureKind.NotFound,
-            GrpcStatusCode.PermissionDenied => FailureKind.Denied,
-            _ when EtcdErrors.AsksForLogin(call.Detail) || Says("authentication failed") => FailureKind.NotLoggedIn,
-            GrpcStatusCode.FailedPrecondition when Says("in sync with leader") => FailureKind.NotCaughtUp,
-            GrpcStatusCode.InvalidArgument when Says("request is too large") => FailureKind.TooLarge,
-            _ => FailureKind.Failed,
-        };
+        (_, OutcomeUnknownException) => FailureKind.OutcomeUnknown,
+        (GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded, _) => FailureKind.Unavailable,
+        (_, DiskSpaceException) => FailureKind.NoSpace,
+        (_, TooManyRequestsException { IsTooLarge: true }) => FailureKind.TooLarge,
+        (_, InvalidRequestException { Reason: InvalidRequestReason.RequestTooLarge }) => FailureKind.TooLarge,
+        (GrpcStatusCode.ResourceExhausted, _) => FailureKind.Busy,
+        (GrpcStatusCode.NotFound, _) => FailureKind.NotFound,
+        (GrpcStatusCode.PermissionDenied, _) => FailureKind.Denied,
+        (_, AuthException auth) => KindOf(auth.Reason),
+        (_, MembershipException { Reason: MembershipRefusal.NotCaughtUp }) => FailureKind.NotCaughtUp,
+        _ => FailureKind.Failed,
+    };
 
-        bool Says(string text) => call.Detail.Contains(text, StringComparison.Ordinal);
-    }
+    private static FailureKind KindOf(AuthRefusal reason) => reason switch
+    {
+        AuthRefusal.UserNotFound or AuthRefusal.RoleNotFound => FailureKind.NotFound,
+        AuthRefusal.UserNameEmpty or AuthRefusal.InvalidToken or AuthRefusal.OldRevision
+            or AuthRefusal.AuthenticationFailed or AuthRefusal.NoPasswordUser => FailureKind.NotLoggedIn,
+        _ => FailureKind.Failed,
+    };
 }

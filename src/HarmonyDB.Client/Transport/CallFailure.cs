@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Google.Protobuf;
 using Grpc.Core;
 using HarmonyDB.Server.Grpc;
@@ -73,12 +74,26 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
     public static string ReasonOf(Exception failure) => failure.InnerException switch
     {
         _ when IsClearTextRejected(failure) => "the node speaks TLS there: use https://",
-
-        // The peer's bytes were not TLS. .NET has no other sign of it.
-        { } cause when cause.Message.Contains("frame size", StringComparison.Ordinal) =>
-            "the node speaks clear text there: use http://",
+        _ when IsNotTls(failure) => "the node speaks clear text there: use http://",
         IOException cause => cause.Message,
         _ => failure.Message,
+    };
+
+    /// <summary>The cause of a call's failed connection.</summary>
+    public static ConnectionProblem ProblemOf(EtcdException call) => call.InnerException switch
+    {
+        null => ConnectionProblem.Other,
+        var cause when IsClearTextRejected(cause) => ConnectionProblem.NodeSpeaksTls,
+        var cause when IsClosedBeforeResponse(cause) && call.Endpoint.Scheme == Uri.UriSchemeHttps =>
+            ConnectionProblem.ClientCertificateRejected,
+        var cause when IsNotTls(cause) => ConnectionProblem.NodeSpeaksClearText,
+        var cause when Chain(cause).Any(e => e is AuthenticationException) => ConnectionProblem.NodeCertificateRejected,
+        var cause => Chain(cause).OfType<SocketException>().FirstOrDefault()?.SocketErrorCode switch
+        {
+            SocketError.ConnectionRefused => ConnectionProblem.Refused,
+            SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData => ConnectionProblem.UnknownHost,
+            _ => ConnectionProblem.Other,
+        },
     };
 
     /// <param name="endpoint">The node that was called.</param>
@@ -95,9 +110,8 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
         }
     }
 
-    // Only its text tells .NET's exception for a connection without the server's first HTTP/2 frame from others.
     private string DetailFor(Uri endpoint) =>
-        IsRejection || !Chain(Cause).Any(e => e.Message.Contains("HTTP/2 handshake", StringComparison.Ordinal))
+        IsRejection || !IsClosedBeforeResponse(Cause)
             ? Status.Message
             : endpoint.Scheme == Uri.UriSchemeHttps ? ClosedAfterHandshake : ClosedAtOnce;
 
@@ -105,6 +119,14 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
         new(new GrpcStatus(code, detail), IsRejection: false, cause);
 
     private static CallFailure FromNode(GrpcStatus status) => new(status, Rejects(status), Cause: null);
+
+    // Only its text tells .NET's exception for a connection without the server's first HTTP/2 frame from others.
+    private static bool IsClosedBeforeResponse(Exception? failure) =>
+        Chain(failure).Any(e => e.Message.Contains("HTTP/2 handshake", StringComparison.Ordinal));
+
+    // The peer's bytes were not TLS. .NET has no other sign of it.
+    private static bool IsNotTls(Exception failure) =>
+        failure.InnerException?.Message.Contains("frame size", StringComparison.Ordinal) == true;
 
     // A TLS port closes a clear-text connection this way, without reading the request.
     private static bool IsClearTextRejected(Exception failure) =>

@@ -44,7 +44,11 @@ internal sealed class GrpcTransport(HttpClient http, int maxResponseBytes, Cance
         bool needsLeader = false)
         where TResponse : class, IMessage<TResponse>
     {
-        ObjectDisposedException.ThrowIf(disposed.IsCancellationRequested, typeof(EtcdClient));
+        if (disposed.IsCancellationRequested)
+        {
+            throw new ObjectDisposedException("HarmonyDB.Server.Client.EtcdClient");
+        }
+
         var login = path == EtcdMethods.Authenticate ? null : Login;
         for (var retries = 0; ; retries++)
         {

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 
 namespace HarmonyDB.Coordination;
@@ -13,11 +14,8 @@ internal sealed record HarmonyLeaseSettings(
     string? Database, string KeyPrefix, TimeSpan HeartbeatInterval, TimeSpan HeartbeatTimeout,
     TimeSpan OperationTimeout)
 {
-    /// <summary>
-    /// How long a holder trusts a renewal, from when it sent it. The rest of the time to live covers clock drift, and
-    /// lets the holder stop its work before another owner can begin.
-    /// </summary>
-    public TimeSpan Validity => HeartbeatTimeout * 0.8;
+    /// <summary>How long a holder trusts a renewal, from when it sent it.</summary>
+    public TimeSpan Validity => HeartbeatTimeout * LeaseRenewer.TrustedShare;
 
     /// <summary>Reads a section and adds its problems to a list, each after the given text.</summary>
     public static HarmonyLeaseSettings From(Config section, string intro, List<string> problems)

@@ -6,32 +6,29 @@ namespace HarmonyDB.Coordination;
 
 /// <summary>
 /// One lease of the database, to which the keys of all of a node's Akka.NET leases are attached, so that one renewal
-/// serves them all. It ends by the node's own monotonic clock before the database can expire it, and is never revived.
+/// serves them all. When it ends, they are all lost.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class LeaseSession
+internal sealed class LeaseSession : LeaseRenewer
 {
     private readonly HarmonyLeaseSettings _settings;
     private readonly TimeProvider _time;
     private readonly ConcurrentDictionary<string, Holding> _holdings = new(StringComparer.Ordinal);
-    private readonly CancellationTokenSource _ended = new();
-    private readonly Lock _lock = new();
-    private long _renewalSentAt;
-    private string? _endReason;
 
-    private LeaseSession(IHarmonyDb database, long id, long sentAt, HarmonyLeaseSettings settings, TimeProvider time) =>
-        (Database, Id, _renewalSentAt, _settings, _time) = (database, id, sentAt, settings, time);
+    private LeaseSession(IHarmonyDb database, long id, long sentAt, HarmonyLeaseSettings settings, TimeProvider time)
+        : base(settings.HeartbeatInterval, settings.Validity, sentAt, time)
+    {
+        Database = database;
+        Id = id;
+        _settings = settings;
+        _time = time;
+    }
 
     /// <summary>The database, with the operation timeout.</summary>
     public IHarmonyDb Database { get; }
 
     /// <summary>The id of the database's lease.</summary>
     public long Id { get; }
-
-    /// <summary>Cancelled after it has ended.</summary>
-    public CancellationToken Ended => _ended.Token;
-
-    private TimeSpan Left => _settings.Validity - _time.GetElapsedTime(Volatile.Read(ref _renewalSentAt));
 
     /// <summary>Grants the database's lease, and renews it until the session ends.</summary>
     /// <exception cref="HarmonyException">The database did not grant it.</exception>
@@ -44,44 +41,15 @@ internal sealed class LeaseSession
             await database.GrantLeaseAsync(new GrantLeaseRequest(settings.HeartbeatTimeout), stopped)
                 .ConfigureAwait(false);
         var session = new LeaseSession(database, granted.Id, sentAt, settings, time);
-        _ = session.RunAsync(granted.Header.Revision, stopped);
+        _ = session.RunAsync(stopped);
+        _ = session.WatchAsync(granted.Header.Revision + 1);
         return session;
-    }
-
-    /// <summary>Whether the database certainly still has the lease. Ends the session if its time is over.</summary>
-    public bool CheckAlive()
-    {
-        lock (_lock)
-        {
-            if (_endReason is null && Left <= TimeSpan.Zero)
-            {
-                End($"the database has confirmed no renewal for {_settings.Validity.TotalSeconds} s");
-            }
-
-            return _endReason is null;
-        }
-    }
-
-    /// <summary>Ends the session and all that it holds. The database's lease is left to expire.</summary>
-    public void End(string reason)
-    {
-        lock (_lock)
-        {
-            _endReason ??= reason;
-            _ = _ended.CancelAsync();
-            foreach (Holding holding in _holdings.Values)
-            {
-                holding.Lose(_endReason);
-            }
-
-            _holdings.Clear();
-        }
     }
 
     /// <summary>Records a key that was written with this session's lease; null if the session has ended.</summary>
     public Holding? Hold(FencingToken token)
     {
-        lock (_lock)
+        lock (Gate)
         {
             _holdings.GetValueOrDefault(token.Key)?.Lose("its key was deleted");
             return CheckAlive() ? _holdings[token.Key] = new Holding(this, token) : null;
@@ -95,40 +63,19 @@ internal sealed class LeaseSession
     public FencingToken? TokenOf(string key) =>
         _holdings.GetValueOrDefault(key) is { IsHeld: true } held ? held.Token : null;
 
-    private async Task RunAsync(long revision, CancellationToken stopped)
-    {
-        using CancellationTokenRegistration stop = stopped.Register(() => End("the ActorSystem has terminated"));
+    /// <inheritdoc/>
+    protected override Task KeepAliveAsync(CancellationToken cancellationToken) =>
+        Database.KeepAliveAsync(Id, cancellationToken);
 
-        // Renewals overlap, so one that is stuck at a failed leader does not delay the next.
-        using ITimer renewals =
-            _time.CreateTimer(state => _ = RenewAsync(), null, TimeSpan.Zero, _settings.HeartbeatInterval);
-        _ = WatchAsync(revision + 1);
-        while (CheckAlive())
-        {
-            var wait = TimeSpan.FromMilliseconds(Math.Max(1, Left.TotalMilliseconds));
-            await Task.Delay(wait, _time, Ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    private async Task RenewAsync()
+    /// <inheritdoc/>
+    protected override void OnEnded(string reason)
     {
-        long sentAt = _time.GetTimestamp();
-        try
+        foreach (Holding holding in _holdings.Values)
         {
-            await (CheckAlive() ? Database.KeepAliveAsync(Id, Ended) : Task.CompletedTask).ConfigureAwait(false);
-            lock (_lock)
-            {
-                _renewalSentAt = CheckAlive() ? Math.Max(_renewalSentAt, sentAt) : _renewalSentAt;
-            }
+            holding.Lose(reason);
         }
-        catch (LeaseException)
-        {
-            End("the database's lease was revoked");
-        }
-        catch (Exception e) when (e is HarmonyException or OperationCanceledException)
-        {
-            // A later renewal may still be in time.
-        }
+
+        _holdings.Clear();
     }
 
     // Only a client that changes these keys directly, such as an operator with etcdctl, makes this report a loss.

@@ -59,7 +59,7 @@ internal sealed class ElectCommand(CommandHost host, GlobalOptions globals) : Ow
         using HarmonyDbClient client = Globals.Connect(arguments);
         try
         {
-            await Queue(client, arguments)
+            await Contend(client, arguments)
                 .ObserveAsync(leader => Print(arguments, leader, withValue: true), stopping.Token);
         }
         catch (OperationCanceledException) when (readerGone.IsCancellationRequested)

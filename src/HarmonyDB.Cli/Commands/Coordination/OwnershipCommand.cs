@@ -58,7 +58,7 @@ internal abstract class OwnershipCommand(CommandHost host, GlobalOptions globals
         return new Command(name, description) { _name, _timeToLive };
     }
 
-    protected WaiterQueue Queue(IHarmonyDb client, ParseResult arguments) =>
+    protected Contender Contend(IHarmonyDb client, ParseResult arguments) =>
         new(client, arguments.GetRequiredValue(_name), host.Time);
 
     /// <summary>Waits for the name, runs <paramref name="owner"/>, and releases the name.</summary>
@@ -68,23 +68,23 @@ internal abstract class OwnershipCommand(CommandHost host, GlobalOptions globals
     {
         string name = ByteText.ForLine(arguments.GetRequiredValue(_name));
         using HarmonyDbClient client = globals.Connect(arguments);
-        await using var session = await LeaseSession.StartAsync(
+        await using var session = await OwnerSession.StartAsync(
             client, TimeSpan.FromSeconds(arguments.GetValue(_timeToLive)), host.Time, cancellationToken);
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, session.Lost);
-        using var lost = CancellationTokenSource.CreateLinkedTokenSource(session.Lost);
-        WaiterQueue queue = Queue(client, arguments);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, session.Ended);
+        using var lost = CancellationTokenSource.CreateLinkedTokenSource(session.Ended);
+        Contender contender = Contend(client, arguments);
         Task watching = Task.CompletedTask;
         bool isQuiet = !host.Terminal.IsInteractive;
         try
         {
-            KeyValue own = await queue.AcquireAsync(session.Id, value, ReportWaiting, waiting.Token);
-            watching = queue.DeletionAsync(own, lost.Token).ContinueWith(_ => lost.Cancel(), TaskScheduler.Default);
+            KeyValue own = await contender.AcquireAsync(session.Id, value, ReportWaiting, waiting.Token);
+            watching = contender.DeletionAsync(own, lost.Token).ContinueWith(_ => lost.Cancel(), TaskScheduler.Default);
             return await owner(own, lost.Token);
         }
         catch (OperationCanceledException exception)
-            when (session.Lost.IsCancellationRequested || lost.IsCancellationRequested)
+            when (session.Ended.IsCancellationRequested || lost.IsCancellationRequested)
         {
-            string cause = session.Lost.IsCancellationRequested
+            string cause = session.Ended.IsCancellationRequested
                 ? "its lease could not be renewed"
                 : "its key was deleted";
             throw new CommandException(

@@ -52,15 +52,9 @@ internal sealed class WaiterQueue
         {
             while (!place.IsFirst)
             {
-                while (await LastBeforeAsync(place, cancellationToken) is var before && before.KeyValues.Count > 0)
+                while (await WaitForPredecessorAsync(place, waiting: null, cancellationToken))
                 {
-                    await ChangedAsync(
-                        new Db.WatchRequest(before.KeyValues[0].Key)
-                        {
-                            WithoutPuts = true,
-                            StartRevision = before.Header.Revision + 1,
-                        },
-                        cancellationToken);
+                    // There may be an older one still.
                 }
 
                 // Those before it may be gone because time has passed, and so may it; or an earlier call for the same
@@ -77,6 +71,24 @@ internal sealed class WaiterQueue
             await LeaveQuietlyAsync(place);
             throw;
         }
+    }
+
+    /// <summary>Waits until the key just before a place is deleted. Returns false at once if there is none.</summary>
+    /// <param name="place">The caller's place.</param>
+    /// <param name="waiting">Called before it waits.</param>
+    /// <param name="cancellationToken">Ends the wait, and keeps the place.</param>
+    public async Task<bool> WaitForPredecessorAsync(Place place, Action? waiting, CancellationToken cancellationToken)
+    {
+        var before = await LastBeforeAsync(place, cancellationToken);
+        if (before.KeyValues is not [var last, ..])
+        {
+            return false;
+        }
+
+        waiting?.Invoke();
+        var watch = new Db.WatchRequest(last.Key) { WithoutPuts = true, StartRevision = before.Header.Revision + 1 };
+        await ChangedAsync(watch, cancellationToken);
+        return true;
     }
 
     /// <summary>Gives a place up; nothing happens if it is another's by now.</summary>
