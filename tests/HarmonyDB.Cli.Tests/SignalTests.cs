@@ -19,14 +19,14 @@ public sealed class SignalTests : IDisposable
         _directory.Delete(recursive: true);
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("mkfifo out; exec 3<>out; dd if=/dev/zero of=out oflag=nonblock 2>/dev/null; exec >out 2>&1")]
     [InlineData("exec >&- 2>/dev/full")]
     public async Task Node_WhoseOutputIsBlockedOrClosed_ServesIgnoresSighupAndStops(string redirection)
     {
         if (!OperatingSystem.IsLinux())
         {
-            return;
+            throw new SkipException("Needs Linux: signals, named pipes and /dev/full.");
         }
 
         IReadOnlyList<int> ports = FreePorts.Take(2);
@@ -50,12 +50,12 @@ public sealed class SignalTests : IDisposable
         Assert.Equal(0, await TerminateAsync());
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task Node_ThatIsStuckInItsStart_Stops()
     {
         if (!OperatingSystem.IsLinux())
         {
-            return;
+            throw new SkipException("Needs Linux: signals, named pipes and /dev/full.");
         }
 
         SystemCommand.Run("mkfifo", ConfigFile);

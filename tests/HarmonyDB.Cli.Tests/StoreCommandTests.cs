@@ -199,14 +199,14 @@ public sealed class StoreCommandTests : IDisposable
             Directory.GetFiles(_folder).Select(Path.GetFileName).Order());
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("dump")]
     [InlineData("backup", "-")]
     public async Task DumpAndBackup_NobodyReadsTheOutputAnyMore_FailAsOtherProgramsDo(string command, params string[] target)
     {
         if (OperatingSystem.IsWindows())
         {
-            return;
+            throw new SkipException("Needs Unix pipes.");
         }
 
         using var pipe = new AnonymousPipeServerStream(PipeDirection.Out);

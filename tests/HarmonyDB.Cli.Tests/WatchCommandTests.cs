@@ -47,12 +47,12 @@ public sealed class WatchCommandTests
         Assert.Equal((ExitCode.OutputClosed, ""), (run.ExitCode, run.Error));
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task OutputReader_ClosesItsEndOfThePipe_IsGone()
     {
         if (OperatingSystem.IsWindows())
         {
-            return;
+            throw new SkipException("Needs Unix pipes.");
         }
 
         using var writer = new AnonymousPipeServerStream(PipeDirection.Out);

@@ -70,12 +70,12 @@ public sealed class AddressTests : NodeSystems
             () => CreateAsync("harmony.resolve-timeout = 1ms", () => []))).Message,
         StringComparison.Ordinal);
 
-    [Fact]
+    [SkippableFact]
     public async Task OwnName_HasOnlyAnIpv6Address_PeersAreResolvedToIpv6()
     {
         if (!HasIpv6Loopback())
         {
-            return;
+            throw new SkipException("Needs an IPv6 loopback address.");
         }
 
         ActorSystem node = await CreateAsync("", () => [IPAddress.IPv6Loopback]);

@@ -220,12 +220,12 @@ public sealed class HarmonyServerTests : ServerFixture
         Assert.Contains("harmony.server.insecure", refused.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task ConnectionOverHttp11_IsSilent_SystemAsksWithinHalfAMinuteWhetherThePeerIsThere()
     {
         if (!OperatingSystem.IsLinux())
         {
-            return;
+            throw new SkipException("Needs Linux: it reads the connection's timer from /proc.");
         }
 
         using var socket = await ConnectAsync();

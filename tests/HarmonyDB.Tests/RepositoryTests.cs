@@ -17,6 +17,16 @@ public sealed partial class RepositoryTests
     public void Code_OfSourceAndTests_IsFinished() => Assert.DoesNotContain(
         Files("src").Concat(Files("tests")), f => Unfinished().IsMatch(f.Text));
 
+    // Such a test would pass without having run. It must be a SkippableFact and throw SkipException.
+    [Fact]
+    public void Tests_ThatCannotRunHere_DoNotReturnEarly() => Assert.Empty(
+        Files("tests")
+            .Where(f => f.Path.EndsWith("Tests.cs", StringComparison.Ordinal) && EarlyReturn().IsMatch(f.Text))
+            .Select(f => f.Path));
+
+    [GeneratedRegex(@"if \(.*(OperatingSystem\.|IsPrivileged|Obstacle\(|TryMount\(|Exists\(""/).*\s+\{\s+return;")]
+    private static partial Regex EarlyReturn();
+
     [GeneratedRegex(@"throw new NotImplemented|=> throw new NotSupportedException\(\)|//\s*(TODO|FIXME|HACK|XXX)\b")]
     private static partial Regex Unfinished();
 

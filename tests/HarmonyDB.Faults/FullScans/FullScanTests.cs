@@ -15,12 +15,12 @@ public sealed class FullScanTests
     private const int ValueBytes = 1 << 20;
     private const long MemoryMaximum = 512L << 20;
 
-    [Fact]
+    [SkippableFact]
     public async Task S1_AHundredClientsReadEverythingAtOnce_TheNodeStaysBelow512MiB()
     {
         if (!OperatingSystem.IsLinux())
         {
-            return;
+            throw new SkipException("Needs Linux: it reads the node's memory from /proc.");
         }
 
         await using var cluster = new ClusterProcesses(new ClusterProcessesOptions { Nodes = 1 });

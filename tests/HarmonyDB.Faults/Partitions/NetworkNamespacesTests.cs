@@ -21,12 +21,12 @@ public sealed class NetworkNamespacesTests
         }
     }
 
-    [Fact]
+    [SkippableFact]
     public void Dispose_Network_NothingOfItsNameIsLeft()
     {
-        if (NetworkNamespaces.Obstacle() is not null)
+        if (NetworkNamespaces.Obstacle() is { } obstacle)
         {
-            return;
+            throw new SkipException($"Needs network namespaces: {obstacle}");
         }
 
         string prefix;
@@ -41,12 +41,12 @@ public sealed class NetworkNamespacesTests
         Assert.DoesNotContain(prefix, SystemCommand.Run("ip", "-o", "link"), StringComparison.Ordinal);
     }
 
-    [Fact]
+    [SkippableFact]
     public void Partition_OfPeers_NeighbourIsOutOfReachUntilHealed()
     {
-        if (NetworkNamespaces.Obstacle() is not null)
+        if (NetworkNamespaces.Obstacle() is { } obstacle)
         {
-            return;
+            throw new SkipException($"Needs network namespaces: {obstacle}");
         }
 
         using var network = NetworkNamespaces.Create(2);

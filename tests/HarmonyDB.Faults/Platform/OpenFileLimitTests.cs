@@ -8,12 +8,12 @@ namespace HarmonyDB.Faults.Platform;
 
 public sealed class OpenFileLimitTests
 {
-    [Fact(Timeout = 120_000)]
+    [SkippableFact(Timeout = 120_000)]
     public async Task S4_MoreConnectionsThanTheProcessMayHaveFiles_AreRefused_AndTheNodeServesOn()
     {
         if (!OperatingSystem.IsLinux())
         {
-            return;
+            throw new SkipException("Needs Linux's limit of open files.");
         }
 
         await using var cluster = new ClusterProcesses(new ClusterProcessesOptions { Nodes = 1, Wrapper = _ => ["/bin/sh", "-c", "ulimit -n 600; exec \"$@\"", "sh"] });

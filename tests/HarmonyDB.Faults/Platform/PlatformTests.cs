@@ -41,12 +41,12 @@ public sealed class PlatformTests : IDisposable
         Assert.Equal(0, process.ExitCode);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task N6_StoreFileThatIsCutShortUnderItsMapping_EndsTheProcessAndGivesNoAnswer()
     {
         if (!OperatingSystem.IsLinux())
         {
-            return;
+            throw new SkipException("Needs Linux's SIGBUS for a truncated mapping.");
         }
 
         using var process = Start(PlatformCases.ReadCutFile);
@@ -55,12 +55,12 @@ public sealed class PlatformTests : IDisposable
         Assert.Equal(Aborted, process.ExitCode);
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task ProcessWithTooManyOpenFiles_WaitsForOthersToClose_AndTheDiskHasNotFailed()
     {
         if (OperatingSystem.IsWindows())
         {
-            return;
+            throw new SkipException("Needs ulimit.");
         }
 
         using var process = Start(PlatformCases.OutOfDescriptors, openFilesMaximum: 400);

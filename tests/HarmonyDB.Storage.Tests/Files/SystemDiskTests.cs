@@ -160,13 +160,13 @@ public sealed class SystemDiskTests : IDisposable
         _disk.Lock(path).Dispose();
     }
 
-    [Fact]
+    [SkippableFact]
     public void N1_N9_Flush_WhenTheSystemCallFails_ThrowsItsErrorNumberAndLatches()
     {
         // Flushing this device fails with EINVAL, which .NET itself reports to nobody.
         if (!File.Exists("/dev/full"))
         {
-            return;
+            throw new SkipException("Needs /dev/full.");
         }
 
         using var other = _disk.Open(Path.Combine(_directory, "file"), DiskFileMode.CreateNew);
@@ -210,12 +210,12 @@ public sealed class SystemDiskTests : IDisposable
     [InlineData(121, "EREMOTEIO")]
     public void WriteOut_N1_ErrorOfTheDevice_IsNoRefusal(int error, string name) => Assert.False(SystemCalls.IsRefusalToWriteOut(error), name);
 
-    [Fact]
+    [SkippableFact]
     public void Write_WhenNoSpaceIsLeft_ThrowsDiskFullAndDoesNotLatch()
     {
         if (!File.Exists("/dev/full"))
         {
-            return;
+            throw new SkipException("Needs /dev/full.");
         }
 
         using var file = _disk.Open("/dev/full", DiskFileMode.Open);
@@ -223,13 +223,13 @@ public sealed class SystemDiskTests : IDisposable
         Assert.Null(_disk.Failure);
     }
 
-    [Fact]
+    [SkippableFact]
     public unsafe void N10_Write_WhenTheDeviceFails_ThrowsItsErrorNumberAndLatches()
     {
         // Nothing is mapped at address zero, which this file of Linux answers with EIO.
         if (!File.Exists("/proc/self/mem"))
         {
-            return;
+            throw new SkipException("Needs /proc/self/mem.");
         }
 
         using var other = _disk.Open(Path.Combine(_directory, "file"), DiskFileMode.CreateNew);
@@ -240,14 +240,14 @@ public sealed class SystemDiskTests : IDisposable
         Assert.Same(failure, Assert.Throws<DeviceFailedException>(other.Flush));
     }
 
-    [Fact]
+    [SkippableFact]
     public unsafe void N11_Write_OfWhichTheSystemTakesOnlyAPart_IsNotTakenForDone()
     {
         // Of a mapping that is longer than its file the system writes the first page and says that this was all; the second one it then refuses.
         const int PageBytes = 4_096;
         if (!File.Exists("/proc/self/mem"))
         {
-            return;
+            throw new SkipException("Needs /proc/self/mem.");
         }
 
         using var mapped = new FileStream(Path.Combine(_directory, "mapped"), FileMode.CreateNew);
@@ -266,12 +266,12 @@ public sealed class SystemDiskTests : IDisposable
         Assert.Equal(8, ((byte*)address)[PageBytes - 1]);
     }
 
-    [Fact]
+    [SkippableFact]
     public void N11_SetLength_WhenTheSystemRefuses_Throws()
     {
         if (!OperatingSystem.IsLinux())
         {
-            return;
+            throw new SkipException("Needs Linux's error numbers.");
         }
 
         using var file = _disk.Open(Path.Combine(_directory, "file"), DiskFileMode.CreateNew);

@@ -114,7 +114,7 @@ public sealed unsafe class StoreBoundaryTests
         Assert.Null(StoreFixture.Get(reopened, StoreFixture.Key(2)));
     }
 
-    [Fact]
+    [SkippableFact]
     public void B15_ValueOf1GiB_IsKeptAndOneByteMoreRefused()
     {
         // In memory if the system offers that as a file system, for how fast a disk is does not matter here.
@@ -122,8 +122,7 @@ public sealed unsafe class StoreBoundaryTests
             static folder => Directory.Exists(folder) && new DriveInfo(folder).AvailableFreeSpace > 3L * StoreLimits.ValueBytesMaximum);
         if (root is null)
         {
-            // A disk that cannot hold it says nothing about the store.
-            return;
+            throw new SkipException("Needs 3 GiB of free space in /dev/shm or the temporary directory.");
         }
 
         string directory = Directory.CreateDirectory(Path.Combine(root, Path.GetRandomFileName())).FullName;

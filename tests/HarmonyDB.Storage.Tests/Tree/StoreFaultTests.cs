@@ -435,12 +435,12 @@ public sealed class StoreFaultTests
         StoreFixture.Fill(store, 0, 400, 100);
     }
 
-    [Fact]
+    [SkippableFact]
     public void B40_MappingOfTheFile_IsNeverWritableAndShared()
     {
         if (!OperatingSystem.IsLinux())
         {
-            return;
+            throw new SkipException("Needs /proc/self/maps.");
         }
 
         string folder = Directory.CreateTempSubdirectory("harmony-map-").FullName;

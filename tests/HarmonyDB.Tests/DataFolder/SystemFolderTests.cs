@@ -45,7 +45,7 @@ public sealed class SystemFolderTests : IDisposable
         Open(Data).Dispose();
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData(UnixFileMode.OtherRead)]
     [InlineData(UnixFileMode.OtherWrite)]
     [InlineData(UnixFileMode.OtherExecute)]
@@ -56,7 +56,7 @@ public sealed class SystemFolderTests : IDisposable
     {
         if (OperatingSystem.IsWindows())
         {
-            return;
+            throw new SkipException("Needs Unix file modes.");
         }
 
         Directory.CreateDirectory(Data, Owner);
@@ -67,13 +67,12 @@ public sealed class SystemFolderTests : IDisposable
         Assert.Empty(WarningsOfOpening());
     }
 
-    [Fact]
+    [SkippableFact]
     public void Refusal34_Open_FolderOfAnotherUser_IsRefusedUnlessShared()
     {
-        // Only root can give a folder away.
         if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
         {
-            return;
+            throw new SkipException("Needs root on Linux, to give a directory away.");
         }
 
         Directory.CreateDirectory(Data, Owner);
@@ -109,22 +108,23 @@ public sealed class SystemFolderTests : IDisposable
         Assert.Equal("mine", File.ReadAllText(Data));
     }
 
-    [Fact]
+    [SkippableFact]
     public void Open_PlaceWhereNothingCanBeMade_IsRefused()
     {
-        if (OperatingSystem.IsLinux())
+        if (!OperatingSystem.IsLinux())
         {
-            AssertRefused("/proc/harmony-test", "cannot be used");
+            throw new SkipException("Needs /proc.");
         }
+
+        AssertRefused("/proc/harmony-test", "cannot be used");
     }
 
-    [Fact]
+    [SkippableFact]
     public void Open_FolderThatCannotBeRead_IsRefused()
     {
-        // Nothing is forbidden to root.
         if (OperatingSystem.IsWindows() || Environment.IsPrivilegedProcess)
         {
-            return;
+            throw new SkipException("Needs Unix file modes and a user other than root, who can read everything.");
         }
 
         Directory.CreateDirectory(Data, UnixFileMode.UserExecute);

@@ -17,13 +17,13 @@ public sealed class DiskFullEndToEndTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact(Timeout = TestTimeoutMilliseconds)]
+    [SkippableFact(Timeout = TestTimeoutMilliseconds)]
     public async Task W5_W22_Node_FileSystemFills_RefusesWritesReadsOnRestartsAndRecoversByItself()
     {
         using SmallDisk? disk = SmallDisk.TryMount(_folder.FullPath, mebibytes: 64);
         if (disk is null)
         {
-            return;
+            throw new SkipException(SmallDisk.Requirement);
         }
 
         string ballast = _folder.File("ballast");

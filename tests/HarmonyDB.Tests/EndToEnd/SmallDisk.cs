@@ -5,6 +5,9 @@ namespace HarmonyDB.Tests.EndToEnd;
 /// <summary>A tmpfs of a fixed size, mounted until it is disposed.</summary>
 internal sealed class SmallDisk(string path) : IDisposable
 {
+    /// <summary>Why a test is skipped if <see cref="TryMount"/> fails.</summary>
+    public const string Requirement = "Needs root on Linux, to mount a small tmpfs.";
+
     /// <summary>Mounts one. Returns null where that is not possible: only root can mount, and only on Linux.</summary>
     public static SmallDisk? TryMount(string path, int mebibytes)
     {

@@ -36,12 +36,12 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         await _cluster.DisposeAsync();
     }
 
-    [Fact(Timeout = TestTimeoutMilliseconds)]
+    [SkippableFact(Timeout = TestTimeoutMilliseconds)]
     public async Task HistoryFillsEveryDisk_DeleteRevokeCompactAndDefragmentBringWritesBack()
     {
         if (!await StartOnSmallDisksAsync())
         {
-            return;
+            throw new SkipException(SmallDisk.Requirement);
         }
 
         IHarmonyDb database = _cluster["n1"].Database;
@@ -65,12 +65,12 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         }
     }
 
-    [Fact(Timeout = TestTimeoutMilliseconds)]
+    [SkippableFact(Timeout = TestTimeoutMilliseconds)]
     public async Task FullDisk_ADeleteThatCannotFitIsRejected_AndDoesNotBlockTheCompaction()
     {
         if (!await StartOnSmallDisksAsync())
         {
-            return;
+            throw new SkipException(SmallDisk.Requirement);
         }
 
         // Compacted keys are stored once, so deleting them copies each value into the history.
@@ -101,12 +101,12 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         await WritesResumeAsync();
     }
 
-    [Fact(Timeout = TestTimeoutMilliseconds)]
+    [SkippableFact(Timeout = TestTimeoutMilliseconds)]
     public async Task FollowerWithoutRoomForTheSnapshot_GivesUpItsStoreAndRejoins()
     {
         if (SmallDisk.TryMount(_cluster.DataFolder("n3"), DiskMebibytes) is not { } disk)
         {
-            return;
+            throw new SkipException(SmallDisk.Requirement);
         }
 
         _disks.Add(disk);
