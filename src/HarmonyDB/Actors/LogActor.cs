@@ -42,6 +42,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         Receive<ReadLogEffect>(read => Sender.Tell(new LogRangeRead(read.Request, _log.Read(read.Request))));
         Receive<TruncateLogEffect>(Truncate);
         Receive<SaveIdentityEffect>(SaveIdentity);
+        Receive<MeasureDiskEffect>(_ => Sender.Tell(new DiskMeasured(StoreEviction.Measure(_files))));
         Receive<ClockTick>(_ => LookForSpace());
         Receive<Status.Failure>(failure => throw new InvalidOperationException("Preparing the next segment of the log failed.", failure.Cause));
     }

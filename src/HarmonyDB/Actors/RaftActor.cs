@@ -153,6 +153,7 @@ internal sealed class RaftActor : ReceiveActor
         On<HelloResponse>(FromPeer);
         On<IdentitySaved>(saved => _replica.IdentitySaved(saved.Identity));
         On<DiskSpaceChanged>(space => _replica.SpaceChanged(space.Part, space.IsFull));
+        On<DiskMeasured>(measured => _replica.DiskMeasured(measured.Disk));
     }
 
     private void RejectReads() =>
@@ -270,6 +271,7 @@ internal sealed class RaftActor : ReceiveActor
                 _peers.Send(send.Address, send.Message, Self);
                 break;
             case AppendEffect or ReadLogEffect or TruncateLogEffect or InstallSnapshotEffect or SaveIdentityEffect:
+            case MeasureDiskEffect:
                 _parts.Log.Tell(effect);
                 break;
             case ApplyEffect or SwapStoreEffect:
@@ -293,6 +295,10 @@ internal sealed class RaftActor : ReceiveActor
                 break;
             case RejoinEffect rejoin:
                 Context.Parent.Tell(new PartFailed("It joins as a new member", new RejoinException(rejoin.Reason)));
+                break;
+            case EvictEffect:
+                Context.Parent.Tell(
+                    new PartFailed("The disk has no room to apply the log", new DataFolder.StoreEvictionException()));
                 break;
         }
     }

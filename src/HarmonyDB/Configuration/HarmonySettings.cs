@@ -198,6 +198,9 @@ public sealed partial record HarmonySettings
     internal static bool IsLoopback(string host) =>
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
+    /// <summary>Whether this node may give up its files and rejoin, and knows whom to ask.</summary>
+    internal bool CanRejoin => RejoinsWhenDamaged && (Members.Count > 1 || Discovery.IsOn);
+
     /// <summary>What the replica takes of them.</summary>
     internal ReplicaOptions ToReplicaOptions() => new(
         [.. Members.Select(m => new NodeIdentity(m.Name, m.RaftAddress, m.ClientUrls, default, 0, 0))],
@@ -228,6 +231,7 @@ public sealed partial record HarmonySettings
         RetainLogForFollowersBytes = LogRetainForFollowersBytes,
         AutoUpgrade = AutoUpgrade,
         Joins = Joins,
+        MayEvict = CanRejoin,
         Discovery = Discovery.IsOn ? new DiscoveryOptions(Discovery.ExpectedMembers, Discovery.ReplaceAfter) : null,
         SnapshotPinTimeout = SnapshotPinTimeout,
         RejoinTimeout = RecoveryQuorumTimeout,

@@ -10,11 +10,11 @@ namespace HarmonyDB.DataFolder;
 /// <remarks>Safe for use from any thread: the log and the store give it up, each from its own.</remarks>
 internal sealed class SpaceReserve : IDisposable
 {
-    private const int Shares = 2;
+    /// <summary>The number of shares.</summary>
+    public const int Shares = 2;
 
     private readonly Lock _gate = new();
     private readonly IDiskFile _file;
-    private readonly long _shareBytes;
 
     // Asked for with every append, which is no time to ask the file system. What is below the size wanted counts as nothing.
     private volatile bool _isHeld;
@@ -27,9 +27,12 @@ internal sealed class SpaceReserve : IDisposable
     public SpaceReserve(Disk disk, string directory, long shareBytes)
     {
         _file = disk.Open(PathIn(directory), DiskFileMode.OpenOrCreate);
-        _shareBytes = shareBytes;
+        ShareBytes = shareBytes;
         _isHeld = _file.LengthBytes >= Shares * shareBytes;
     }
+
+    /// <summary>The size of one share, which is that of a log segment.</summary>
+    public long ShareBytes { get; }
 
     /// <summary>Whether all of the space is held.</summary>
     public bool IsHeld => _isHeld;
@@ -61,9 +64,9 @@ internal sealed class SpaceReserve : IDisposable
             long held = _file.LengthBytes;
             try
             {
-                for (; held < Shares * _shareBytes; held = _file.LengthBytes)
+                for (; held < Shares * ShareBytes; held = _file.LengthBytes)
                 {
-                    _file.Allocate(Math.Min(held + _shareBytes, Shares * _shareBytes));
+                    _file.Allocate(Math.Min(held + ShareBytes, Shares * ShareBytes));
                 }
 
                 return _isHeld = true;
@@ -86,7 +89,7 @@ internal sealed class SpaceReserve : IDisposable
         {
             long held = _file.LengthBytes;
             _isHeld = false;
-            _file.SetLength(Math.Max(0, held - _shareBytes));
+            _file.SetLength(Math.Max(0, held - ShareBytes));
             return held > 0;
         }
     }

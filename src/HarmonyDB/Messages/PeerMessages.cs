@@ -17,7 +17,22 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
 
     /// <summary>The leader's report on all members, on one heartbeat in a while; otherwise null.</summary>
     public IReadOnlyList<Client.MemberProgress>? Progress { get; init; }
+
+    /// <summary>Set while the sender's disk is full.</summary>
+    public FullDiskReport? FullDisk { get; init; }
+
+    /// <summary>
+    /// On a heartbeat: the receiver may delete its files and rejoin if its log ends at or before this entry, which a
+    /// majority holds without it. Zero if it may not.
+    /// </summary>
+    public LogIndex MayEvictThrough { get; init; }
 }
+
+/// <summary>What a member with a full disk tells its leader.</summary>
+/// <param name="Applied">The last entry that it has applied.</param>
+/// <param name="RoomBytes">What its store can still take, with the rest of the reserve.</param>
+/// <param name="MaxSnapshotBytes">The largest state that it could receive without its files; 0 if it keeps them.</param>
+internal sealed record FullDiskReport(LogIndex Applied, long RoomBytes, long MaxSnapshotBytes);
 
 /// <summary>Who a node is, told to a listed peer.</summary>
 internal sealed record Hello(NodeIdentity Sender, IReadOnlyList<string> Listed) : IPeerMessage

@@ -14,6 +14,12 @@ internal static class RaftMessageCodec
         var wire = new PeerFrameMessage { ClusterId = frame.ClusterId, From = message.From.Value, To = message.To.Value, Term = message.Term.Value };
         wire.IncomingSnapshot = SnapshotCodec.ToWire(frame.IncomingSnapshot);
         wire.SupportedVersion = ClusterVersion.ToWire(frame.SupportedVersion);
+        wire.FullDisk = frame.FullDisk is not { } full ? null : new FullDiskMessage
+        {
+            Applied = full.Applied.Value,
+            RoomBytes = full.RoomBytes,
+            MaxSnapshotBytes = full.MaxSnapshotBytes,
+        };
         switch (message)
         {
             case AppendEntries append:
@@ -31,6 +37,7 @@ internal static class RaftMessageCodec
             case Heartbeat heartbeat:
                 wire.Heartbeat = new HeartbeatMessage { LeaderCommit = heartbeat.LeaderCommit.Value, Round = heartbeat.Round };
                 wire.Heartbeat.Report = frame.Progress is { } progress ? ToWire(progress) : null;
+                wire.Heartbeat.MayEvictThrough = frame.MayEvictThrough.Value;
                 break;
             case HeartbeatResponse response:
                 wire.HeartbeatResponse = new HeartbeatResponseMessage { Round = response.Round };
@@ -123,6 +130,10 @@ internal static class RaftMessageCodec
             IncomingSnapshot = SnapshotCodec.FromWire(wire.IncomingSnapshot),
             SupportedVersion = ClusterVersion.FromWire(wire.SupportedVersion),
             Progress = wire.Heartbeat?.Report is { } report ? [.. report.Members.Select(FromWire)] : null,
+            FullDisk = wire.FullDisk is { } full
+                ? new FullDiskReport(new LogIndex(full.Applied), full.RoomBytes, full.MaxSnapshotBytes)
+                : null,
+            MayEvictThrough = new LogIndex(wire.Heartbeat?.MayEvictThrough ?? 0),
         };
     }
 

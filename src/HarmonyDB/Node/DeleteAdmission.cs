@@ -2,6 +2,7 @@ using HarmonyDB.Client;
 using HarmonyDB.Housekeeping;
 using HarmonyDB.Keyspace;
 using HarmonyDB.Messages;
+using HarmonyDB.Replication;
 
 namespace HarmonyDB.Node;
 
@@ -17,10 +18,11 @@ internal static class DeleteAdmission
     // Even where that much is not left, a delete may take this fraction of the rest.
     private const int SmallDeleteDivisor = 64;
 
-    /// <summary>Whether the leader has room for the deletes of an encoded <see cref="CommandBatch"/>.</summary>
+    /// <summary>Whether the leader and a majority have room for the deletes of a <see cref="CommandBatch"/>.</summary>
     public static bool Fits(LocalNode node, ReadOnlyMemory<byte> batch)
     {
-        if (!node.View.IsDiskFull || node.Incarnation.OpenFiles is not { } files)
+        ReplicaView view = node.View;
+        if (view is { IsDiskFull: false, QuorumRoomBytes: null } || node.Incarnation.OpenFiles is not { } files)
         {
             return true;
         }
@@ -39,6 +41,7 @@ internal static class DeleteAdmission
             {
                 StoreSpace space = files.MeasureSpace();
                 long room = space.CapacityBytes - space.UsedBytes + files.Reserve.HeldBytes;
+                room = Math.Min(room, view.QuorumRoomBytes ?? room);
                 room = Math.Max(room / SmallDeleteDivisor, room - node.Settings.LogSegmentBytes - CompactionBytes);
                 foreach (Command command in commands)
                 {

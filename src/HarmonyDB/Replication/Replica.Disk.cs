@@ -1,4 +1,6 @@
+using HarmonyDB.Messages;
 using HarmonyDB.Raft;
+using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Replication;
 
@@ -10,12 +12,15 @@ internal sealed partial class Replica
     private const int FollowerPatience = 10;
 
     private bool _keepsLogOnFullDisk;
+    private DiskMeasure? _disk;
+    private bool _isEvicted;
 
     /// <summary>Event: the host found the disk full for the log or the store, or has space again.</summary>
     public void SpaceChanged(DiskPart part, bool isFull)
     {
         bool wasFull = _space.IsFull;
         _space.Changed(part, isFull, _now);
+        MeasureDiskIfNeeded();
         if (_space.IsFull && !wasFull && _node is not null && !_writes.IsInstalling && _olderDurable > LogIndex.Zero)
         {
             // Without writes there may be no further checkpoint to trigger the truncation.
@@ -25,6 +30,9 @@ internal sealed partial class Replica
 
         Pump();
     }
+
+    /// <summary>Event: the host has measured its space.</summary>
+    public void DiskMeasured(DiskMeasure disk) => _disk = disk;
 
     /// <summary>
     /// Event: the store has checkpointed. It can still fall back to the previous checkpoint, so the log must reach back
@@ -56,6 +64,52 @@ internal sealed partial class Replica
             && peer.Match > LogIndex.Zero && peer.Match < node.Commit);
     }
 
+    // Only while a disk is full, here or on a follower.
+    private void MeasureDiskIfNeeded()
+    {
+        if (_space.IsFull || _fullPeers.Any)
+        {
+            _effects.Add(new MeasureDiskEffect());
+        }
+        else
+        {
+            _disk = null;
+        }
+    }
+
+    private FullDiskReport? ReportFullDisk() => _space.IsFull && _disk is { } disk
+        ? new FullDiskReport(_node!.Applied, disk.RoomBytes, _options.MayEvict ? disk.MaxSnapshotBytes : 0)
+        : null;
+
+    private LogIndex PermitEviction(RaftMessage message)
+    {
+        if (message is not Heartbeat || _disk is null || !_fullPeers.NeedsEviction(message.To, _disk.StoreBytes, _now))
+        {
+            return LogIndex.Zero;
+        }
+
+        // A log that begins at entry 1 would be sent in place of a snapshot, and fill the follower's store again.
+        if (_node!.FirstIndex.Previous == LogIndex.Zero)
+        {
+            TruncateLog(_node, retainsBytes: false);
+            return LogIndex.Zero;
+        }
+
+        return _fullPeers.Permit(message.To, _node, _now) ?? LogIndex.Zero;
+    }
+
+    // Nothing is lost: a majority holds this member's whole log without it, and it acknowledges no more.
+    private void EvictIfPermitted(PeerFrame frame, RaftNode node)
+    {
+        if (frame.MayEvictThrough >= node.LastIndex && node.Applied < frame.MayEvictThrough
+            && frame.Message.From == node.Leader && frame.Message.Term == node.Term
+            && ReportFullDisk() is { MaxSnapshotBytes: > 0 } && !_writes.IsInstalling)
+        {
+            _isEvicted = true;
+            _effects.Add(new EvictEffect());
+        }
+    }
+
     private void TickSpace(RaftNode node)
     {
         bool awaitsFollowers = AwaitsFollowers(node);
@@ -68,10 +122,11 @@ internal sealed partial class Replica
     }
 
     // On a full disk, sending a snapshot is the lesser cost: keep nothing once the followers have had time to catch up.
-    private void TruncateLog(RaftNode node)
+    private void TruncateLog(RaftNode node, bool retainsBytes = true)
     {
         _keepsLogOnFullDisk = AwaitsFollowers(node);
-        _effects.Add(new TruncateLogEffect(_truncatedTo, _space.IsFull ? 0 : _options.RetainLogBytes)
+        long retainBytes = retainsBytes && !_space.IsFull ? _options.RetainLogBytes : 0;
+        _effects.Add(new TruncateLogEffect(_truncatedTo, retainBytes)
         {
             FollowersNeedFrom = LogIndex.Min(_truncatedTo, FollowersNeedFrom(node)),
             FollowersRetainBytes = _space.IsFull && !_keepsLogOnFullDisk ? 0 : _options.RetainLogForFollowersBytes,

@@ -33,6 +33,7 @@ internal sealed partial class Replica
     private readonly MemberMonitor _monitor;
     private readonly ClientUrlPublisher _clientUrls;
     private readonly DiskSpace _space;
+    private readonly FullPeers _fullPeers;
     private readonly Removal _removal;
     private readonly OwnAddress _address = new();
     private readonly RejoinWait? _rejoin;
@@ -72,6 +73,7 @@ internal sealed partial class Replica
         _sending = new SnapshotSending(Emit, Send, () => _identity.ClusterId, options.SnapshotPinTimeout, random);
         _receiving = new SnapshotReceiving(Emit, Send, options.SnapshotPinTimeout, restore.PartialSnapshot);
         _space = new DiskSpace(Emit);
+        _fullPeers = new FullPeers(2 * raft.ElectionTimeoutMaximum);
         _versions = new MemberVersions(Emit);
         _monitor = new MemberMonitor(Emit, 3 * raft.ElectionTimeoutMaximum, _sending.ProgressOf);
         _clientUrls = new ClientUrlPublisher(Emit);
@@ -95,6 +97,7 @@ internal sealed partial class Replica
         _node?.Applied ?? default, Configuration)
     {
         IsDiskFull = _space.IsFull,
+        QuorumRoomBytes = _fullPeers.QuorumRoom(_node, _now),
         LeaseUntil = _node?.LeaseUntil,
         Peers = _node is { Role: Role.Leader } ? _peersShown : [],
         SupportedVersions = _versions.Supported,
@@ -217,6 +220,8 @@ internal sealed partial class Replica
         {
             // Who has fallen silent is a matter of seconds: it need not cost anything with each event.
             (_peersShown, _peersShownFrom) = (_node.Peers, now + PeersShownInterval);
+            _fullPeers.Observe(_node, now);
+            MeasureDiskIfNeeded();
             if (!isLate && Configuration is { } members)
             {
                 _monitor.Observe(_node, members, _identity.SupportedVersion, now);
@@ -246,13 +251,15 @@ internal sealed partial class Replica
     {
         switch (message)
         {
-            case PeerFrame frame when _node is not null
+            case PeerFrame frame when _node is not null && !_isEvicted
                 && Admits(frame.ClusterId, frame.Message.From, frame.Message.To, from)
                 && _versions.Admits(frame.Message.From, frame.SupportedVersion, Configuration)
                 && (!IsHeld || IsReleasedBy(frame.Message)):
                 _node.Step(frame.Message);
                 _sending.Heard(frame, _node, _now);
                 _monitor.Heard(frame, _node, Configuration, _now);
+                _fullPeers.Heard(frame, _node, _now);
+                EvictIfPermitted(frame, _node);
                 _leaderHeardAt = frame.Message.From == _node.Leader ? _now : _leaderHeardAt;
                 break;
             case SnapshotChunk chunk when _node is not null && !IsHeld && !_writes.IsInstalling
@@ -282,7 +289,9 @@ internal sealed partial class Replica
     /// <summary>Event: the client side has a batch of commands for the log; if it names a term, for the log of this node as its leader only, and if it has a place, in that order.</summary>
     public void Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn = default, BatchPlace? place = null)
     {
-        if (_space.IsFull && _node is { Role: Role.Leader } leader && !CommandSpace.FitsOnFullDisk(payload.Span))
+        if (_node is { Role: Role.Leader } leader
+            && (_space.IsFull || _fullPeers.QuorumRoom(leader, _now) is not null)
+            && !CommandSpace.FitsOnFullDisk(payload.Span))
         {
             // While it hands over, the next leader can have the batch.
             bool handsOver = !leader.TransferTarget.IsNone || AwaitsFollowers(leader);
@@ -499,6 +508,8 @@ internal sealed partial class Replica
         IncomingSnapshot = SnapshotReports.IsCarriedBy(message) ? _receiving.Progress(_now) : null,
         SupportedVersion = _identity.SupportedVersion,
         Progress = _monitor.Attachment(message),
+        FullDisk = ReportFullDisk(),
+        MayEvictThrough = PermitEviction(message),
     };
 
     private void Send(MemberId to, IPeerMessage message)

@@ -168,6 +168,12 @@ internal sealed record StopEffect(string Reason) : ReplicaEffect;
 /// <summary>Reopen the data directory, which is marked as removed: its files are then quarantined.</summary>
 internal sealed record RejoinEffect(string Reason) : ReplicaEffect;
 
+/// <summary>Measure the space. Report <see cref="Replica.DiskMeasured"/>.</summary>
+internal sealed record MeasureDiskEffect : ReplicaEffect;
+
+/// <summary>Delete the store and the log, and rejoin under a new id.</summary>
+internal sealed record EvictEffect : ReplicaEffect;
+
 /// <summary>The results of applying one entry.</summary>
 internal sealed record AppliedEntry(LogIndex Index, Term Term, IReadOnlyList<CommandResult> Results)
 {

@@ -34,6 +34,9 @@ internal sealed record ReplicaOptions(
     /// <summary>Whether this node, while uninitialized, joins an existing cluster and never creates one.</summary>
     public bool Joins { get; init; }
 
+    /// <summary>Whether a follower that is stuck on a full disk may delete its files and rejoin.</summary>
+    public bool MayEvict { get; init; }
+
     /// <summary>Set if the members come from Akka.Cluster; <see cref="Members"/> then has only this node.</summary>
     public DiscoveryOptions? Discovery { get; init; }
 

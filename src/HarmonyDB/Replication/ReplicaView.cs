@@ -29,6 +29,9 @@ internal sealed record ReplicaView(
     /// <summary>Whether its disk is full, so that it accepts no writes.</summary>
     public bool IsDiskFull { get; init; }
 
+    /// <summary>Of a leader whose majority needs a follower with a full disk: that follower's room in bytes.</summary>
+    public long? QuorumRoomBytes { get; init; }
+
     /// <summary>
     /// When this node's leader lease ends, on the monotonic clock; null without a lease, or before an entry of its term
     /// is committed.

@@ -32,12 +32,13 @@ internal static class WriteOutcomes
     public static HarmonyException Failure(BatchOutcome outcome, Command command) => outcome switch
     {
         BatchOutcome.DiskFull when !CommandSpace.AddsData(command) => new DiskSpaceException(
-            "The leader's disk is full, and has no room for the history of this delete. Nothing was written. "
-            + "Compact first, or delete fewer keys at a time and compact in between."),
+            "The leader or its majority has a full disk, without room for the history of this delete. Nothing was "
+            + "written. Compact first, or delete fewer keys at a time and compact in between."),
         BatchOutcome.Overloaded => new TooManyRequestsException(
             "The leader has too many uncommitted or unapplied entries. Nothing was written; try again in a moment."),
         BatchOutcome.DiskFull => new DiskSpaceException(
-            "The leader's disk is full. Nothing was written. Compact and defragment, or add space, then retry."),
+            "The leader or its majority has a full disk. Nothing was written. Compact and defragment, or add space, "
+            + "then retry."),
         BatchOutcome.Invalid => new InvalidRequestException(InvalidRequestReason.Malformed,
             "The leader rejected the request: its harmony.limits are lower than this node's, or its version is older. "
                 + "Its log has the reason. Nothing was written."),

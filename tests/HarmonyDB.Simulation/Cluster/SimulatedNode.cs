@@ -301,6 +301,10 @@ internal sealed partial class SimulatedNode : IDisposable
                 case AppendEffect or ReadLogEffect or TruncateLogEffect or InstallSnapshotEffect or SaveIdentityEffect:
                     _log!.Add(effect);
                     break;
+                case MeasureDiskEffect:
+                    // The simulator has no eviction, so its members keep their files.
+                    _replica.DiskMeasured(StoreEviction.Measure(_files!) with { MaxSnapshotBytes = 0 });
+                    break;
                 case ApplyEffect apply:
                     _store!.Add(apply);
                     break;

@@ -83,7 +83,6 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         await _cluster["n1"].PutAsync("small", "1");
         await CompactAsync();
         await FillAsync(() => "status");
-        await Poll.UntilAsync("n1 is full", async () => (await database.StatusAsync()).IsDiskFull);
 
         var all = new DeleteRangeRequest(Bytes("k"), Bytes("l"));
         using (ActorSystem dataless = DatalessTests.Fixture.Start(_cluster))
@@ -145,6 +144,34 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
             (await writer.Database.StatusAsync()).Members is { Count: 3 } members
             && members.All(member => member.Id != before && !member.IsLearner));
         Assert.Equal(Value, await follower.GetAsync("k69"));
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task FollowerWithoutRoomToApplyTheLog_GivesUpItsStoreAndRejoins()
+    {
+        if (SmallDisk.TryMount(_cluster.DataFolder("n3"), DiskMebibytes) is not { } disk)
+        {
+            return;
+        }
+
+        _disks.Add(disk);
+        await _cluster.InitializeAsync();
+        EmbeddedNode writer = _cluster["n1"];
+        ulong before = (await _cluster["n3"].Database.StatusAsync()).Header.MemberId;
+
+        // The history does not fit on its disk. The leader has room, and keeps all of its log: n3 needs no snapshot.
+        for (int i = 0; i < 600; i++)
+        {
+            await writer.PutAsync("status", Value);
+        }
+
+        await writer.PutAsync("status", "last");
+        await CompactAsync();
+
+        await Poll.UntilAsync("it votes under a new id", async () =>
+            (await writer.Database.StatusAsync()).Members is { Count: 3 } members
+            && members.All(member => member.Id != before && !member.IsLearner));
+        Assert.Equal("last", await _cluster["n3"].GetAsync("status"));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]

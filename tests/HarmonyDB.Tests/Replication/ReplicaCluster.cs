@@ -237,6 +237,9 @@ internal sealed class ReplicaCluster
             case ReadLogEffect read:
                 node.Replica.LogRangeRead(read.Request, node.Log.FindAll(e => e.Index >= read.Request.From && e.Index < read.Request.ToExclusive));
                 break;
+            case MeasureDiskEffect:
+                node.Replica.DiskMeasured(node.Disk);
+                break;
             case ApplyEffect apply:
                 node.Applied.AddRange(apply.Entries);
                 if (node.StoreStands)
@@ -271,6 +274,7 @@ internal sealed class ReplicaCluster
                 members, TimeSpan.FromMilliseconds(100), id => cluster._configure(TestSettings.Raft(id)))
             {
                 Joins = joins,
+                MayEvict = true,
                 AutoUpgrade = !cluster.Holding.Contains(Name),
                 RetainLogForFollowersBytes = cluster._retainForFollowersBytes,
                 SnapshotPinTimeout = cluster._snapshotPinTimeout,
@@ -293,6 +297,8 @@ internal sealed class ReplicaCluster
         public bool IsRemoved { get; set; }
 
         public SnapshotHost Snapshots { get; } = new();
+
+        public DiskMeasure Disk { get; set; } = new(StoreBytes: 100, RoomBytes: 10, MaxSnapshotBytes: 100);
 
         public List<Entry> Applied { get; } = [];
 

@@ -53,6 +53,9 @@ internal sealed class StoreSwapped : INoSerializationVerificationNeeded
 /// <summary>From LogActor and StorageActor: the disk is full for this part of the node, or is not any more.</summary>
 internal sealed record DiskSpaceChanged(DiskPart Part, bool IsFull) : INoSerializationVerificationNeeded;
 
+/// <summary>From LogActor: the node's space.</summary>
+internal sealed record DiskMeasured(DiskMeasure Disk) : INoSerializationVerificationNeeded;
+
 /// <summary>From ClusterMembershipActor: Akka.Cluster's view of the nodes.</summary>
 internal sealed record ClusterSeen(ClusterView View) : INoSerializationVerificationNeeded;
 

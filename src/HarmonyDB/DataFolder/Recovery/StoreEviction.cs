@@ -1,14 +1,17 @@
 using HarmonyDB.Configuration;
+using HarmonyDB.Housekeeping;
+using HarmonyDB.Replication;
 using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The way out for a follower that needs the leader's snapshot, and has no room for it beside its own store: it deletes
-/// its files and rejoins under a new id, as after corruption.
+/// The way out for a follower that has no room to apply the log, or for the leader's snapshot beside its own store: it
+/// deletes its files and rejoins under a new id, as after corruption.
 /// </summary>
 /// <remarks>
-/// Nothing is lost. The snapshot was committed by a majority without this member, and has all that it has applied.
+/// Nothing is lost. A snapshot was committed by a majority without this member, and has all that it has applied. A
+/// follower that does not need one waits for the leader's permit (<see cref="FullPeers"/>).
 /// </remarks>
 internal sealed class StoreEviction
 {
@@ -22,8 +25,19 @@ internal sealed class StoreEviction
     private TimeSpan _firstFailure;
 
     /// <summary>Whether a node with these settings may rejoin, and knows whom to ask.</summary>
-    public static bool IsAllowed(HarmonySettings settings) =>
-        settings.RejoinsWhenDamaged && (settings.Members.Count > 1 || settings.Discovery.IsOn);
+    public static bool IsAllowed(HarmonySettings settings) => settings.CanRejoin;
+
+    /// <summary>Measures the space with and without the node's files. For the log's thread.</summary>
+    public static DiskMeasure Measure(NodeFiles files)
+    {
+        StoreSpace store = files.MeasureSpace();
+        long capacity = store.CapacityBytes + files.Reserve.HeldBytes;
+
+        // A snapshot takes twice its size, beside the reserve and a log segment. A log from entry 1 would be replayed.
+        long forSnapshot = capacity + files.Log.LengthBytes - ((SpaceReserve.Shares + 1) * files.Reserve.ShareBytes);
+        return new DiskMeasure(
+            store.UsedBytes, capacity - store.UsedBytes, files.Log.FirstIndex > 1 ? Math.Max(0, forSnapshot / 2) : 0);
+    }
 
     /// <summary>Deletes the store of a closed data directory, opens it, and deletes the log set aside.</summary>
     /// <remarks>After a crash in between, the next start finds the store missing, and rejoins too.</remarks>
