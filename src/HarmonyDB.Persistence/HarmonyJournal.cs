@@ -30,11 +30,11 @@ public sealed class HarmonyJournal : AsyncWriteJournal
         RecoveredWriter? writer = _writer;
         return _store.CallAsync("read_highest", persistenceId, ReadAsync, cancellationToken);
 
-        async Task<long> ReadAsync(IEventStreams streams)
+        async Task<long> ReadAsync(IFencedStreams streams)
         {
-            StreamVersion version =
-                await streams.GetVersionAsync(persistenceId, cancellationToken).ConfigureAwait(false);
-            writer?.Version = version;
+            (StreamVersion version, ulong clusterId) =
+                await streams.GetVersionAndClusterAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+            writer?.Recovers(version, clusterId);
             return version.HighestSequenceNumber;
         }
     }

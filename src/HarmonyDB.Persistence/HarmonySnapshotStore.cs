@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Snapshot;
@@ -12,7 +13,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     private SnapshotMetadata? _failedSave;
 
     // The actor whose message is being handled. The base class calls this class before it returns from that message.
-    private RecoveredWriter? _writer;
+    private IActorRef _sender = ActorRefs.Nobody;
 
     /// <summary>Creates the snapshot store.</summary>
     /// <param name="config">Its section.</param>
@@ -31,15 +32,17 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
+        IActorRef actor = _sender;
         return _store.CallAsync("load_snapshot", persistenceId, ReadAsync, cancellationToken);
 
-        async Task<SelectedSnapshot?> ReadAsync(IEventStreams streams)
+        async Task<SelectedSnapshot?> ReadAsync(IFencedStreams streams)
         {
             // Off this actor: a large snapshot would hold up all others.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            StreamSnapshot? found =
-                await streams.LoadSnapshotAsync(persistenceId, Convert(criteria), cancellationToken)
-                    .ConfigureAwait(false);
+            (StreamSnapshot? found, ulong clusterId) = await streams
+                .LoadSnapshotAndClusterAsync(persistenceId, Convert(criteria), cancellationToken)
+                .ConfigureAwait(false);
+            RecoveredWriter.Loaded(actor, _store, persistenceId, clusterId);
             return found is null ? null : _store.Serializer.FromSnapshot(persistenceId, found);
         }
     }
@@ -53,7 +56,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
         await _store.ChangeAsync(
             "save_snapshot",
             metadata.PersistenceId,
-            _writer,
+            RecoveredWriter.Of(_sender),
             streams => streams.SaveSnapshotAsync(metadata.PersistenceId, stored, cancellationToken),
             cancellationToken).ConfigureAwait(false);
     }
@@ -79,7 +82,7 @@ public sealed class HarmonySnapshotStore : SnapshotStore
         _store.ChangeAsync(
             "delete_snapshots",
             persistenceId,
-            _writer,
+            RecoveredWriter.Of(_sender),
             streams => streams.DeleteSnapshotsAsync(persistenceId, Convert(criteria), cancellationToken),
             cancellationToken);
 
@@ -91,9 +94,9 @@ public sealed class HarmonySnapshotStore : SnapshotStore
     }
 
     /// <inheritdoc/>
-    protected override bool AroundReceive(Akka.Actor.Receive receive, object message)
+    protected override bool AroundReceive(Receive receive, object message)
     {
-        _writer = RecoveredWriter.Of(Sender);
+        _sender = Sender ?? ActorRefs.Nobody;
         return base.AroundReceive(receive, message);
     }
 

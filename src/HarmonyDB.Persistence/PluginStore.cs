@@ -45,9 +45,15 @@ internal sealed class PluginStore
     }
 
     /// <summary>The streams, whose requests wait as long as a call may.</summary>
-    public IEventStreams Streams => _streams.Value.Calls;
+    public IFencedStreams Streams => (IFencedStreams)_streams.Value.Calls;
 
-    /// <summary>Whether appends can name the version that they expect.</summary>
+    /// <summary>The database's name; null for the unnamed one.</summary>
+    public string? Database => _settings.Database;
+
+    /// <summary>The journal within the database.</summary>
+    public string JournalName => _settings.JournalName;
+
+    /// <summary>Whether writes can name the version that they expect.</summary>
     public VersionFence Fence { get; } = new();
 
     /// <summary>Converts events and snapshots.</summary>
@@ -61,7 +67,10 @@ internal sealed class PluginStore
     /// overloaded, also if its outcome is unknown.
     /// </summary>
     public async Task<T> CallAsync<T>(
-        string operation, string persistenceId, Func<IEventStreams, Task<T>> call, CancellationToken cancellationToken)
+        string operation,
+        string persistenceId,
+        Func<IFencedStreams, Task<T>> call,
+        CancellationToken cancellationToken)
     {
         PluginTelemetry.Operation timed = Telemetry.Start(operation, persistenceId);
         Exception? failure = null;
@@ -128,20 +137,12 @@ internal sealed class PluginStore
         string persistenceId,
         RecoveredWriter? writer,
         Func<IEventStreams, Task> call,
-        CancellationToken cancellationToken)
-    {
-        return CallAsync(operation, persistenceId, CheckAndCallAsync, cancellationToken);
-
-        async Task CheckAndCallAsync(IEventStreams streams)
-        {
-            if (writer is not null)
-            {
-                await writer.ThrowIfLostAsync(persistenceId, cancellationToken).ConfigureAwait(false);
-            }
-
-            await call(streams).ConfigureAwait(false);
-        }
-    }
+        CancellationToken cancellationToken) =>
+        CallAsync(
+            operation,
+            persistenceId,
+            streams => writer?.ChangeAsync(this, persistenceId, call, cancellationToken) ?? call(streams),
+            cancellationToken);
 
     /// <summary>
     /// Runs a query, and repeats its start while the database is unavailable or overloaded: a live one for ever. Once
@@ -176,6 +177,11 @@ internal sealed class PluginStore
             yield break;
         }
     }
+
+    /// <summary>Lists the persistence ids.</summary>
+    public IAsyncEnumerable<string> ListAsync(CancellationToken cancellationToken) =>
+        ReadAsync((streams, token) => streams.ListAsync(follow: false, token), isLive: false, cancellationToken)
+            .Select(stream => stream.Name);
 
     /// <summary>Adds a linearizable read to the health of the plugin's circuit breaker.</summary>
     public async Task<PersistenceHealthCheckResult> CheckHealthAsync(

@@ -12,12 +12,17 @@ internal sealed class RecoveredWriter
 {
     private static readonly ConditionalWeakTable<IActorRef, RecoveredWriter> ByActor = [];
 
+    // A recovery loads its snapshot before it turns to the journal.
+    private static readonly ConditionalWeakTable<IActorRef, LoadedSnapshot> Snapshots = [];
+
     private readonly PluginStore _journal;
     private readonly string _persistenceId;
+    private readonly ulong _snapshotCluster;
     private readonly Lock _gate = new();
 
-    private RecoveredWriter(PluginStore journal, string persistenceId)
+    private RecoveredWriter(PluginStore journal, string persistenceId, ulong snapshotCluster)
     {
+        _snapshotCluster = snapshotCluster;
         _journal = journal;
         _persistenceId = persistenceId;
     }
@@ -50,10 +55,18 @@ internal sealed class RecoveredWriter
             return null;
         }
 
-        var writer = new RecoveredWriter(journal, persistenceId);
+        ulong snapshotCluster = Snapshots.Remove(actor, out LoadedSnapshot? loaded)
+            && loaded.Database == journal.Database && loaded.PersistenceId == persistenceId
+                ? loaded.ClusterId
+                : 0;
+        var writer = new RecoveredWriter(journal, persistenceId, snapshotCluster);
         ByActor.AddOrUpdate(actor, writer);
         return writer;
     }
+
+    /// <summary>Notes the cluster from which an actor has loaded a snapshot; 0 if it has found none.</summary>
+    public static void Loaded(IActorRef actor, PluginStore snapshots, string persistenceId, ulong clusterId) =>
+        Snapshots.AddOrUpdate(actor, new LoadedSnapshot(snapshots.Database, persistenceId, clusterId));
 
     /// <summary>An actor's current incarnation; null if it has not recovered.</summary>
     public static RecoveredWriter? Of(IActorRef? actor) =>
@@ -63,20 +76,62 @@ internal sealed class RecoveredWriter
     public bool Writes(PluginStore journal, string persistenceId) =>
         journal == _journal && persistenceId == _persistenceId;
 
+    /// <summary>Takes the version that the recovery replays to.</summary>
+    /// <exception cref="ClusterChangedException">Its snapshot is from the cluster before a restore.</exception>
+    public void Recovers(StreamVersion version, ulong clusterId)
+    {
+        ClusterChangedException.Check(_snapshotCluster, clusterId);
+        Version = version;
+    }
+
     /// <summary>
-    /// Stops a snapshot or a delete of an actor whose events a restore has lost. The snapshot would hide the restored
-    /// events, and the delete would rely on a snapshot that may be lost too.
+    /// Saves a snapshot or deletes, unless the actor's events are lost. The snapshot would hide the restored events,
+    /// and the delete would rely on a snapshot that may be lost too.
     /// </summary>
     /// <exception cref="WriterConflictException">They are lost.</exception>
-    public async Task ThrowIfLostAsync(string persistenceId, CancellationToken cancellationToken)
+    public async Task ChangeAsync(
+        PluginStore store, string persistenceId, Func<IEventStreams, Task> change, CancellationToken cancellationToken)
     {
-        if (persistenceId == _persistenceId && Version is { Position: > 0 and long position } version
-            && await _journal.Streams.FindLossAsync(position, cancellationToken).ConfigureAwait(false) is not null)
+        if (persistenceId != _persistenceId || Version is not { } version)
         {
-            StreamInfo stored = await _journal.Streams.GetAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+            await change(store.Streams).ConfigureAwait(false);
+            return;
+        }
+
+        bool isInJournal = store.Database == _journal.Database && store.JournalName == _journal.JournalName;
+        try
+        {
+            await store.Fence.WriteAsync(isInJournal ? version : null, WriteAsync).ConfigureAwait(false);
+        }
+        catch (HistoryLostException e)
+        {
             _journal.Telemetry.CountConflict();
-            throw new WriterConflictException(
-                persistenceId, version.HighestSequenceNumber, stored.HighestSequenceNumber);
+            throw new WriterConflictException(persistenceId, version.HighestSequenceNumber, e.HighestSequenceNumber);
+        }
+
+        async Task<bool> WriteAsync(StreamVersion? expected)
+        {
+            if (expected is null)
+            {
+                await ThrowIfLostAsync(version, cancellationToken).ConfigureAwait(false);
+            }
+
+            await change(expected is null ? store.Streams : store.Streams.BuiltOn(version)).ConfigureAwait(false);
+            return true;
         }
     }
+
+    // For a write that cannot name the version: a read comes first.
+    private async Task ThrowIfLostAsync(StreamVersion version, CancellationToken cancellationToken)
+    {
+        if (version.Position is > 0 and long position
+            && await _journal.Streams.FindLossAsync(position, cancellationToken).ConfigureAwait(false) is not null)
+        {
+            StreamInfo stored =
+                await _journal.Streams.GetAsync(_persistenceId, cancellationToken).ConfigureAwait(false);
+            throw new HistoryLostException(stored.HighestSequenceNumber);
+        }
+    }
+
+    private sealed record LoadedSnapshot(string? Database, string PersistenceId, ulong ClusterId);
 }

@@ -4,8 +4,7 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Persistence;
 
 /// <summary>
-/// Appends with <see cref="AppendRequest.ExpectedVersion"/>, or without it while the cluster is below version 3.
-/// Thread-safe.
+/// Makes writes that name their stream's version, or plain ones while the cluster is below version 3. Thread-safe.
 /// </summary>
 internal sealed class VersionFence
 {
@@ -15,16 +14,20 @@ internal sealed class VersionFence
     private long _rejectedAt;
 
     /// <summary>Appends. A stream that has used the first sequence number is a conflict at every version.</summary>
-    public async Task<AppendResult> AppendAsync(
-        IEventStreams streams, AppendRequest request, StreamVersion? expected, CancellationToken cancellationToken)
+    public Task<AppendResult> AppendAsync(
+        IEventStreams streams, AppendRequest request, StreamVersion? expected, CancellationToken cancellationToken) =>
+        WriteAsync(
+            expected, version => streams.AppendAsync(request with { ExpectedVersion = version }, cancellationToken));
+
+    /// <summary>Makes a write with the expected version, or with null if the cluster is too old for one.</summary>
+    public async Task<T> WriteAsync<T>(StreamVersion? expected, Func<StreamVersion?, Task<T>> write)
     {
         long rejectedAt = Volatile.Read(ref _rejectedAt);
         if (expected is not null && (rejectedAt == 0 || Stopwatch.GetElapsedTime(rejectedAt) > RecheckInterval))
         {
             try
             {
-                return await streams.AppendAsync(request with { ExpectedVersion = expected }, cancellationToken)
-                    .ConfigureAwait(false);
+                return await write(expected).ConfigureAwait(false);
             }
             catch (ClusterVersionException)
             {
@@ -32,6 +35,6 @@ internal sealed class VersionFence
             }
         }
 
-        return await streams.AppendAsync(request, cancellationToken).ConfigureAwait(false);
+        return await write(null).ConfigureAwait(false);
     }
 }

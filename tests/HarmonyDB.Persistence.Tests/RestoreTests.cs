@@ -80,6 +80,52 @@ public sealed class RestoreTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Restore_BetweenTwoStepsOfAnActor_FencesTheSecond()
+    {
+        var app = new Plugins(await StartAsync(1));
+        await app.WriteAsync("a", 1, "kept");
+        string backup = await SaveAsync();
+        await app.WriteAsync("a", 2, "lost");
+        await app.SaveAsync("a", 2, "kept, lost");
+        var streams = (IFencedStreams)app.Streams;
+        IEventStreams checkedBefore = streams.BuiltOn(await streams.GetVersionAsync("a"));
+        using Inbox recovering = Inbox.Create(app.System);
+        PersistenceExtension persistence = Akka.Persistence.Persistence.Instance.Apply(app.System);
+        recovering.Send(
+            persistence.SnapshotStoreFor(app.SnapshotStoreId),
+            new LoadSnapshot("a", SnapshotSelectionCriteria.Latest, long.MaxValue));
+        Assert.NotNull(Assert.IsType<LoadSnapshotResult>(await recovering.ReceiveAsync(Plugins.Timeout)).Snapshot);
+
+        await RestoreAsync(backup);
+
+        recovering.Send(
+            persistence.JournalFor(app.JournalId),
+            new ReplayMessages(3, long.MaxValue, long.MaxValue, "a", recovering.Receiver));
+        object response = await recovering.ReceiveAsync(Plugins.Timeout);
+        Assert.IsType<ClusterChangedException>(Assert.IsType<ReplayMessagesFailure>(response).Cause);
+
+        // The log decides, whether the stream is behind the writer, level with it or ahead of it.
+        await app.SaveAsync("a", 1, "kept");
+        for (int next = 2; next <= 4; next++)
+        {
+            await Assert.ThrowsAsync<HistoryLostException>(
+                () => checkedBefore.SaveSnapshotAsync("a", new(2, 0, new byte[600_000])));
+            await Assert.ThrowsAsync<HistoryLostException>(() => checkedBefore.DeleteAsync("a", 2));
+            await Assert.ThrowsAsync<HistoryLostException>(() => checkedBefore.DeleteSnapshotsAsync("a", new()));
+            await app.WriteAsync("a", next, "new");
+        }
+
+        Assert.Equal(["kept", "new", "new", "new"], await app.PayloadsAsync("a"));
+        Assert.Equal("kept", (await app.LoadAsync("a"))?.Snapshot);
+
+        // A writer's own append may overtake its snapshot.
+        IEventStreams current = streams.BuiltOn(await streams.GetVersionAsync("a"));
+        await app.WriteAsync("a", 5, "own");
+        await current.DeleteAsync("a", 4);
+        Assert.Equal(["own"], await app.PayloadsAsync("a"));
+    }
+
+    [Fact]
     public async Task Recover_MovesPositionsToo()
     {
         await new Plugins(_member).WriteAsync("a", 1, "1");

@@ -8,7 +8,8 @@ using static HarmonyDB.Messages.StreamResult.Types;
 namespace HarmonyDB.Streams;
 
 /// <summary>Turns the calls of <see cref="IEventStreams"/> into commands and queries, for any transport.</summary>
-internal sealed class EventStreams(StreamTransport transport, string journal) : IEventStreams
+internal sealed class EventStreams(StreamTransport transport, string journal, StreamVersion? builtOn = null)
+    : IFencedStreams
 {
     private readonly ByteString _journal = StreamEncoding.Journal(journal);
 
@@ -22,15 +23,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
             First = request.FirstSequenceNumber ?? (request.Events is [var first, ..] ? first.SequenceNumber : 0),
             Last = request.LastSequenceNumber ?? (request.Events is [.., var last] ? last.SequenceNumber : 0),
         };
-        if (request.ExpectedVersion is { } expected)
-        {
-            command.Expected = new ExpectedVersion { Highest = expected.HighestSequenceNumber };
-            if (expected.Position is { } position)
-            {
-                command.Expected.Position = position;
-            }
-        }
-
+        command.Expected = ToWire(request.ExpectedVersion);
         ReadOnlyMemory<byte> run = StreamEncoding.Encode(request.Events, command.Append);
         StreamResult result = await transport.WriteAsync(command, run, cancellationToken).ConfigureAwait(false);
         return new AppendResult(result.Outcome == Outcome.Done, result.Highest, result.Position);
@@ -58,7 +51,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
     {
         StreamCommand command = Command(stream);
         command.DeleteThrough = Math.Max(0, through);
-        await transport.WriteAsync(command, default, cancellationToken).ConfigureAwait(false);
+        await WriteFencedAsync(command, default, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -77,11 +70,19 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
     }
 
     /// <inheritdoc/>
-    public async Task<StreamVersion> GetVersionAsync(string stream, CancellationToken cancellationToken = default)
+    public async Task<StreamVersion> GetVersionAsync(string stream, CancellationToken cancellationToken = default) =>
+        (await GetVersionAndClusterAsync(stream, cancellationToken).ConfigureAwait(false)).Version;
+
+    /// <inheritdoc/>
+    public async Task<(StreamVersion Version, ulong ClusterId)> GetVersionAndClusterAsync(
+        string stream, CancellationToken cancellationToken)
     {
         StreamPage page = await ReadOneAsync(Query(Kind.Stream, stream), cancellationToken).ConfigureAwait(false);
-        return new StreamVersion(page.Streams[0].Highest, page.Streams[0].Position);
+        return (new StreamVersion(page.Streams[0].Highest, page.Streams[0].Position), page.ClusterId);
     }
+
+    /// <inheritdoc/>
+    public IEventStreams BuiltOn(StreamVersion version) => new EventStreams(transport, journal, version);
 
     /// <inheritdoc/>
     public async Task<PositionLoss?> FindLossAsync(long position, CancellationToken cancellationToken = default)
@@ -151,26 +152,31 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
 
         StreamCommand command = Command(stream);
         command.SaveSnapshot = new SnapshotId { Sequence = snapshot.SequenceNumber, Timestamp = snapshot.Timestamp };
-        await transport.WriteAsync(command, snapshot.Data, cancellationToken).ConfigureAwait(false);
+        await WriteFencedAsync(command, snapshot.Data, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public async Task<StreamSnapshot?> LoadSnapshotAsync(
-        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default)
+        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken = default) =>
+        (await LoadSnapshotAndClusterAsync(stream, criteria, cancellationToken).ConfigureAwait(false)).Snapshot;
+
+    /// <inheritdoc/>
+    public async Task<(StreamSnapshot? Snapshot, ulong ClusterId)> LoadSnapshotAndClusterAsync(
+        string stream, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
         StreamQuery query = Query(stream, criteria);
         (query.Limit, query.WithData) = (1, true);
 
         // A snapshot may be replaced or deleted while its chunks are read. Then another one matches, or none.
-        while ((await ReadOneAsync(query, cancellationToken).ConfigureAwait(false)).Snapshots is [var found])
+        while (await ReadOneAsync(query, cancellationToken).ConfigureAwait(false) is { Snapshots: [var found] } page)
         {
             if (await ReadContentAsync(found, cancellationToken).ConfigureAwait(false) is { } content)
             {
-                return new StreamSnapshot(found.Id.Sequence, found.Id.Timestamp, content);
+                return (new StreamSnapshot(found.Id.Sequence, found.Id.Timestamp, content), page.ClusterId);
             }
         }
 
-        return null;
+        return (null, 0);
     }
 
     /// <inheritdoc/>
@@ -196,7 +202,7 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
                 MinTimestamp = criteria.MinTimestamp,
                 MaxTimestamp = criteria.MaxTimestamp,
             };
-            result = await transport.WriteAsync(command, default, cancellationToken).ConfigureAwait(false);
+            result = await WriteFencedAsync(command, default, cancellationToken).ConfigureAwait(false);
         }
         while (result.Outcome == Outcome.Unfinished);
     }
@@ -207,6 +213,21 @@ internal sealed class EventStreams(StreamTransport transport, string journal) : 
         JournalState s = (await ReadOneAsync(Query(Kind.Statistics), cancellationToken).ConfigureAwait(false)).Journal;
         return new JournalStatistics(
             s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
+    }
+
+    private static ExpectedVersion? ToWire(StreamVersion? version) => version switch
+    {
+        { Position: { } position } known => new() { Highest = known.HighestSequenceNumber, Position = position },
+        { } known => new() { Highest = known.HighestSequenceNumber },
+        null => null,
+    };
+
+    private async Task<StreamResult> WriteFencedAsync(
+        StreamCommand command, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    {
+        command.Expected = ToWire(builtOn);
+        StreamResult result = await transport.WriteAsync(command, content, cancellationToken).ConfigureAwait(false);
+        return result.Outcome != Outcome.Conflict ? result : throw new HistoryLostException(result.Highest);
     }
 
     // Null if chunks are missing.

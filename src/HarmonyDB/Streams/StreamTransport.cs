@@ -80,6 +80,9 @@ internal sealed record StreamTransport(
                     Upload = command.Upload,
                     Stage = index,
                     Data = chunk,
+
+                    // A cluster that is too old for it says so before anything is uploaded.
+                    Expected = command.Expected,
                 };
                 Checked(await Write(stage, token).ConfigureAwait(false));
             }).ConfigureAwait(false);

@@ -57,7 +57,8 @@ internal sealed class EventStreamWriter
         bool creates = command.ActionCase is Action.Append or Action.Import or Action.SaveSnapshot or Action.Stage;
         if (_trees.Journal(command.Journal.Span, creates) is not { } counters)
         {
-            return new StreamResult { Outcome = creates ? Outcome.TooManyJournals : Outcome.Done };
+            Outcome ofNothing = command.Expected?.Highest > 0 ? Outcome.Conflict : Outcome.Done;
+            return new StreamResult { Outcome = creates ? Outcome.TooManyJournals : ofNothing };
         }
 
         counters.Number = _isVersion3 ? Math.Max(counters.Number, _floor) : counters.Number;
@@ -67,6 +68,9 @@ internal sealed class EventStreamWriter
         {
             Action.Append => Append(journal, counters, ref stream, command),
             Action.Import => Import(journal, counters, command),
+            Action.SaveSnapshot or Action.DeleteThrough or Action.DeleteSnapshots
+                when command.Expected is { } expected && !Contains(journal, counters, stream, expected) =>
+                TakeEvents(journal, command, isConflict: true, out _),
             Action.SaveSnapshot => SaveSnapshot(journal, counters, stream, command),
             Action.Stage => _uploads.Stage(journal, counters, command),
             Action.DeleteThrough or Action.DeleteSnapshots or Action.Purge or Action.Abandon =>
@@ -137,6 +141,12 @@ internal sealed class EventStreamWriter
         Topics.Add(StreamLayout.Topic(Kind.AllEvents, command.Journal.Span, []));
         return Outcome.Done;
     }
+
+    // Whether a stream still has the history up to a version. Its writer may have appended more since.
+    private bool Contains(in StreamKey journal, JournalRecord counters, StreamRecord stream, ExpectedVersion version) =>
+        (stream.Highest > version.Highest || stream.IsAt(version))
+        && (version.Position == 0
+            || new RestoreMarks(new TreeView(_system)).FindLoss(journal, counters, version.Position) is null);
 
     private void Skip(in StreamKey journal, JournalRecord counters, long through)
     {
