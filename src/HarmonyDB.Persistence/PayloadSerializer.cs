@@ -11,6 +11,8 @@ namespace HarmonyDB.Persistence;
 /// <param name="defaultSerializer">The serializer for types without a binding; null for that of <c>object</c>.</param>
 internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defaultSerializer)
 {
+    private Func<StoredPayload, object>? _deserialize;
+
     /// <summary>Serializes an event, with a timestamp in UTC ticks.</summary>
     public StreamEvent ToEvent(IPersistentRepresentation message, long now)
     {
@@ -30,26 +32,10 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
 
     /// <summary>Deserializes an event, without event adapters.</summary>
     /// <exception cref="UnreadableEventException">That failed.</exception>
-    public Persistent FromEvent(StoredEvent stored)
-    {
-        try
-        {
-            var payload = StoredPayload.Decode(stored.Data);
-            return new Persistent(
-                Deserialize(payload),
-                stored.SequenceNumber,
-                stored.Stream,
-                payload.Manifest,
-                isDeleted: false,
-                ActorRefs.NoSender,
-                payload.WriterGuid,
-                stored.Timestamp);
-        }
-        catch (Exception e)
-        {
-            throw UnreadableEventException.Of(stored, e);
-        }
-    }
+    public Persistent FromEvent(StoredEvent stored) => FromEvent(stored, _deserialize ??= Deserialize);
+
+    /// <summary>The same with a <see cref="RawPayload"/>.</summary>
+    public static IPersistentRepresentation FromEventAsRaw(StoredEvent stored) => FromEvent(stored, RawPayload.Of);
 
     /// <summary>Serializes a snapshot.</summary>
     public StreamSnapshot ToSnapshot(SnapshotMetadata metadata, object state) =>
@@ -72,8 +58,49 @@ internal sealed class PayloadSerializer(ExtendedActorSystem system, string? defa
         }
     }
 
+    /// <summary>Whether stored data holds a payload: the same bytes if it is raw, and else the same fields.</summary>
+    public bool Holds(ReadOnlyMemory<byte> data, object payload)
+    {
+        try
+        {
+            var stored = StoredPayload.Decode(data);
+            return payload is RawPayload raw
+                ? raw.IsStoredAs(stored)
+                : ObjectGraph.AreEqual(payload, Deserialize(stored));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return false;
+        }
+    }
+
+    private static Persistent FromEvent(StoredEvent stored, Func<StoredPayload, object> read)
+    {
+        try
+        {
+            var payload = StoredPayload.Decode(stored.Data);
+            return new Persistent(
+                read(payload),
+                stored.SequenceNumber,
+                stored.Stream,
+                payload.Manifest,
+                isDeleted: false,
+                ActorRefs.NoSender,
+                payload.WriterGuid,
+                stored.Timestamp);
+        }
+        catch (Exception e)
+        {
+            throw UnreadableEventException.Of(stored, e);
+        }
+    }
+
+    private StoredPayload Serialize(object value) => value is RawPayload raw
+        ? new StoredPayload(raw.SerializerId, raw.SerializerManifest, raw.Bytes)
+        : SerializeObject(value);
+
     // The transport information gives actor references their address.
-    private StoredPayload Serialize(object value) => Serialization.WithTransport(
+    private StoredPayload SerializeObject(object value) => Serialization.WithTransport(
         system,
         (Serializer: system.Serialization.FindSerializerFor(value, defaultSerializer), Value: value),
         static s => new StoredPayload(

@@ -4,12 +4,14 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Persistence;
+using Akka.Persistence.Fsm;
 using Akka.Persistence.Query;
 using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Query;
 using Akka.Streams.Dsl;
 using HarmonyDB.Client;
 using HarmonyDB.Hosting;
+using Microsoft.Data.Sqlite;
 using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
@@ -31,7 +33,7 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
         SnapshotPluginId = _source.SnapshotStoreId,
         TargetJournalPluginId = _target.JournalId,
         TargetSnapshotPluginId = _target.SnapshotStoreId,
-        AdditionalPersistenceIds = ["emptied"],
+        AdditionalPersistenceIds = ["emptied", "a", "emptied"],
     };
 
     [Theory]
@@ -47,7 +49,7 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
 
         JournalCopyProgress totals = await copy.RunAsync();
 
-        Assert.Equal(new JournalCopyProgress(106, 3, totals.PersistenceIds, 0, keepsOffsets), totals);
+        Assert.Equal(new JournalCopyProgress(106, 3, Ids.Length, 0, keepsOffsets), totals);
         await AssertSameIdsAsync();
         IImmutableList<EventEnvelope> original = await _source.AllAsync(Sql.CurrentAllEvents(Offset.NoOffset()));
         IImmutableList<EventEnvelope> copied = await _target.AllAsync(_target.Queries.CurrentAllEvents());
@@ -114,11 +116,113 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
     }
 
     [Fact]
+    public async Task SecondRun_FollowsTheSourcesDeletes_AndSavedOffsetsStayValid()
+    {
+        await using var nodes = new TestNodes();
+        (Plugins source, Plugins target, JournalCopyOptions options) = await StartOwnAsync(nodes);
+        await source.WriteAsync("a", 1, Plugins.Tag("a1", "", "red"));
+        await source.WriteAsync("cart", 1, "old");
+        await source.SaveAsync("cart", 1, "deleted later");
+        await source.SaveAsync("cursor", 0, "only a snapshot");
+        string[] ids = await RunQueryOfTheManualAsync(nodes);
+        await new JournalCopy(source.System, options with { AdditionalPersistenceIds = ids }).RunAsync();
+        await source.WriteAsync("cart", 2, "2", "3", "4");
+        await source.DeleteAsync("cart", 4);
+        await source.AskSnapshotsAsync<DeleteSnapshotsSuccess>(
+            new DeleteSnapshots("cart", SnapshotSelectionCriteria.Latest));
+
+        JournalCopyProgress totals = await new JournalCopy(source.System, options).RunAsync();
+
+        Assert.Equal(new JournalCopyProgress(0, 0, 3, 0, true), totals);
+        Assert.Null(await target.LoadAsync("cart"));
+        Assert.Empty(await target.PayloadsAsync("cart"));
+        Assert.Equal("only a snapshot", (await target.LoadAsync("cursor"))?.Snapshot);
+        await target.Start("a").PersistAsync("new");
+        IImmutableList<EventEnvelope> news = await target.AllAsync(target.Queries.CurrentAllEvents(Offset.Sequence(5)));
+        Assert.Equal("new", Assert.Single(news).Event);
+        Assert.Null(await target.Queries.FindLossAsync(Offset.Sequence(5)));
+    }
+
+    // The serializers of Typed and Named change the text whenever they read it.
+    [Fact]
+    public async Task Payloads_KeepTheirBytes_OrTheCopySaysThatTheyChanged()
+    {
+        await using var nodes = new TestNodes();
+        (Plugins source, Plugins target, JournalCopyOptions options) = await StartOwnAsync(nodes);
+        var change = new PersistentFSM.StateChangeEvent("open", null);
+        await source.WriteAsync("a", 1, "plain", new Named("x"), change);
+        await source.WriteAsync("b", 1, "plain");
+        await source.SaveAsync("b", 1, new Typed("y"));
+
+        Assert.Equal(0, (await new JournalCopy(source.System, options).RunAsync()).Reserialized);
+
+        object[] payloads = await target.PayloadsAsync("a");
+        Assert.Equal(["plain", new Named("x as named-ü")], payloads[..2]);
+        Assert.Equal("open", Assert.IsType<PersistentFSM.StateChangeEvent>(payloads[2]).StateIdentifier);
+        Assert.Equal(new Typed("y as Typed"), (await target.LoadAsync("b"))?.Snapshot);
+
+        Plugins other = Plugins.Add(source.System);
+        var again = new JournalCopy(source.System, options with
+        {
+            KeepBytes = false,
+            TargetJournalPluginId = other.JournalId,
+            TargetSnapshotPluginId = other.SnapshotStoreId,
+        });
+        JournalCopyException failure = await Assert.ThrowsAsync<JournalCopyException>(() => again.RunAsync());
+        Assert.Equal(
+            ["\"a\": event 2 at offset 2 has another payload", "\"b\": snapshot 1 has another payload"],
+            failure.Differences.Order(StringComparer.Ordinal));
+        Assert.Equal(5, failure.Totals.Reserialized);
+    }
+
+    [Fact]
+    public async Task Event_ThatCannotBeReadOrStored_IsNamed()
+    {
+        await using var nodes = new TestNodes();
+        (Plugins source, _, JournalCopyOptions options) = await StartOwnAsync(nodes);
+        await source.WriteAsync("a", 1, Enumerable.Range(1, 9).Select(n => $"{n}"));
+        var copy = new JournalCopy(source.System, options);
+        await using var database = new SqliteConnection($"Data Source={nodes.Root}/source.db;Pooling=False");
+        await database.OpenAsync();
+        await using var update = new SqliteCommand(
+            "UPDATE journal SET identifier = -identifier WHERE ordering = 7", database);
+        await update.ExecuteNonQueryAsync();
+
+        UnreadableEventException unreadable = await Assert.ThrowsAsync<UnreadableEventException>(() => copy.RunAsync());
+        Assert.Equal(("a", 7), (unreadable.PersistenceId, unreadable.SequenceNr));
+
+        await update.ExecuteNonQueryAsync();
+        await source.WriteAsync("a", 10, Plugins.Tag("10", new string('t', 1025)));
+        Exception tooLong = await Assert.ThrowsAsync<InvalidRequestException>(() => copy.RunAsync());
+        Assert.StartsWith("Event 10 of \"a\" at offset 10", tooLong.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Copy_FromAJournalWithEventAdapters_IsRejected()
     {
         string adapted = Plugins.Add(_source.System, WordsAdapter.Settings).JournalId;
         Assert.Throws<ConfigurationException>(
             () => new JournalCopy(_source.System, Options with { JournalPluginId = adapted }));
+    }
+
+    private static async Task<(Plugins Source, Plugins Target, JournalCopyOptions Options)> StartOwnAsync(
+        TestNodes nodes)
+    {
+        var source = new Plugins(await SqlSource.StartAsync(nodes), "sql");
+        var sql = PersistenceQuery.Get(source.System).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
+        return (source, new(source.System), new(sql, source.JournalId) { SnapshotPluginId = source.SnapshotStoreId });
+    }
+
+    private static async Task<string[]> RunQueryOfTheManualAsync(TestNodes nodes)
+    {
+        using var manual = new StreamReader(typeof(Plugins).Assembly.GetManifestResourceStream("persistence.md")!);
+        string line = (await manual.ReadToEndAsync()).Split('\n')
+            .Single(each => each.Contains("AdditionalPersistenceIds = ", StringComparison.Ordinal));
+        await using var database = new SqliteConnection($"Data Source={nodes.Root}/source.db;Pooling=False");
+        await database.OpenAsync();
+        await using var query = new SqliteCommand(line.Split("//")[1], database);
+        await using SqliteDataReader rows = await query.ExecuteReaderAsync();
+        return [.. rows.Cast<System.Data.IDataRecord>().Select(row => row.GetString(0))];
     }
 
     private static string Text(EventEnvelope e) =>
@@ -158,14 +262,14 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
 
         public Plugins Plugins { get; private set; } = null!;
 
-        public async Task InitializeAsync()
+        internal static Task<ActorSystem> StartAsync(TestNodes nodes)
         {
             string connection = $"""
-                connection-string = "Data Source={_nodes.Root.Replace('\\', '/')}/source.db;Pooling=False"
+                connection-string = "Data Source={nodes.Root.Replace('\\', '/')}/source.db;Pooling=False"
                 provider-name = "SQLite.MS"
                 auto-initialize = true
                 """;
-            ActorSystem system = await _nodes.StartAsync(akka => akka
+            return nodes.StartAsync(akka => akka
                 .AddHocon($$"""
                     akka.persistence.journal.sql { {{connection}} }
                     akka.persistence.snapshot-store.sql { {{connection}} }
@@ -177,9 +281,13 @@ public sealed class JournalCopyTests(JournalCopyTests.SqlSource fixture) : IClas
                     }
                     """, HoconAddMode.Prepend)
                 .AddHocon(SqlPersistence.DefaultConfiguration, HoconAddMode.Append)
-                .WithHarmonyDb(_nodes.In("local"))
+                .WithHarmonyDb(nodes.In("local"))
                 .WithHarmonyPersistence());
-            Plugins = new Plugins(system, "sql");
+        }
+
+        public async Task InitializeAsync()
+        {
+            Plugins = new Plugins(await StartAsync(_nodes), "sql");
             await Plugins.WriteAsync("emptied", 1, "w", "x", "y", "z");
             await Plugins.WriteAsync("trimmed", 1, Enumerable.Range(1, 10).Select(n => $"event {n}"));
             for (int first = 1; first <= 200; first += 50)

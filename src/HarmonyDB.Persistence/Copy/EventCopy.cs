@@ -13,13 +13,22 @@ namespace HarmonyDB.Persistence;
 /// <param name="target">HarmonyDB's journal.</param>
 /// <param name="position">The target's position.</param>
 /// <param name="keepsOffsets">Whether an event's position is its offset in the source.</param>
-internal sealed class EventCopy(SourcePlugins source, PluginStore target, long position, bool keepsOffsets)
+internal sealed class EventCopy(CopySource source, PluginStore target, long position, bool keepsOffsets)
 {
     private const int MaxImportBytes = 1 << 20;
 
+    // Deleted events are invisible, so the source's last offset is unknown. This is beyond any journal's.
+    private const long MinReservedPositions = 1L << 40;
+    private const long MaxPosition = 1L << 62;
+
+    private long _reserialized;
+
+    /// <summary>How many of the events that it has read were deserialized, and serialized again.</summary>
+    public long Reserialized => Interlocked.Read(ref _reserialized);
+
     /// <summary>An offset as a position; null if it cannot be one.</summary>
     public static long? PositionOf(Offset offset) =>
-        offset is Sequence { Value: >= 1 and <= 1L << 62 and var value } ? value : null;
+        offset is Sequence { Value: >= 1 and <= MaxPosition and var value } ? value : null;
 
     /// <summary>Stores those of the next envelopes that the target does not have.</summary>
     /// <returns>How many it stored.</returns>
@@ -65,6 +74,25 @@ internal sealed class EventCopy(SourcePlugins source, PluginStore target, long p
         return events.Count(e => e is not null);
     }
 
+    /// <summary>Makes the application's events follow all offsets that the source can have given out.</summary>
+    /// <returns>False if the cluster is below version 3, which cannot do that.</returns>
+    public async Task<bool> TryReserveOffsetsAsync(CancellationToken cancellationToken)
+    {
+        long through = Math.Min(MaxPosition, position + Math.Max(MinReservedPositions, position / 4));
+        var request = new EventImport(position, []) { ReservedThrough = through };
+        try
+        {
+            EventImportResult result = await target
+                .CallAsync("copy", "", streams => streams.ImportAsync(request, cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
+            return result.Succeeded ? true : throw Rejected();
+        }
+        catch (ClusterVersionException)
+        {
+            return false;
+        }
+    }
+
     // An event that the replay lacks was deleted meanwhile, and stays null.
     private async ValueTask ReadAsync(
         IGrouping<string, (int Index, EventEnvelope Item)> ofId, StreamEvent?[] events,
@@ -81,10 +109,20 @@ internal sealed class EventCopy(SourcePlugins source, PluginStore target, long p
             return;
         }
 
-        (List<IPersistentRepresentation> replayed, _) = await source
-            .ReplayAsync(
-                ofId.Key, stored.HighestSequenceNumber + 1, wanted.Keys.Max(), wanted.Count + 1, cancellationToken)
-            .ConfigureAwait(false);
+        List<IPersistentRepresentation> replayed;
+        try
+        {
+            (replayed, _) = await source
+                .ReplayAsync(
+                    ofId.Key, stored.HighestSequenceNumber + 1, wanted.Keys.Max(), wanted.Count + 1, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (UnreadableEventException e) when (e.Offset is null && wanted.ContainsKey(e.SequenceNr))
+        {
+            long? offset = PositionOf(wanted[e.SequenceNr].Item.Offset);
+            throw new UnreadableEventException("The source's event", ofId.Key, e.SequenceNr, offset, e.InnerException!);
+        }
+
         foreach (IPersistentRepresentation message in replayed)
         {
             (int index, EventEnvelope envelope) = wanted.TryGetValue(message.SequenceNr, out var found)
@@ -92,12 +130,48 @@ internal sealed class EventCopy(SourcePlugins source, PluginStore target, long p
                 : throw new InvalidOperationException(
                     $"The source's query has skipped event {message.SequenceNr} of {ofId.Key}. Stop its writers, and "
                     + $"run the copy again with {nameof(JournalCopyOptions.KeepOffsets)} set to false.");
-            StreamEvent serialized = target.Serializer.ToEvent(message, envelope.Timestamp);
-            events[index] = message.Payload is Tagged ? serialized : serialized with { Tags = envelope.Tags ?? [] };
+            try
+            {
+                StreamEvent serialized = target.Serializer.ToEvent(message, envelope.Timestamp);
+                IEnumerable<string> tags = message.Payload is Tagged ? serialized.Tags : envelope.Tags ?? [];
+
+                // No query can ask for an empty tag, and HarmonyDB has none.
+                events[index] = serialized with { Tags = [.. tags.Where(tag => !string.IsNullOrEmpty(tag))] };
+            }
+            catch (Exception e)
+            {
+                throw new UnreadableEventException(
+                    "The source's event", ofId.Key, message.SequenceNr, PositionOf(envelope.Offset), e);
+            }
+
+            Interlocked.Add(ref _reserialized, CopySource.PayloadOf(message) is RawPayload ? 0 : 1);
         }
     }
 
+    // One by one after a rejection, to name the event that breaks a limit.
     private async Task ImportAsync(List<StoredEvent> batch, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await ImportWholeAsync(batch, cancellationToken).ConfigureAwait(false);
+        }
+        catch (InvalidRequestException e) when (batch is [var only])
+        {
+            throw new InvalidRequestException(
+                e.Reason,
+                $"Event {only.SequenceNumber} of \"{only.Stream}\" at offset {only.Position} cannot be stored: "
+                + e.Message);
+        }
+        catch (InvalidRequestException)
+        {
+            foreach (StoredEvent one in batch)
+            {
+                await ImportAsync([one], cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task ImportWholeAsync(List<StoredEvent> batch, CancellationToken cancellationToken)
     {
         int attempts = 0;
         EventImportResult result = await target.CallAsync(
@@ -113,9 +187,10 @@ internal sealed class EventCopy(SourcePlugins source, PluginStore target, long p
         // An attempt whose outcome was unknown may have stored it.
         position = result.Succeeded || (attempts > 1 && result.Position == batch[^1].Position)
             ? result.Position
-            : throw new InvalidOperationException(
-                $"The target journal has rejected the events after position {position}: "
-                + "something else writes to it, or "
-                + "the source's query does not give an id's events in order.");
+            : throw Rejected();
     }
+
+    private InvalidOperationException Rejected() => new(
+        $"The target journal has rejected the events after position {position}: something else writes to it, or the "
+        + "source's query does not give an id's events in order.");
 }

@@ -1,11 +1,7 @@
-using System.Runtime.CompilerServices;
-using Akka;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Query;
-using Akka.Streams;
-using Akka.Streams.Dsl;
 using HarmonyDB.Client;
 
 namespace HarmonyDB.Persistence;
@@ -16,17 +12,15 @@ namespace HarmonyDB.Persistence;
 /// </summary>
 /// <remarks>
 /// The target is its own checkpoint: a run that was interrupted, or whose source has grown, is continued by another
-/// run. The source is only read. Payloads are deserialized and serialized again, so the ActorSystem needs their types
-/// and serializers. Make one run at a time.
+/// run. The source is only read. The ActorSystem needs the application's serializers, and the types of the payloads
+/// that cannot keep their bytes. Make one run at a time.
 /// </remarks>
 public sealed class JournalCopy
 {
-    private const int EnvelopesAtOnce = 500;
     private const int IdsAtOnce = 8;
 
     private readonly ActorSystem _system;
     private readonly JournalCopyOptions _options;
-    private readonly SourcePlugins _source;
     private readonly PluginStore _journal;
     private readonly PluginStore? _snapshots;
 
@@ -47,7 +41,8 @@ public sealed class JournalCopy
                 nameof(options));
         }
 
-        (_system, _options, _source) = (system, options, new SourcePlugins(system, options));
+        _system = system;
+        _options = options;
         Config section = system.Settings.Config.GetConfig(options.JournalPluginId) is { IsEmpty: false } found
             ? found
             : throw new ConfigurationException($"There is no journal \"{options.JournalPluginId}\".");
@@ -64,59 +59,40 @@ public sealed class JournalCopy
             : new PluginStore(system, PluginSettings.From(system, options.TargetSnapshotPluginId));
     }
 
-    /// <summary>Copies what the target does not have yet: first events, then each id's deletes and snapshots.</summary>
+    /// <summary>
+    /// Copies what the target does not have yet: first events, then each id's deletes and snapshots. It ends by
+    /// comparing each id with the source.
+    /// </summary>
     /// <param name="progress">Is called after each step, never concurrently.</param>
     /// <param name="cancellationToken">Interrupts it. What it has stored is durable, and stays.</param>
     /// <returns>The totals of this run. The copy is complete if the source is idle and no id is behind.</returns>
     /// <exception cref="InvalidOperationException">
     /// The target has other events, or the source is inconsistent.
     /// </exception>
+    /// <exception cref="JournalCopyException">The copy differs from the source.</exception>
+    /// <exception cref="UnreadableEventException">An event of the source cannot be read or serialized.</exception>
     /// <exception cref="TimeoutException">The source has not responded.</exception>
     /// <exception cref="HarmonyException">There was no quorum for the plugin's <c>call-timeout</c>.</exception>
     public async Task<JournalCopyProgress> RunAsync(
         Action<JournalCopyProgress>? progress = null, CancellationToken cancellationToken = default)
     {
-        long position = await PositionAsync(cancellationToken).ConfigureAwait(false);
-        await CheckTargetAsync(cancellationToken).ConfigureAwait(false);
-        bool keepsOffsets = _options.KeepOffsets && _options.Queries is ICurrentAllEventsQuery
-            && (await FirstAsync(Offset.NoOffset(), cancellationToken).ConfigureAwait(false) is not { } first
-                || EventCopy.PositionOf(first.Offset) is not null);
-        Source<string, NotUsed> ids = ((ICurrentPersistenceIdsQuery)_options.Queries).CurrentPersistenceIds()
-            .Concat(Source.From(_options.AdditionalPersistenceIds));
-        Source<EventEnvelope, NotUsed> envelopes = _options.Queries is ICurrentAllEventsQuery all
-            ? all.CurrentAllEvents(keepsOffsets && position > 0 ? Offset.Sequence(position) : Offset.NoOffset())
-            : ids.ConcatMany(id => ((ICurrentEventsByPersistenceIdQuery)_options.Queries)
-                .CurrentEventsByPersistenceId(id, 0, long.MaxValue));
-
-        var totals = new JournalCopyProgress(0, 0, 0, 0, keepsOffsets);
-        var events = new EventCopy(_source, _journal, position, keepsOffsets);
-        await foreach (EventEnvelope[] batch in Read(envelopes, cancellationToken).Chunk(EnvelopesAtOnce)
-            .ConfigureAwait(false))
+        CopySource source = await CopySource.OpenAsync(_system, _options, cancellationToken).ConfigureAwait(false);
+        await using var disposal = source.ConfigureAwait(false);
+        await CheckTargetAsync(source, cancellationToken).ConfigureAwait(false);
+        JournalCopyProgress totals;
+        bool hasReserved;
+        try
         {
-            totals = totals with
-            {
-                Events = totals.Events + await events.StoreAsync(batch, cancellationToken).ConfigureAwait(false),
-            };
-            progress?.Invoke(totals);
+            (totals, hasReserved) = await CopyEventsAsync(source, progress, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not (OperationCanceledException or TimeoutException or HarmonyException
+            or UnreadableEventException))
+        {
+            await ThrowIfAnEventIsUnreadableAsync(source, cancellationToken).ConfigureAwait(false);
+            throw;
         }
 
-        var gate = new Lock();
-        await Parallel.ForEachAsync(Read(ids, cancellationToken), InParallel(cancellationToken), async (id, token) =>
-        {
-            bool isLevel = await CopyNumbersAsync(id, token).ConfigureAwait(false);
-            int snapshots = isLevel ? await CopySnapshotsAsync(id, token).ConfigureAwait(false) : 0;
-            lock (gate)
-            {
-                totals = totals with
-                {
-                    Snapshots = totals.Snapshots + snapshots,
-                    PersistenceIds = totals.PersistenceIds + 1,
-                    IdsBehind = totals.IdsBehind + (isLevel ? 0 : 1),
-                };
-                progress?.Invoke(totals);
-            }
-        }).ConfigureAwait(false);
-        return totals;
+        return await FinishIdsAsync(source, totals, hasReserved, progress, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -130,7 +106,16 @@ public sealed class JournalCopy
     public async Task<Offset> MapOffsetAsync(Offset sourceOffset, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(sourceOffset);
-        if (await FirstAsync(sourceOffset, cancellationToken).ConfigureAwait(false) is not { } next)
+        if (_options.Queries is not ICurrentAllEventsQuery)
+        {
+            throw new InvalidOperationException(
+                "The source has no CurrentAllEvents, so its offsets cannot be translated.");
+        }
+
+        CopySource source = await CopySource.OpenAsync(_system, _options, cancellationToken).ConfigureAwait(false);
+        await using var disposal = source.ConfigureAwait(false);
+        if (await source.EventsAsync(sourceOffset, cancellationToken).FirstOrDefaultAsync(cancellationToken)
+            .ConfigureAwait(false) is not { } next)
         {
             return Offset.Sequence(await PositionAsync(cancellationToken).ConfigureAwait(false));
         }
@@ -147,14 +132,14 @@ public sealed class JournalCopy
         new() { MaxDegreeOfParallelism = IdsAtOnce, CancellationToken = cancellationToken };
 
     // Events that the application wrote here would take the place of the source's.
-    private async Task CheckTargetAsync(CancellationToken cancellationToken)
+    private async Task CheckTargetAsync(CopySource source, CancellationToken cancellationToken)
     {
         if (await FindAsync(new EventQuery { Last = 1 }, cancellationToken).ConfigureAwait(false) is not { } last)
         {
             return;
         }
 
-        (List<IPersistentRepresentation> same, long highest) = await _source
+        (List<IPersistentRepresentation> same, long highest) = await source
             .ReplayAsync(last.Stream, last.SequenceNumber, last.SequenceNumber, 1, cancellationToken)
             .ConfigureAwait(false);
         if (highest < last.SequenceNumber
@@ -169,71 +154,83 @@ public sealed class JournalCopy
             (original.WriterGuid ?? "") == copy.WriterGuid;
     }
 
-    // Gives the target the id's highest number and its deletes. False if the source has newer events.
-    private async Task<bool> CopyNumbersAsync(string id, CancellationToken cancellationToken)
+    private async Task<(JournalCopyProgress Totals, bool HasReserved)> CopyEventsAsync(
+        CopySource source, Action<JournalCopyProgress>? progress, CancellationToken cancellationToken)
     {
-        StreamInfo stored = await _journal.CallAsync(
-            "copy", id, s => s.GetAsync(id, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
-        (List<IPersistentRepresentation> oldest, long highest) =
-            await _source.ReplayAsync(id, 1, long.MaxValue, 1, cancellationToken).ConfigureAwait(false);
-        if (highest > stored.HighestSequenceNumber)
-        {
-            (List<IPersistentRepresentation> newer, _) = await _source
-                .ReplayAsync(id, stored.HighestSequenceNumber + 1, highest, 1, cancellationToken).ConfigureAwait(false);
-            if (newer.Count > 0)
-            {
-                return false;
-            }
-
-            var raise = new AppendRequest(id, []) { FirstSequenceNumber = highest, LastSequenceNumber = highest };
-            await _journal.CallAsync("copy", id, s => s.AppendAsync(raise, cancellationToken), cancellationToken)
+        long position = await PositionAsync(cancellationToken).ConfigureAwait(false);
+        bool keepsOffsets = _options.KeepOffsets && source.HasAllEvents
+            && await source.EventsAsync(Offset.NoOffset(), cancellationToken).Take(1)
+                .AllAsync(first => EventCopy.PositionOf(first.Offset) is not null, cancellationToken)
                 .ConfigureAwait(false);
+        Offset after = keepsOffsets && position > 0 ? Offset.Sequence(position) : Offset.NoOffset();
+        var totals = new JournalCopyProgress(0, 0, 0, 0, keepsOffsets);
+        var events = new EventCopy(source, _journal, position, keepsOffsets);
+        await foreach (EventEnvelope[] batch in source.EventsAsync(after, cancellationToken)
+            .Chunk(CopySource.EventsAtOnce).ConfigureAwait(false))
+        {
+            int stored = await events.StoreAsync(batch, cancellationToken).ConfigureAwait(false);
+            totals = totals with { Events = totals.Events + stored, Reserialized = events.Reserialized };
+            progress?.Invoke(totals);
         }
 
-        long deleted = oldest is [var first, ..] ? first.SequenceNr - 1 : highest;
-        if (deleted > stored.DeletedThrough)
-        {
-            await _journal.CallAsync("copy", id, s => s.DeleteAsync(id, deleted, cancellationToken), cancellationToken)
-                .ConfigureAwait(false);
-        }
-
-        return true;
+        return (totals, keepsOffsets && await events.TryReserveOffsetsAsync(cancellationToken).ConfigureAwait(false));
     }
 
-    private async Task<int> CopySnapshotsAsync(string id, CancellationToken cancellationToken)
+    // A query that fails does not say on which event. A replay of what is left to copy does.
+    private async Task ThrowIfAnEventIsUnreadableAsync(CopySource source, CancellationToken cancellationToken)
     {
-        int copied = 0;
-        for (long through = long.MaxValue; _snapshots is not null && through >= 0;)
+        await foreach (string id in source.IdsAsync(cancellationToken).Distinct(StringComparer.Ordinal)
+            .ConfigureAwait(false))
         {
-            if (await _source.LoadSnapshotAsync(id, through, cancellationToken).ConfigureAwait(false) is not { } found)
+            StreamInfo stored = await _journal
+                .CallAsync("copy", id, s => s.GetAsync(id, cancellationToken), cancellationToken).ConfigureAwait(false);
+            for (long after = stored.HighestSequenceNumber; after < long.MaxValue;)
             {
-                break;
-            }
-
-            (long number, long ticks) = (found.Metadata.SequenceNr, found.Metadata.Timestamp.Ticks);
-            var same = new SnapshotCriteria
-            {
-                MinSequenceNumber = number,
-                MaxSequenceNumber = number,
-                MinTimestamp = ticks,
-                MaxTimestamp = ticks,
-            };
-            if (!await _snapshots.ReadAsync(
-                (s, token) => s.ListSnapshotsAsync(id, same, token), isLive: false, cancellationToken)
-                .AnyAsync(cancellationToken).ConfigureAwait(false))
-            {
-                StreamSnapshot snapshot = _snapshots.Serializer.ToSnapshot(found.Metadata, found.Snapshot);
-                await _snapshots.CallAsync(
-                    "copy", id, s => s.SaveSnapshotAsync(id, snapshot, cancellationToken), cancellationToken)
+                (List<IPersistentRepresentation> events, _) = await source
+                    .ReplayAsync(id, after + 1, long.MaxValue, CopySource.EventsAtOnce, cancellationToken)
                     .ConfigureAwait(false);
-                copied++;
+                after = events is [.., var last] ? last.SequenceNr : long.MaxValue;
             }
-
-            through = Math.Min(through, number) - 1;
         }
+    }
 
-        return copied;
+    private async Task<JournalCopyProgress> FinishIdsAsync(
+        CopySource source,
+        JournalCopyProgress totals,
+        bool hasReserved,
+        Action<JournalCopyProgress>? progress,
+        CancellationToken cancellationToken)
+    {
+        // With the target's ids: the source no longer lists one whose events it has deleted since an earlier run.
+        HashSet<string> ids = await source.IdsAsync(cancellationToken)
+            .Concat(_journal.ListAsync(cancellationToken))
+            .Concat(_snapshots?.ListAsync(cancellationToken) ?? AsyncEnumerable.Empty<string>())
+            .ToHashSetAsync(StringComparer.Ordinal, cancellationToken).ConfigureAwait(false);
+        List<string> differences = [];
+        long differentIds = 0;
+        await Parallel.ForEachAsync(ids, InParallel(cancellationToken), async (id, token) =>
+        {
+            var copy = new IdCopy(id, source, _journal, _snapshots, token);
+            await copy.RunAsync(_options.VerifyEvents).ConfigureAwait(false);
+            lock (differences)
+            {
+                if (copy.Difference is not null && ++differentIds <= JournalCopyException.MaxDifferences)
+                {
+                    differences.Add(copy.Difference);
+                }
+
+                totals = totals with
+                {
+                    Snapshots = totals.Snapshots + copy.Snapshots,
+                    Reserialized = totals.Reserialized + copy.Reserialized,
+                    PersistenceIds = totals.PersistenceIds + 1,
+                    IdsBehind = totals.IdsBehind + (copy.IsBehind ? 1 : 0),
+                    OffsetsKept = totals.OffsetsKept && (hasReserved || !copy.HasDeletedEnd),
+                };
+                progress?.Invoke(totals);
+            }
+        }).ConfigureAwait(false);
+        return differentIds == 0 ? totals : throw new JournalCopyException(totals, differentIds, differences);
     }
 
     private async Task<long> PositionAsync(CancellationToken cancellationToken) =>
@@ -244,21 +241,4 @@ public sealed class JournalCopy
         .ReadAsync((streams, token) => streams.ReadAsync(query, token), isLive: false, cancellationToken)
         .SelectMany(page => page)
         .FirstOrDefaultAsync(cancellationToken);
-
-    private ValueTask<EventEnvelope?> FirstAsync(Offset after, CancellationToken cancellationToken) =>
-        _options.Queries is ICurrentAllEventsQuery all
-            ? Read(all.CurrentAllEvents(after).Take(1), cancellationToken).LastOrDefaultAsync(cancellationToken)
-            : throw new InvalidOperationException(
-                "The source has no CurrentAllEvents, so its offsets cannot be translated.");
-
-    // Akka.Streams' own enumerator throws if it is moved after its end, as Parallel.ForEachAsync does.
-    private async IAsyncEnumerable<T> Read<T>(
-        Source<T, NotUsed> source, [EnumeratorCancellation] CancellationToken cancellationToken = default)
-    {
-        await foreach (T item in source.RunAsAsyncEnumerable(_system.Materializer())
-            .WithCancellation(cancellationToken).ConfigureAwait(false))
-        {
-            yield return item;
-        }
-    }
 }

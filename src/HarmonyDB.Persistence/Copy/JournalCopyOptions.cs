@@ -21,7 +21,7 @@ public sealed record JournalCopyOptions(IReadJournal Queries, string JournalPlug
 
     /// <summary>
     /// Ids that the read journal does not list. Many plugins, Akka.Persistence.Sql among them, omit an id that has no
-    /// events left, although it has a snapshot. Ids that are listed may be repeated here.
+    /// events, although it has a snapshot. Ids that are listed may be repeated here.
     /// </summary>
     public IEnumerable<string> AdditionalPersistenceIds { get; init; } = [];
 
@@ -31,6 +31,19 @@ public sealed record JournalCopyOptions(IReadJournal Queries, string JournalPlug
     /// </summary>
     public bool KeepOffsets { get; init; } = true;
 
+    /// <summary>
+    /// Whether payloads keep their stored bytes, where the source's plugins allow that. The plugins then also run in a
+    /// second, local ActorSystem during a run. Off, payloads are serialized again with this system's bindings. It must
+    /// be the same in all runs. Default: true.
+    /// </summary>
+    public bool KeepBytes { get; init; } = true;
+
+    /// <summary>
+    /// Whether a run ends by reading all events again, and comparing them with the source. Numbers and snapshots are
+    /// always compared. Default: true.
+    /// </summary>
+    public bool VerifyEvents { get; init; } = true;
+
     /// <summary>How long the source's journal or snapshot store may take for one request. Default: 2 minutes.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(2);
 }
@@ -38,10 +51,12 @@ public sealed record JournalCopyOptions(IReadJournal Queries, string JournalPlug
 /// <summary>What one run of a <see cref="JournalCopy"/> has done so far.</summary>
 /// <param name="Events">The events that it has stored.</param>
 /// <param name="Snapshots">The snapshots that it has stored.</param>
-/// <param name="PersistenceIds">
-/// The ids that it has compared with the source, counted as often as they are listed.
-/// </param>
+/// <param name="PersistenceIds">The ids that it has compared with the source, each counted once.</param>
 /// <param name="IdsBehind">Those of them that got new events during the run. Run it again unless this is 0.</param>
 /// <param name="OffsetsKept">Whether offsets that were saved from the source's queries are valid in HarmonyDB.</param>
 public sealed record JournalCopyProgress(
-    long Events, long Snapshots, long PersistenceIds, long IdsBehind, bool OffsetsKept);
+    long Events, long Snapshots, long PersistenceIds, long IdsBehind, bool OffsetsKept)
+{
+    /// <summary>The stored events and snapshots that were serialized again, instead of keeping their bytes.</summary>
+    public long Reserialized { get; init; }
+}

@@ -3,10 +3,13 @@ using Akka.Persistence;
 
 namespace HarmonyDB.Persistence;
 
-/// <summary>Reads another journal and snapshot store as a recovery does. Thread-safe.</summary>
+/// <summary>Reads the journal and the snapshot store of one ActorSystem as a recovery does. Thread-safe.</summary>
 internal sealed class SourcePlugins(ActorSystem system, JournalCopyOptions options)
 {
     private readonly PersistenceExtension _persistence = Akka.Persistence.Persistence.Instance.Apply(system);
+
+    /// <summary>Its ActorSystem.</summary>
+    public ActorSystem System => system;
 
     /// <summary>Reads at most <paramref name="max"/> events within inclusive bounds, and the highest number.</summary>
     public async Task<(List<IPersistentRepresentation> Events, long Highest)> ReplayAsync(
@@ -33,10 +36,11 @@ internal sealed class SourcePlugins(ActorSystem system, JournalCopyOptions optio
         var request = new LoadSnapshot(id, new SnapshotSelectionCriteria(through), through);
         object response = await _persistence.SnapshotStoreFor(options.SnapshotPluginId)
             .Ask<object>(request, options.Timeout, cancellationToken).ConfigureAwait(false);
+        string which = through == long.MaxValue ? "The newest snapshot" : $"The newest snapshot up to number {through}";
         return response is LoadSnapshotResult result
             ? result.Snapshot
             : throw new InvalidOperationException(
-                $"A snapshot of {id} cannot be loaded from the source.", (response as LoadSnapshotFailed)?.Cause);
+                $"{which} of \"{id}\" cannot be loaded from the source.", (response as LoadSnapshotFailed)?.Cause);
     }
 
     private sealed class Collector(TaskCompletionSource<(List<IPersistentRepresentation>, long)> done) : UntypedActor
