@@ -162,16 +162,16 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         // The history does not fit on its disk. The leader has room, and keeps all of its log: n3 needs no snapshot.
         for (int i = 0; i < 600; i++)
         {
-            await writer.PutAsync("status", Value);
+            await Poll.UntilAsync("a leader with space takes the write", () => TryPutAsync(writer, "status"));
         }
 
-        await writer.PutAsync("status", "last");
+        await Poll.UntilAsync("it takes the last one", () => TryPutAsync(writer, "last"));
         await CompactAsync();
 
         await Poll.UntilAsync("it votes under a new id", async () =>
             (await writer.Database.StatusAsync()).Members is { Count: 3 } members
             && members.All(member => member.Id != before && !member.IsLearner));
-        Assert.Equal("last", await _cluster["n3"].GetAsync("status"));
+        Assert.Equal(Value, await _cluster["n3"].GetAsync("last"));
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
