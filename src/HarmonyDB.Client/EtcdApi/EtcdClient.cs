@@ -461,7 +461,9 @@ public sealed partial class EtcdClient : IDisposable
                 if (isTurnOver)
                 {
                     isWithoutLeader = false;
-                    await Task.Delay(ElectionPause(attempt / Endpoints.Count, deadline.Remaining), cancellationToken);
+                    TimeSpan pause = HarmonyDB.Client.Backoff.After(1 + (attempt / Endpoints.Count));
+                    long ticks = Math.Clamp(deadline.Remaining.Ticks / 2, 0, pause.Ticks);
+                    await Task.Delay(TimeSpan.FromTicks(ticks), cancellationToken);
                 }
             }
             catch (ObjectDisposedException exception) when (attempt > 0)
@@ -471,9 +473,6 @@ public sealed partial class EtcdClient : IDisposable
             }
         }
     }
-
-    private static TimeSpan ElectionPause(int turn, TimeSpan remaining) =>
-        TimeSpan.FromMilliseconds(Math.Min(Math.Min(10 << Math.Min(turn, 4), 100), remaining.TotalMilliseconds / 2));
 
     /// <summary>A write that may have happened is never sent again: the caller must know that the outcome is open.</summary>
     private static bool CanAskAnother(EtcdException exception) => exception.StatusCode == GrpcStatusCode.Unavailable && !exception.MayHaveHappened;

@@ -36,8 +36,6 @@ public sealed class HarmonyLease : Lease
         }
         """;
 
-    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
-
     private readonly SessionSource _sessions;
     private readonly ILoggingAdapter _log;
     private readonly LeaseKey _key;
@@ -147,7 +145,7 @@ public sealed class HarmonyLease : Lease
     // The session would keep the key alive, so this retries until the key is gone or the session has ended.
     private static async Task DeleteAsync(LeaseSession session, TxnRequest delete)
     {
-        while (session.CheckAlive())
+        for (int failures = 1; session.CheckAlive(); failures++)
         {
             try
             {
@@ -156,7 +154,8 @@ public sealed class HarmonyLease : Lease
             }
             catch (Exception e) when (e is HarmonyException or OperationCanceledException)
             {
-                await Task.Delay(RetryPause, session.Ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(Backoff.After(failures), session.Ended)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }

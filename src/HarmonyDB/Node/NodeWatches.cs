@@ -17,8 +17,6 @@ namespace HarmonyDB.Node;
 /// </remarks>
 internal sealed class NodeWatches : IDisposable
 {
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(20);
-
     private readonly Func<Func<ReadTransaction, WatchHistoryPart>, WatchHistoryPart> _read;
     private readonly Func<long, ResponseHeader> _header;
     private readonly Action<object> _tellHub;
@@ -201,7 +199,7 @@ internal sealed class NodeWatches : IDisposable
     {
         try
         {
-            while (true)
+            for (int failures = 1; ; failures++)
             {
                 await _turns.WaitAsync(end).ConfigureAwait(false);
                 try
@@ -219,7 +217,7 @@ internal sealed class NodeWatches : IDisposable
                     _turns.Release();
                 }
 
-                await Task.Delay(RetryInterval, end).ConfigureAwait(false);
+                await Task.Delay(Backoff.After(failures), end).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (!caller.IsCancellationRequested)

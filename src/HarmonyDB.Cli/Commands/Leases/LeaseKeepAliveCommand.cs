@@ -14,9 +14,6 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
     // Leases can have centuries, and timers cannot.
     private static readonly TimeSpan IntervalMaximum = TimeSpan.FromDays(1);
 
-    // After one that failed: a node that restarts, or another leader, is there within seconds.
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
-
     private readonly Argument<long> _id = LeaseId.Argument();
     private readonly Option<bool> _once = new("--once") { Description = "Renew it once instead of until interrupted." };
 
@@ -34,7 +31,7 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
         IHarmonyDb client, ParseResult arguments, CancellationToken cancellationToken)
     {
         var id = arguments.GetValue(_id);
-        var (renewedAt, life, isFailing, isUnheard) = (0L, TimeSpan.Zero, false, false);
+        var (renewedAt, life, failures, isUnheard) = (0L, TimeSpan.Zero, 0, false);
         while (true)
         {
             var sentAt = Host.Time.GetTimestamp();
@@ -49,19 +46,18 @@ internal sealed class LeaseKeepAliveCommand(CommandHost host, GlobalOptions glob
                 }
 
                 isUnheard = !TryPrint(arguments, renewed, isUnheard);
-                (renewedAt, life, isFailing) = (sentAt, renewed.TimeToLive, false);
+                (renewedAt, life, failures) = (sentAt, renewed.TimeToLive, 0);
                 interval = Shorter(life / RenewalsPerLife, IntervalMaximum);
             }
             catch (HarmonyException exception) when (RequestFailure.Of(exception) is { IsTransient: true } failure
                 && Host.Time.GetElapsedTime(renewedAt) < life)
             {
-                if (!isFailing)
+                if (failures == 0)
                 {
                     Host.Terminal.WriteRemark($"not renewed, trying again until the lease expires: {failure.Message}");
                 }
 
-                isFailing = true;
-                interval = Shorter(life / RenewalsPerLife, RetryInterval);
+                interval = Shorter(life / RenewalsPerLife, Backoff.After(++failures));
             }
 
             await Task.Delay(interval, Host.Time, cancellationToken);
