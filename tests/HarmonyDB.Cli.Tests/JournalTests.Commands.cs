@@ -125,6 +125,9 @@ public sealed partial class JournalTests
             runs, run => Assert.Matches(@"[1-9][\d,]* events and [1-9]\d* snapshots? of \d+ streams", run.Output));
         Assert.Matches(
             "\"totalEvents\": ?\"?[1-9]", (await cluster.RunAsync("snapshot", "status", file, "-w", "json")).Output);
+
+        await cluster.Database.PutAsync("beside-events"u8.ToArray(), "1"u8.ToArray());
+        Assert.Matches("harmony journal export.*backup.*--journal", (await cluster.RunAsync("export")).Error);
         if (!OperatingSystem.IsWindows())
         {
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));

@@ -27,6 +27,21 @@ public abstract partial class ClientContractTests
     }
 
     [Fact(Timeout = TestTimeoutMilliseconds)]
+    public async Task Streams_ListTheJournalsThatHaveAny()
+    {
+        Assert.Empty(await Database.Streams().ListJournalsAsync());
+        foreach (string journal in (string[])["", "größe", "purged"])
+        {
+            await Database.Streams(journal).AppendAsync(Append("a", 1));
+        }
+
+        await Database.Streams("purged").PurgeAsync("a");
+
+        IReadOnlyList<string> names = await Database.Streams("unused").ListJournalsAsync();
+        Assert.Equal(["", "größe"], names.Order(StringComparer.Ordinal));
+    }
+
+    [Fact(Timeout = TestTimeoutMilliseconds)]
     public async Task Streams_ImportsUseReservedPositions_AndAppendsDoNot()
     {
         IEventStreams streams = Database.Streams();

@@ -116,4 +116,11 @@ public interface IEventStreams
 
     /// <summary>The journal's counters.</summary>
     Task<JournalStatistics> StatisticsAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// The names of all journals of the database that have streams, in no particular order. The default journal's is
+    /// empty. A member of release 0.2.0 names none.
+    /// </summary>
+    Task<IReadOnlyList<string>> ListJournalsAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult<IReadOnlyList<string>>([]);
 }

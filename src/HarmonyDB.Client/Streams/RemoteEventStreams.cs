@@ -221,6 +221,16 @@ internal sealed class RemoteEventStreams(JournalCaller caller, string journal) :
             s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
     }
 
+    /// <inheritdoc/>
+    public async Task<IReadOnlyList<string>> ListJournalsAsync(CancellationToken cancellationToken = default)
+    {
+        var request = new StatisticsRequest { Journal = _journal, WithJournals = true };
+        StatisticsResponse response = await caller
+            .ReadOneAsync(JournalMethods.Statistics, request, StatisticsResponse.Parser, cancellationToken)
+            .ConfigureAwait(false);
+        return response.Journals;
+    }
+
     // The node checks the exact limits. This keeps a message below the 2 GiB that protobuf can encode.
     private static void CheckSize(long bytes)
     {

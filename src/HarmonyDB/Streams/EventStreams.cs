@@ -215,6 +215,15 @@ internal sealed class EventStreams(StreamTransport transport, string journal, St
             s.Position, s.Streams, s.Events, s.EventBytes, s.Snapshots, s.SnapshotBytes, s.Pending);
     }
 
+    /// <inheritdoc/>
+    public async Task<IReadOnlyList<string>> ListJournalsAsync(CancellationToken cancellationToken = default)
+    {
+        StreamQuery query = Query(Kind.Statistics);
+        query.WithData = true;
+        StreamPage page = await ReadOneAsync(query, cancellationToken).ConfigureAwait(false);
+        return [.. page.Journal.Journals.Select(name => name.ToStringUtf8())];
+    }
+
     private static ExpectedVersion? ToWire(StreamVersion? version) => version switch
     {
         { Position: { } position } known => new() { Highest = known.HighestSequenceNumber, Position = position },

@@ -14,6 +14,8 @@ namespace HarmonyDB.Cli.Commands.Export;
 /// <summary><c>harmony export</c>: streams the keys of one revision, page by page.</summary>
 internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : ICommand
 {
+    private const int JournalsInHint = 10;
+
     private readonly Option<string?> _prefix = new("--prefix")
     {
         Description = "Export only the keys that begin with this text.",
@@ -98,18 +100,24 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
         return ExitCode.Success;
     }
 
-    // Only the default journal can be asked. An export without keys suggests that the data is in another one.
-    private static async Task<string?> EventsHintAsync(
-        HarmonyDbClient client, long keys, CancellationToken cancellationToken)
+    private static async Task<string?> EventsHintAsync(HarmonyDbClient client, CancellationToken cancellationToken)
     {
         try
         {
-            JournalStatistics journal = await client.Streams().StatisticsAsync(cancellationToken);
-            return journal.Streams > 0
-                ? $"warning: {ByteText.Count(journal.Events, "event")} of {ByteText.Count(journal.Streams, "stream")} "
-                    + "not exported; 'harmony journal export' writes them"
-                : keys == 0 ? "there are no keys; 'harmony journal export --journal NAME' writes events"
-                : null;
+            // Release 0.2.0 lists no journals, and can only be asked about one.
+            IEventStreams streams = client.Streams();
+            IReadOnlyList<string> journals = await streams.ListJournalsAsync(cancellationToken);
+            bool hasDefault = (await streams.StatisticsAsync(cancellationToken)).Streams > 0;
+            string[] names = [.. journals.Where(name => name.Length > 0).Order(StringComparer.Ordinal)];
+            if (names is [])
+            {
+                return hasDefault ? "warning: events are not exported; 'harmony journal export' writes them" : null;
+            }
+
+            string shown = string.Join(", ", names.Take(JournalsInHint).Select(name => ByteText.Excerpt(name)));
+            string more = names.Length > JournalsInHint ? $" and {names.Length - JournalsInHint} more" : "";
+            return "warning: events are not exported; 'harmony journal export' writes those of "
+                + $"{(hasDefault ? "the default journal, and of " : "")}{shown}{more} with --journal NAME";
         }
         catch (HarmonyException)
         {
@@ -145,7 +153,7 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
                 + "is exact");
         }
 
-        if (prefix is [] && await EventsHintAsync(client, keys, cancellationToken) is { } hint)
+        if (prefix is [] && await EventsHintAsync(client, cancellationToken) is { } hint)
         {
             host.Terminal.WriteRemark(hint);
         }

@@ -183,6 +183,7 @@ internal sealed class JournalService(IHarmonyDb database, TimeSpan sendTimeout)
             SnapshotBytes = s.SnapshotBytes,
             Pending = s.Pending,
             Loss = loss is null ? null : new Loss { KeptThrough = loss.KeptThrough, ResumedAfter = loss.ResumedAfter },
+            Journals = { request.WithJournals ? await streams.ListJournalsAsync(cancellationToken) : [] },
         };
     }
 

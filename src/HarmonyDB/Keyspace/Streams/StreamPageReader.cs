@@ -261,6 +261,7 @@ internal sealed class StreamPageReader
             SnapshotBytes = counters.SnapshotBytes,
             Pending = Tree(StreamTree.Uploads).CountRange(_journal.Span, end.Span)
                 + Tree(StreamTree.Garbage).CountRange(_journal.Span, end.Span),
+            Journals = { _query.WithData ? StreamTotals.JournalNames(_snapshot) : [] },
         };
     }
 

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Keyspace;
@@ -38,5 +39,24 @@ internal readonly record struct StreamTotals(long Streams, long Events, long Sna
             Events + journal.Events,
             Snapshots + journal.Snapshots,
             StoredBytes + journal.EventBytes + journal.SnapshotBytes + (IndexBytesPerEvent * journal.Events));
+    }
+
+    /// <summary>The names of the journals that have streams.</summary>
+    public static List<ByteString> JournalNames(ReadTransaction read)
+    {
+        List<ByteString> names = [];
+        if (read.TryOpenTree(StreamLayout.NameOf(StreamTree.Journals), out TreeReader journals))
+        {
+            using Cursor cursor = journals.OpenCursor();
+            for (bool found = cursor.SeekFirst(); found; found = cursor.Next())
+            {
+                if (JournalRecord.Read(cursor.Value).Streams > 0)
+                {
+                    names.Add(ByteString.CopyFrom(StreamKey.JournalOf(cursor.Key)));
+                }
+            }
+        }
+
+        return names;
     }
 }
