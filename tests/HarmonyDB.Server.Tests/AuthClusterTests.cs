@@ -26,6 +26,12 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
             ulong id = (await first.Root.MemberAddAsync(add)).Member.ID;
             await second.StartAsync();
 
+            // From the moment that it has a leader, while the snapshot is on its way and afterwards.
+            EtcdClient anonymous = second.Connect(null);
+            await Record.ExceptionAsync(() => anonymous.StatusAsync(second.Url));
+            await UntilAsync(async () => (await second.Database.StatusAsync()).Leader != 0);
+            await Assert.ThrowsAsync<EtcdException>(() => anonymous.StatusAsync(second.Url));
+
             // Through the learner, which forwards it.
             await UntilAsync(async () =>
                 await Record.ExceptionAsync(() => second.Root.MemberPromoteAsync(new() { ID = id })) is null);

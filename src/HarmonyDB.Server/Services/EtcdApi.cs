@@ -50,7 +50,7 @@ internal static class EtcdApi
         var lease = new LeaseService(database);
         var watch = new WatchService(database, sendTimeout, maxWatches);
         var cluster = new ClusterService(database, trusted, access.ConfirmLogin, peerScheme);
-        var maintenance = new MaintenanceService(database, sendTimeout, quotaBytes);
+        var maintenance = new MaintenanceService(database, sendTimeout, quotaBytes, access.RequireLoginAsync);
         return new RpcMethodTable(
             [
                 .. HealthReflection.Descriptor.Services,

@@ -12,12 +12,16 @@ internal sealed class MaintenanceService
     private readonly Db.IHarmonyDb _database;
     private readonly TimeSpan _sendTimeout;
     private readonly long _quotaBytes;
+    private readonly Func<CancellationToken, Task> _requireLogin;
 
     /// <param name="database">What it serves.</param>
     /// <param name="sendTimeout">How long a caller may take nothing of a snapshot before it is cut off.</param>
     /// <param name="quotaBytes">The quota of the store's file; 0 for none.</param>
-    public MaintenanceService(Db.IHarmonyDb database, TimeSpan sendTimeout, long quotaBytes)
+    /// <param name="requireLogin">See <see cref="AccessControl.RequireLoginAsync"/>.</param>
+    public MaintenanceService(
+        Db.IHarmonyDb database, TimeSpan sendTimeout, long quotaBytes, Func<CancellationToken, Task> requireLogin)
     {
+        _requireLogin = requireLogin;
         _quotaBytes = quotaBytes;
         _database = database;
         _sendTimeout = sendTimeout;
@@ -26,6 +30,7 @@ internal sealed class MaintenanceService
     public async Task<StatusResponse> StatusAsync(StatusRequest request, CancellationToken cancellationToken)
     {
         var status = await _database.StatusAsync(cancellationToken);
+        await _requireLogin(cancellationToken);
         var response = new StatusResponse
         {
             Header = status.Header.ToWire(),

@@ -216,7 +216,7 @@ internal sealed class RaftActor : ReceiveActor
             _parts.Housekeeping.Tell(new HashesReported([.. applied.Entries.SelectMany(e => e.HashReports)]));
         }
 
-        _replica.Applied(applied.Entries);
+        _replica.Applied(applied.Entries, applied.IsAuthEnabled);
     }
 
     private void Tick()

@@ -182,7 +182,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
             return;
         }
 
-        _raft.Tell(new EntriesApplied(applied));
+        _raft.Tell(new EntriesApplied(applied, _files.Keyspace.Auth.IsEnabled));
         _observer.Tell(RevisionApplied.Instance);
         TellProgress(applied[^1].Index.Value);
         // Once the new format is durable, an older release rejects the data directory.

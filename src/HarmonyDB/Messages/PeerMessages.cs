@@ -26,6 +26,9 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
     /// majority holds without it. Zero if it may not.
     /// </summary>
     public LogIndex MayEvictThrough { get; init; }
+
+    /// <summary>On a heartbeat: whether authentication is enabled; null if the leader does not say.</summary>
+    public bool? IsAuthEnabled { get; init; }
 }
 
 /// <summary>What a member with a full disk tells its leader.</summary>

@@ -38,6 +38,11 @@ internal static class RaftMessageCodec
                 wire.Heartbeat = new HeartbeatMessage { LeaderCommit = heartbeat.LeaderCommit.Value, Round = heartbeat.Round };
                 wire.Heartbeat.Report = frame.Progress is { } progress ? ToWire(progress) : null;
                 wire.Heartbeat.MayEvictThrough = frame.MayEvictThrough.Value;
+                if (frame.IsAuthEnabled is { } isAuthEnabled)
+                {
+                    wire.Heartbeat.IsAuthEnabled = isAuthEnabled;
+                }
+
                 break;
             case HeartbeatResponse response:
                 wire.HeartbeatResponse = new HeartbeatResponseMessage { Round = response.Round };
@@ -134,6 +139,7 @@ internal static class RaftMessageCodec
                 ? new FullDiskReport(new LogIndex(full.Applied), full.RoomBytes, full.MaxSnapshotBytes)
                 : null,
             MayEvictThrough = new LogIndex(wire.Heartbeat?.MayEvictThrough ?? 0),
+            IsAuthEnabled = wire.Heartbeat is { HasIsAuthEnabled: true } ? wire.Heartbeat.IsAuthEnabled : null,
         };
     }
 

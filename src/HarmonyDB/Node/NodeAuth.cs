@@ -39,6 +39,13 @@ internal sealed class NodeAuth(LocalNode node) : IAuthObserver
     public bool HasState => State.IsEnabled || _served is not null;
 
     /// <summary>
+    /// Whether the member has no users to check a login against, and has had a leader that does not say that none is
+    /// needed.
+    /// </summary>
+    public bool CannotCheckLogins =>
+        !HasState && node.View is var view && (view.IsAuthEnabledOnLeader ?? !view.Leader.IsNone);
+
+    /// <summary>
     /// Whether the member has its data, so that <see cref="State"/> says something about the cluster.
     /// </summary>
     public bool IsKnown => node.Incarnation.IsServing;

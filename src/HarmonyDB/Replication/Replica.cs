@@ -44,6 +44,7 @@ internal sealed partial class Replica
     private readonly TimeSpan _lateAfter;
     private TimeSpan _now;
     private TimeSpan? _leaderHeardAt;
+    private bool? _isAuthEnabledOnLeader;
     private IReadOnlyList<PeerStatus> _peersShown = [];
     private TimeSpan _peersShownFrom;
     private LogIndex _olderDurable;
@@ -98,6 +99,7 @@ internal sealed partial class Replica
     {
         IsDiskFull = _space.IsFull,
         QuorumRoomBytes = _fullPeers.QuorumRoom(_node, _now),
+        IsAuthEnabledOnLeader = _isAuthEnabledOnLeader,
         LeaseUntil = _node?.LeaseUntil,
         Peers = _node is { Role: Role.Leader } ? _peersShown : [],
         SupportedVersions = _versions.Supported,
@@ -261,6 +263,7 @@ internal sealed partial class Replica
                 _fullPeers.Heard(frame, _node, _now);
                 EvictIfPermitted(frame, _node);
                 _leaderHeardAt = frame.Message.From == _node.Leader ? _now : _leaderHeardAt;
+                _isAuthEnabledOnLeader = frame.IsAuthEnabled ?? _isAuthEnabledOnLeader;
                 break;
             case SnapshotChunk chunk when _node is not null && !IsHeld && !_writes.IsInstalling
                 && Admits(chunk.ClusterId, chunk.From, chunk.To, from):
@@ -392,10 +395,15 @@ internal sealed partial class Replica
     }
 
     /// <summary>Event: these entries are applied to the store.</summary>
-    public void Applied(IReadOnlyList<AppliedEntry> entries)
+    /// <param name="entries">The entries.</param>
+    /// <param name="isAuthEnabled">Whether authentication is enabled after them.</param>
+    public void Applied(IReadOnlyList<AppliedEntry> entries, bool isAuthEnabled = false)
     {
+        // A leader's state is current once it has applied an entry of its term.
+        bool isCurrent = _node!.Role == Role.Leader && entries[^1].Term == _node.Term;
+        _isAuthEnabledOnLeader = isCurrent ? isAuthEnabled : _isAuthEnabledOnLeader;
         _clients.Applied(entries);
-        if (entries[^1].Index > _node!.Applied)
+        if (entries[^1].Index > _node.Applied)
         {
             _node.AppliedTo(entries[^1].Index);
         }
@@ -510,6 +518,7 @@ internal sealed partial class Replica
         Progress = _monitor.Attachment(message),
         FullDisk = ReportFullDisk(),
         MayEvictThrough = PermitEviction(message),
+        IsAuthEnabled = message is Heartbeat ? _isAuthEnabledOnLeader : null,
     };
 
     private void Send(MemberId to, IPeerMessage message)

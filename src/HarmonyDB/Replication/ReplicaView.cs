@@ -32,6 +32,9 @@ internal sealed record ReplicaView(
     /// <summary>Of a leader whose majority needs a follower with a full disk: that follower's room in bytes.</summary>
     public long? QuorumRoomBytes { get; init; }
 
+    /// <summary>Whether authentication is enabled, as a leader last said; null if none has.</summary>
+    public bool? IsAuthEnabledOnLeader { get; init; }
+
     /// <summary>
     /// When this node's leader lease ends, on the monotonic clock; null without a lease, or before an entry of its term
     /// is committed.

@@ -38,6 +38,12 @@ internal static class MessageSamples
         new PeerFrame(0xC1, new AppendEntriesResponse(From, To, Term, false, default, new LogIndex(ulong.MaxValue), new Term(ulong.MaxValue))),
         new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2)),
         new PeerFrame(0xC1, new HeartbeatResponse(From, To, Term, 1)),
+        new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2))
+        {
+            FullDisk = new FullDiskReport(new LogIndex(3), 4, 5),
+            MayEvictThrough = new LogIndex(6),
+            IsAuthEnabled = false,
+        },
         new PeerFrame(0xC1, new ReadIndexRequest(From, To, Term, 1)),
         new PeerFrame(0xC1, new ReadIndexResponse(From, To, Term, 1, new LogIndex(2), Rejected: true)),
         new PeerFrame(0xC1, new ReadIndexResponse(From, To, Term, 1, new LogIndex(2), Rejected: false)),

@@ -1,6 +1,7 @@
 using HarmonyDB.Client;
 using HarmonyDB.Configuration;
 using HarmonyDB.Dataless;
+using HarmonyDB.Server.Grpc;
 using HarmonyDB.Server.Rpc;
 
 namespace HarmonyDB.Server.Services;
@@ -11,11 +12,21 @@ namespace HarmonyDB.Server.Services;
 /// <param name="Methods">Those of the Auth service.</param>
 internal sealed record AccessControl(IHarmonyDb Database, CallGate? Gate, RpcMethod[] Methods)
 {
+    private static readonly GrpcStatus NoUsersYet = new(
+        GrpcStatusCode.Unavailable,
+        "harmonydb: this member is still receiving its data, and cannot check logins yet; ask another member");
+
     /// <summary>
     /// Checks the current call's login again, after it has waited. It returns false if the node has never had its
     /// data, and so cannot know whether a login is needed.
     /// </summary>
     public Func<bool> ConfirmLogin { get; private init; } = static () => true;
+
+    /// <summary>
+    /// Checks the login of a call that needs none of the node's data, and so has not waited for it. It throws if the
+    /// node cannot check a login that may be needed.
+    /// </summary>
+    public Func<CancellationToken, Task> RequireLoginAsync { get; private init; } = static _ => Task.CompletedTask;
 
     /// <param name="database">What is served.</param>
     /// <param name="settings">Tokens and password hashes.</param>
@@ -47,6 +58,16 @@ internal sealed record AccessControl(IHarmonyDb Database, CallGate? Gate, RpcMet
                 bool hasState = node.Auth.HasState;
                 AuthException.ThrowIf(node.Auth.State.RightsOf(CallIdentity.CurrentCaller()).CheckLogin);
                 return hasState;
+            },
+            RequireLoginAsync = async cancellationToken =>
+            {
+                await (node.Auth.CannotCheckLogins ? node.Auth.TryCatchUpAsync(cancellationToken) : Task.CompletedTask);
+                if (node.Auth.CannotCheckLogins)
+                {
+                    throw new GrpcStatusException(NoUsersYet);
+                }
+
+                AuthException.ThrowIf(node.Auth.State.RightsOf(CallIdentity.CurrentCaller()).CheckLogin);
             },
         };
     }

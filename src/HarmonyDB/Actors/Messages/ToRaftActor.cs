@@ -15,7 +15,8 @@ internal sealed record LogRangeRead(LogRead Request, IReadOnlyList<Entry> Entrie
 internal sealed record IdentitySaved(NodeIdentity Identity) : INoSerializationVerificationNeeded;
 
 /// <summary>From StorageActor: these entries are applied and visible to readers.</summary>
-internal sealed record EntriesApplied(IReadOnlyList<AppliedEntry> Entries) : INoSerializationVerificationNeeded;
+internal sealed record EntriesApplied(IReadOnlyList<AppliedEntry> Entries, bool IsAuthEnabled = false)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// From StorageActor: the store is durable, and the older of its two durable states has applied this entry.
