@@ -106,6 +106,20 @@ public sealed class FailoverTests
     }
 
     [Fact]
+    public async Task StoppingNode_WithoutAQuorum_FailsItsCallsInsteadOfWaiting()
+    {
+        await using var nodes = new TestNodes();
+        var plugins = new Plugins(await nodes.StartNodeAsync(0));
+        Task<SaveSnapshotFailure> waiting =
+            plugins.AskSnapshotsAsync<SaveSnapshotFailure>(new SaveSnapshot(new("a", 1, DateTime.UtcNow), "state"));
+        await Akka.Persistence.Persistence.Instance.Apply(plugins.System).CheckSnapshotStoreHealthAsync("");
+
+        await nodes.HostOf(plugins.System).StopAsync();
+
+        Assert.Contains("shutting down", (await waiting).Cause.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Overload_DelaysWritesAndRecoveries_AndStopsNoActor()
     {
         await using var nodes = new TestNodes();
