@@ -16,6 +16,9 @@ public unsafe interface IDiskMapping : IDisposable
     /// <summary>Length of the view in bytes; the file may be shorter.</summary>
     long LengthBytes { get; }
 
+    /// <summary>Whether the disk was read lately, so that <see cref="Request"/> is worth its system call.</summary>
+    bool HasRecentCacheMisses => false;
+
     /// <summary>
     /// Has the kernel read a part of the file before its first access. Accessing it would kill the process if the
     /// device cannot read it or the file is shorter.
@@ -26,4 +29,11 @@ public unsafe interface IDiskMapping : IDisposable
     /// False if it must not be touched. True also where the OS cannot say: on Linux before 5.14, and on other systems.
     /// </returns>
     bool TryFetch(long offset, long lengthBytes);
+
+    /// <summary>Starts reading a part of the file into the page cache, and does not wait. Only a hint.</summary>
+    /// <param name="offset">Where the part begins in the file.</param>
+    /// <param name="lengthBytes">How long it is.</param>
+    void Request(long offset, long lengthBytes)
+    {
+    }
 }

@@ -360,7 +360,7 @@ internal static partial class SystemCalls
     private static partial int UnmapMemory(nint address, nuint length);
 
     [LibraryImport("libc", EntryPoint = "madvise", SetLastError = true)]
-    private static partial int AdviseMemory(nint address, nuint length, int advice);
+    internal static partial int AdviseMemory(nint address, nuint length, int advice);
 
     [LibraryImport("libc", EntryPoint = "mincore", SetLastError = true)]
     private static unsafe partial int MemoryResidency(nint address, nuint length, byte* residency);

@@ -31,6 +31,7 @@ internal sealed unsafe class UnixMapping : IDiskMapping
             throw new IOException($"mmap of {lengthBytes} bytes of '{path}' failed: {new Win32Exception(error).Message}.");
         }
 
+        PageCache.DisableReadAhead(_address, lengthBytes);
         if (isWritable)
         {
             _inMemory = (ulong*)NativeMemory.AllocZeroed((nuint)(lengthBytes / SystemPageBytes / PagesPerWord) + 1, sizeof(ulong));
@@ -48,6 +49,10 @@ internal sealed unsafe class UnixMapping : IDiskMapping
 
     public long LengthBytes { get; }
 
+    public bool HasRecentCacheMisses => PageCache.HasRecentMisses;
+
+    public void Request(long offset, long lengthBytes) => PageCache.Request((nint)Pointer + (nint)offset, lengthBytes);
+
     public bool TryFetch(long offset, long lengthBytes)
     {
         var page = offset / SystemPageBytes;
@@ -56,7 +61,18 @@ internal sealed unsafe class UnixMapping : IDiskMapping
             page++;
         }
 
-        return page * SystemPageBytes >= offset + lengthBytes || SystemCalls.TryReadAhead((nint)Pointer + (nint)offset, lengthBytes);
+        if (page * SystemPageBytes >= offset + lengthBytes)
+        {
+            return true;
+        }
+
+        // Without the request, the kernel would read one page after the other.
+        if (lengthBytes > SystemPageBytes)
+        {
+            Request(offset, lengthBytes);
+        }
+
+        return SystemCalls.TryReadAhead((nint)Pointer + (nint)offset, lengthBytes);
     }
 
     public void Dispose()

@@ -157,6 +157,11 @@ public sealed class Scrubber
                         next = _verifying.KeyToArray(node, child + 1);
                     }
 
+                    if (level == 1)
+                    {
+                        reader.Pages.ReadAheadAt(node, child);
+                    }
+
                     node = GetNode(reader, node.Child(child), level - 1);
                 }
 

@@ -23,6 +23,7 @@ public unsafe ref struct Cursor
     private int _keyBytes;
     private bool _keyIsBuffered;
     private LeafPrefetch _prefetch;
+    private ReadAhead _readAhead;
 
     internal Cursor(TreeReader reader)
     {
@@ -338,7 +339,7 @@ public unsafe ref struct Cursor
         {
             ref Frame frame = ref _frames[_depth - 1];
             var node = new NodePage((byte*)frame.Page, _pages.PageSizeBytes);
-            if (++frame.Index < node.Count && PushEdge(_pages.GetNode(node.Child(frame.Index), node.Level - 1), isRight: false))
+            if (++frame.Index < node.Count && PushEdge(NextChild(node, frame.Index, false), isRight: false))
             {
                 return Settle();
             }
@@ -354,13 +355,23 @@ public unsafe ref struct Cursor
         {
             ref Frame frame = ref _frames[_depth - 1];
             var node = new NodePage((byte*)frame.Page, _pages.PageSizeBytes);
-            if (--frame.Index >= 0 && PushEdge(_pages.GetNode(node.Child(frame.Index), node.Level - 1), isRight: true))
+            if (--frame.Index >= 0 && PushEdge(NextChild(node, frame.Index, true), isRight: true))
             {
                 return Settle();
             }
         }
 
         return Leave(Place.BeforeFirst);
+    }
+
+    private NodePage NextChild(NodePage branch, int index, bool isDescending)
+    {
+        if (branch.Level == 1)
+        {
+            _readAhead.Step(_pages, branch, index, isDescending);
+        }
+
+        return _pages.GetNode(branch.Child(index), branch.Level - 1);
     }
 
     /// <summary>Descends along one edge of a subtree.</summary>

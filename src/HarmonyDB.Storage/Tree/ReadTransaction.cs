@@ -50,6 +50,9 @@ public sealed class ReadTransaction : IDisposable
         }
     }
 
+    /// <inheritdoc cref="Store.HasRecentCacheMisses"/>
+    public bool HasRecentCacheMisses => _store.HasRecentCacheMisses;
+
     /// <summary>What statistics say about it.</summary>
     internal ReaderInfo Info => new(Id, _name, new TxId(ActiveTxId), Age, IsOusted);
 

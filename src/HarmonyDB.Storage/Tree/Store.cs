@@ -98,6 +98,12 @@ public sealed partial class Store : IDisposable
     public ulong DurableMark => _durable.Newest.Mark;
 
     /// <summary>
+    /// Whether this process has read from a disk in the last two seconds, a sign that the file is not all in memory.
+    /// Always false outside Linux and on a simulated disk. Cheap, and safe on any thread.
+    /// </summary>
+    public bool HasRecentCacheMisses => Current.Mapping.HasRecentCacheMisses;
+
+    /// <summary>
     /// The mark of the second-newest durable state, to which the store falls back if its newest meta page is lost. A
     /// write-ahead log must be kept back to here. Equals the newest mark if only one meta page was valid.
     /// </summary>

@@ -109,6 +109,20 @@ public readonly struct TreeReader
         return BatchLookup.Find(_transaction.Pages, _root, new BatchLookup.PackedKeys(keys, keyBytes), values);
     }
 
+    /// <summary>
+    /// Starts reading the pages that hold keys from the disk, all at once, so that later lookups wait less. It waits
+    /// only for the pages above them. Each key costs up to a system call for each level, so call it only while
+    /// <see cref="ReadTransaction.HasRecentCacheMisses"/>. Large values are not read.
+    /// </summary>
+    /// <param name="keys">The keys, in any order. They need not exist.</param>
+    /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
+    /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
+    public void Prefetch(ReadOnlySpan<ReadOnlyMemory<byte>> keys)
+    {
+        ThrowIfEnded();
+        BatchLookup.Prefetch(_transaction.Pages, _root, keys);
+    }
+
     /// <summary>The value that a lookup of many keys found.</summary>
     /// <param name="value">What this reader's <c>GetMany</c> stored.</param>
     /// <returns>The value, valid until the transaction is disposed; empty if there is none.</returns>

@@ -25,6 +25,12 @@ internal sealed class MapFaultDisk(Disk inner) : Disk
     /// <summary>Whether the device refuses what is to be written out.</summary>
     internal bool FailsToWriteOut { get; set; }
 
+    /// <summary>What its mappings say about the page cache.</summary>
+    internal bool HasRecentCacheMisses { get; set; }
+
+    /// <summary>The reads through its mappings, in order: requests ahead of use, and first uses.</summary>
+    internal List<(bool IsRequest, long Offset, long LengthBytes)>? Reads { get; set; }
+
     public override DeviceFailedException? Failure => inner.Failure;
 
     public override IDiskFile Open(string path, DiskFileMode mode) => new MapFaultFile(this, inner.Open(path, mode));
@@ -96,7 +102,15 @@ internal sealed class MapFaultDisk(Disk inner) : Disk
 
         public long LengthBytes => inner.LengthBytes;
 
-        public bool TryFetch(long offset, long lengthBytes) => disk.Outage <= TimeSpan.Zero && inner.TryFetch(offset, lengthBytes);
+        public bool HasRecentCacheMisses => disk.HasRecentCacheMisses;
+
+        public void Request(long offset, long lengthBytes) => disk.Reads?.Add((true, offset, lengthBytes));
+
+        public bool TryFetch(long offset, long lengthBytes)
+        {
+            disk.Reads?.Add((false, offset, lengthBytes));
+            return disk.Outage <= TimeSpan.Zero && inner.TryFetch(offset, lengthBytes);
+        }
 
         public void Dispose() => inner.Dispose();
     }

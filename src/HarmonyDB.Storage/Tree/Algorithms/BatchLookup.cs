@@ -10,6 +10,7 @@ namespace HarmonyDB.Storage.Tree;
 internal static unsafe class BatchLookup
 {
     private const int GroupKeys = 16;
+    private const int PrefetchKeys = 256;
 
     /// <summary>The keys of a batch, whatever form they have.</summary>
     internal interface IKeys
@@ -38,6 +39,30 @@ internal static unsafe class BatchLookup
         }
 
         return found;
+    }
+
+    /// <summary>Requests the leaves of keys from the disk. Waits for each level of branches once.</summary>
+    internal static void Prefetch(MappedPages pages, ulong root, ReadOnlySpan<ReadOnlyMemory<byte>> keys)
+    {
+        Span<ulong> ids = stackalloc ulong[PrefetchKeys];
+        Span<ulong> sorted = stackalloc ulong[PrefetchKeys];
+        while (root != 0 && !keys.IsEmpty)
+        {
+            int count = Math.Min(PrefetchKeys, keys.Length);
+            ids.Fill(root);
+            for (int level = pages.GetNode(root, PageSource.AnyLevel).Level; level > 0; level--)
+            {
+                for (int i = 0; i < count; i++)
+                {
+                    NodePage node = pages.GetNode(ids[i], level);
+                    sorted[i] = ids[i] = node.Child(pages.ChildIndex(node, keys[i].Span));
+                }
+
+                pages.Request(sorted[..count]);
+            }
+
+            keys = keys[count..];
+        }
     }
 
     private static int FindGroup<TKeys>(MappedPages pages, ulong root, TKeys keys, int from, int count, Span<ValueReference> values)

@@ -92,6 +92,7 @@ internal static class SubtreeRemover
                     pages.Prefetch(node.Child(i + 1));
                 }
 
+                pages.ReadAheadAt(node, i);
                 entries += Free(pages, node.Child(i), level - 1);
                 pages.FreeKey(node, i);
             }

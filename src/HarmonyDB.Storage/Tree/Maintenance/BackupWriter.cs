@@ -75,6 +75,7 @@ internal sealed unsafe class BackupWriter
                 }
                 else
                 {
+                    _pages.ReadAheadAt(source, i);
                     editor.SetChild(i, CopyNode(source.Child(i), source.Level - 1, isTreeOfTrees));
                 }
             }

@@ -139,6 +139,7 @@ internal sealed class Checker
         byte[]? from = low;
         for (int i = 0; i < node.Count; i++)
         {
+            _pages.ReadAheadAt(node, i);
             byte[]? to = i + 1 < node.Count ? CheckKey(tree, node, i + 1) : high;
             CheckOrder(node.Id, from, to, high);
             Visit(tree, node.Child(i), node.Level - 1, from, to, node.Transaction, collectsTrees);

@@ -97,6 +97,11 @@ internal sealed unsafe class PageMover
             next = index + 1 < node.Count ? pages.KeyToArray(node, index + 1) : next;
             MoveKey(pages, tree, depth, ref node, index);
             highest = Math.Max(highest, node.Child(index));
+            if (level == 1)
+            {
+                pages.ReadAheadAt(node, index);
+            }
+
             node = pages.GetNode(node.Child(index), level - 1);
         }
 

@@ -10,6 +10,9 @@ namespace HarmonyDB.Storage.Tree;
 /// </summary>
 internal sealed unsafe class MappedPages : PageSource
 {
+    // A shorter run that was evicted is read a page at a time.
+    private const ulong MinRequestedRunPages = 4;
+
     private readonly StoreFile _file;
     private Mapping? _mapping;
     private ulong _pageCount;
@@ -107,6 +110,40 @@ internal sealed unsafe class MappedPages : PageSource
         }
     }
 
+    /// <inheritdoc/>
+    internal override void RequestChildren(NodePage branch, int first, int count)
+    {
+        if (_mapping!.HasRecentCacheMisses)
+        {
+            Span<ulong> children = stackalloc ulong[count];
+            for (int i = 0; i < count; i++)
+            {
+                children[i] = branch.Child(first + i);
+            }
+
+            Request(children);
+        }
+    }
+
+    /// <summary>Starts reading pages from the disk, adjacent ones in one request. Sorts the ids.</summary>
+    internal void Request(Span<ulong> pageIds)
+    {
+        pageIds.Sort();
+        for (int first = 0, next = 1; first < pageIds.Length; first = next++)
+        {
+            while (next < pageIds.Length && pageIds[next] - pageIds[next - 1] <= 1)
+            {
+                next++;
+            }
+
+            // The ids are not verified yet.
+            if (pageIds[next - 1] < _pageCount && (next - first > 1 || _mapping!.Made(pageIds[first]) == null))
+            {
+                _mapping!.Request(pageIds[first], pageIds[next - 1] - pageIds[first] + 1);
+            }
+        }
+    }
+
     /// <summary>A node that <see cref="GetNode"/> has returned before.</summary>
     internal NodePage GetTrustedNode(ulong pageId) => new(_mapping!.Node(pageId), PageSizeBytes);
 
@@ -127,6 +164,10 @@ internal sealed unsafe class MappedPages : PageSource
         if (!isVerified)
         {
             Fetch(mapping, first, runPages);
+        }
+        else if (runPages >= MinRequestedRunPages && mapping.HasRecentCacheMisses)
+        {
+            mapping.Request(first, runPages);
         }
 
         byte* run = mapping.Page(first);

@@ -53,6 +53,9 @@ internal sealed unsafe class Mapping : IDisposable
         set => Volatile.Write(ref field, value);
     }
 
+    /// <inheritdoc cref="IDiskMapping.HasRecentCacheMisses"/>
+    internal bool HasRecentCacheMisses => _mapping.HasRecentCacheMisses;
+
     private ulong BlockCount => (PageCount / PagesPerBlock) + 1;
 
     /// <summary>What the file says of a page.</summary>
@@ -60,6 +63,10 @@ internal sealed unsafe class Mapping : IDisposable
 
     /// <summary>Has the system read pages of the file before the first touch; false if they must not be touched.</summary>
     internal bool TryFetch(ulong first, ulong count) => _mapping.TryFetch((long)first * _pageSizeBytes, (long)count * _pageSizeBytes);
+
+    /// <summary>Starts reading pages of the file, and does not wait.</summary>
+    internal void Request(ulong first, ulong count) =>
+        _mapping.Request((long)first * _pageSizeBytes, (long)count * _pageSizeBytes);
 
     /// <summary>Where to fetch a page from ahead of its use. The number may be a lie, and the address must not be read from before it has proved true.</summary>
     internal byte* Ahead(ulong pageId) => pageId < PageCount ? Node(pageId) : Pointer;

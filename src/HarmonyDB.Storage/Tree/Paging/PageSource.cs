@@ -35,6 +35,19 @@ internal abstract unsafe class PageSource
     internal ReadOnlySpan<byte> GetValue(NodePage leaf, int index) =>
         leaf.TryGetInlineValue(index, out ReadOnlySpan<byte> value) ? value : GetLargeValue(leaf, index);
 
+    /// <summary>Starts reading consecutive children of a branch from the disk, if they may not be in memory.</summary>
+    internal abstract void RequestChildren(NodePage branch, int first, int count);
+
+    /// <summary>Reads ahead for a walk that visits all children of a branch in order, and has reached a slot.</summary>
+    internal void ReadAheadAt(NodePage branch, int index)
+    {
+        const int Window = 128;
+        if (index % Window == 0)
+        {
+            RequestChildren(branch, index, Math.Min(Window, branch.Count - index));
+        }
+    }
+
     /// <summary>Descends to the leaf of a key.</summary>
     internal abstract bool TryFind(ulong root, ReadOnlySpan<byte> key, out NodePage leaf, out int index);
 

@@ -103,6 +103,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 
     internal override ReadOnlySpan<byte> GetOverflow(OverflowReference reference, int valueBytes) => _pages.GetOverflow(reference, valueBytes);
 
+    internal override void RequestChildren(NodePage branch, int first, int count) =>
+        _pages.RequestChildren(branch, first, count);
+
     internal override bool TryFind(ulong root, ReadOnlySpan<byte> key, out NodePage leaf, out int index) => _pages.TryFind(root, key, out leaf, out index);
 
     /// <summary>Begins to fetch a node that is about to be descended to.</summary>
