@@ -32,7 +32,12 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         _files = files;
         _log = new LogWriter(files.Log, files.Reserve);
         _meter = new DiskStallMeter(NodeLog.Of(Context), DiskPart.Log, stallThreshold, TimeProvider.System);
-        Receive<AppendEffect>(append => Gather(() => _log.Append(append)));
+        var prefetcher = new LogPrefetcher(files);
+        Receive<AppendEffect>(append =>
+        {
+            prefetcher.Add(append.Entries);
+            Gather(() => _log.Append(append));
+        });
         Receive<InstallSnapshotEffect>(install => Gather(() => _log.Install(install)));
         Receive<Gathered>(_ =>
         {

@@ -18,7 +18,7 @@ internal sealed class StoreScrubber(HousekeepingSettings settings, IActorRef own
     private bool _isSecondScan;
     private TimeSpan _scannedAt = settings.Clock();
 
-    /// <summary>Starts a scan if one is due.</summary>
+    /// <summary>Starts a scan if one is due, unless the store is too large.</summary>
     public void ScanIfDue(TimeSpan now)
     {
         if (!settings.HashCheck.Enabled || _isScanning || now - _scannedAt < settings.HashCheck.ScanInterval)
@@ -26,9 +26,12 @@ internal sealed class StoreScrubber(HousekeepingSettings settings, IActorRef own
             return;
         }
 
-        _isScanning = true;
         _scannedAt = now;
-        Task.Run(Scan).PipeTo(owner);
+        if (settings.Space().UsedBytes <= settings.HashCheck.ScanMaxBytes)
+        {
+            _isScanning = true;
+            Task.Run(Scan).PipeTo(owner);
+        }
     }
 
     /// <summary>Takes a scan's result. Returns a failure if two scans in a row found a mismatch.</summary>

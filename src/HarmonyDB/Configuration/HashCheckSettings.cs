@@ -12,11 +12,15 @@ public sealed record HashCheckSettings
     /// <summary>Time between two readings of the whole store.</summary>
     public required TimeSpan ScanInterval { get; init; }
 
+    /// <summary>A store with more bytes in use than this is not read through periodically.</summary>
+    public long ScanMaxBytes { get; init; } = long.MaxValue;
+
     internal static HashCheckSettings From(SettingsReader reader) => new()
     {
         Enabled = reader.Switch("harmony.hash-check.enabled"),
         Interval = reader.Duration("harmony.hash-check.interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
         ScanInterval = reader.Duration(
             "harmony.hash-check.scan-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
+        ScanMaxBytes = reader.Bytes("harmony.hash-check.scan-max-bytes", 0, long.MaxValue),
     };
 }

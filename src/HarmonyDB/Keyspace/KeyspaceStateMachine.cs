@@ -16,6 +16,8 @@ internal sealed class KeyspaceStateMachine
     private KeyspaceState _state;
     private AlarmSet _alarms;
     private AuthState _visibleAuth;
+    private DeferredIndex _deferredIndex;
+    private bool _hasUncommittedEntries;
 
     /// <summary>Takes up the state that the store has.</summary>
     /// <param name="store">The store; stays its owner's, and must outlive this.</param>
@@ -35,6 +37,7 @@ internal sealed class KeyspaceStateMachine
         _revision = _state.Revision;
         _alarms = AlarmSet.Read(read);
         Auth = _visibleAuth = AuthState.Read(read);
+        _deferredIndex = new DeferredIndex(read);
     }
 
     /// <summary>Index of the last log entry that the state reflects: the mark of the store's newest committed transaction; 0 for none.</summary>
@@ -48,6 +51,9 @@ internal sealed class KeyspaceStateMachine
 
     /// <summary>The alarms at <see cref="AppliedIndex"/>. May be read from any thread.</summary>
     public AlarmSet Alarms => Volatile.Read(ref _alarms);
+
+    /// <summary>The part of the streams' index that is in memory. May be read from any thread.</summary>
+    public DeferredIndex DeferredIndex => Volatile.Read(ref _deferredIndex);
 
     /// <summary>The users and roles at <see cref="AppliedIndex"/>. For the applying thread.</summary>
     public AuthState Auth { get; private set; }
@@ -81,12 +87,30 @@ internal sealed class KeyspaceStateMachine
 
     /// <summary>Begins to apply entries in one store transaction. Nothing of it is seen by readers before <see cref="ApplyBatch.Commit"/>.</summary>
     /// <returns>The batch, owned by the caller. Only one can be open at a time: it is the store's writer.</returns>
-    public ApplyBatch BeginApply() => new(this, _store.BeginWrite());
+    public ApplyBatch BeginApply()
+    {
+        if (_hasUncommittedEntries)
+        {
+            using ReadTransaction read = _store.BeginRead();
+            Volatile.Write(ref _deferredIndex, new DeferredIndex(read));
+            _hasUncommittedEntries = false;
+        }
+
+        return new ApplyBatch(this, _store.BeginWrite());
+    }
+
+    /// <summary>The deferred index, for a batch to change. It is built again unless that batch commits.</summary>
+    internal DeferredIndex ChangeDeferredIndex()
+    {
+        _hasUncommittedEntries = true;
+        return _deferredIndex;
+    }
 
     /// <summary>Called by the batch once its transaction is committed; before that nothing here changes, so that a refused commit can be repeated.</summary>
     internal void Committed(ulong appliedIndex, KeyspaceState state, AlarmSet alarms, AuthState auth)
     {
-        (_state, Auth) = (state, auth);
+        (_state, Auth, _hasUncommittedEntries) = (state, auth, false);
+        _deferredIndex.Committed();
         Volatile.Write(ref _alarms, alarms);
         Volatile.Write(ref _clusterVersion, state.ClusterVersion);
         Volatile.Write(ref _revision, state.Revision);

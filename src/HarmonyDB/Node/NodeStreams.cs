@@ -46,7 +46,8 @@ internal static class NodeStreams
                         await subscription.Signal.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
                     }
 
-                    page = node.Read(incarnation, snapshot => StreamPageReader.Read(snapshot, query));
+                    DeferredIndex deferred = incarnation.Files.Keyspace.DeferredIndex;
+                    page = node.Read(incarnation, snapshot => StreamPageReader.Read(snapshot, query, deferred));
                     page.ClusterId = node.View.Identity.ClusterId;
                 }
                 catch (HarmonyException e) when (page is not null && e.IsTransient && patience.HasTime)

@@ -88,7 +88,7 @@ internal sealed class AgreedStreams
             };
             for (StreamPage? page = null; page is not { IsLast: true }; query = query.Continue(page))
             {
-                yield return page = StreamPageReader.Read(read, query);
+                yield return page = StreamPageReader.Read(read, query, node.Files!.Keyspace.DeferredIndex);
             }
         }
     }

@@ -205,6 +205,29 @@ public sealed class HousekeepingActorTests : TestKit
     }
 
     [Fact]
+    public void Scan_OfAStoreAboveTheLimit_DoesNotRun()
+    {
+        _keyspace.Put("a", "1");
+        AlterBehindItsRecord("a"u8);
+        (TimeSpan now, long used) = (_now, 1001);
+        IActorRef limited = Start(_settings with
+        {
+            Clock = () => now,
+            HashCheck = _settings.HashCheck with { ScanMaxBytes = 1000 },
+            Space = () => new StoreSpace(used, used, 1L << 40),
+        });
+        Settle(limited);
+        now += TimeSpan.FromHours(25);
+        limited.Tell(ClockTick.Instance);
+        _client.ExpectNoMsg(TimeSpan.FromMilliseconds(300));
+
+        used = 1000;
+        now += TimeSpan.FromHours(25);
+        limited.Tell(ClockTick.Instance);
+        ExpectAlarm();
+    }
+
+    [Fact]
     public void Scan_FindsWhatIsNotInTheStoreAnyMore_IsNoFailure()
     {
         // Of a store in whose place a snapshot came meanwhile.

@@ -94,7 +94,9 @@ internal sealed class StreamFixture : IDisposable
         {
             using (ReadTransaction read = Keyspace.Store.BeginRead())
             {
-                page = StreamPage.Parser.ParseFrom(StreamPageReader.Read(read, query).ToByteArray());
+                page = StreamPage.Parser.ParseFrom(
+                    StreamPageReader.Read(read, query, Keyspace.StateMachine.DeferredIndex).ToByteArray());
+                Assert.Equal(page, StreamPageReader.Read(read, query));
             }
 
             AfterPage?.Invoke(query);

@@ -12,31 +12,39 @@ public sealed class StreamModelTests
     private static readonly string[] Tags = ["red", "green", "a"];
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public async Task RandomOperations_MatchTheModel_AndLeaveNothingAfterAPurge(int seed)
+    [InlineData(1, int.MaxValue, 20_000)]
+    [InlineData(2, 0, 20_000)]
+    [InlineData(3, 0, 100)]
+    [InlineData(4, 0, 100)]
+    [InlineData(5, 150, 100)]
+    [InlineData(6, 150, 2_000)]
+    public async Task RandomOperations_MatchTheModel_AndLeaveNothingAfterAPurge(
+        int seed, int upgradesAtStep, int largestEvent)
     {
         var random = new Random(seed);
         using var fixture = new StreamFixture();
-        Model[] journals = [new(fixture.Journal(), random), new(fixture.Journal("other"), random)];
+        using var replica = new StreamFixture();
+        Model[] journals =
+            [new(fixture.Journal(), random, largestEvent), new(fixture.Journal("other"), random, largestEvent)];
         for (int step = 0; step < 500; step++)
         {
+            if (step == upgradesAtStep)
+            {
+                CatchUp();
+                fixture.Keyspace.RaiseClusterVersion();
+                replica.Keyspace.RaiseClusterVersion();
+            }
+
             await journals[random.Next(2)].ChangeAsync();
             await journals[random.Next(2)].CompareAsync();
+            if (random.Next(20) == 0)
+            {
+                CatchUp();
+            }
         }
 
         fixture.AssertHashIsOfContent();
-        using (var replica = new StreamFixture())
-        {
-            // Another member groups the entries differently.
-            foreach (CommandBatch[] entries in fixture.Log.Chunk(37))
-            {
-                replica.Keyspace.Apply(entries);
-            }
-
-            Assert.Equal(fixture.Keyspace.StateMachine.StateHash.Value, replica.Keyspace.StateMachine.StateHash.Value);
-        }
+        CatchUp();
 
         await Task.WhenAll(from journal in journals from name in Names select journal.Streams.PurgeAsync(name));
         fixture.Sweep();
@@ -45,9 +53,18 @@ public sealed class StreamModelTests
         Assert.Equal(
             new JournalStatistics(journals[0].Position, 0, 0, 0, 0, 0, 0), await journals[0].Streams.StatisticsAsync());
         Assert.Equal(KeyspaceLayout.FirstRevision, fixture.Keyspace.StateMachine.Revision);
+
+        // Another member groups the entries differently, and restarts after each group.
+        void CatchUp()
+        {
+            replica.Keyspace.Apply(fixture.Log);
+            replica.Keyspace.Reopen();
+            fixture.Log.Clear();
+            Assert.Equal(fixture.Keyspace.StateMachine.StateHash.Value, replica.Keyspace.StateMachine.StateHash.Value);
+        }
     }
 
-    private sealed class Model(IEventStreams streams, Random random)
+    private sealed class Model(IEventStreams streams, Random random, int largestEvent)
     {
         private readonly List<StoredEvent> _events = [];
         private readonly List<StreamInfo> _streams = [];
@@ -155,7 +172,7 @@ public sealed class StreamModelTests
             long next = first;
             StreamEvent[] events =
             [
-                .. Enumerable.Range(0, random.Next(12)).Select(_ => new StreamEvent(next += random.Next(1, 3), Data(20_000))
+                .. Enumerable.Range(0, random.Next(12)).Select(_ => new StreamEvent(next += random.Next(1, 3), Event())
                 {
                     Timestamp = random.NextInt64(long.MinValue, long.MaxValue),
                     Tags = random.GetItems(Tags, random.Next(3)),
@@ -193,7 +210,7 @@ public sealed class StreamModelTests
                 long sequence = Math.Max(1, highest + (random.Next(20) == 0 ? 0 : random.Next(1, 3)));
                 isValid &= sequence > highest;
                 events.Add(new(
-                    name, position += random.Next(1, 4), sequence, position, random.GetItems(Tags, 1), Data(20_000)));
+                    name, position += random.Next(1, 4), sequence, position, random.GetItems(Tags, 1), Event()));
             }
 
             position += random.Next(2);
@@ -222,6 +239,8 @@ public sealed class StreamModelTests
                 _streams.Add(stream);
             }
         }
+
+        private byte[] Event() => Data(largestEvent);
 
         private byte[] Data(int largest)
         {

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Keyspace;
@@ -35,6 +36,15 @@ internal readonly struct TreeView
     {
         value = default;
         return _isThere && (_writer is { } writer ? writer.TryGet(key, out value) : _reader.TryGet(key, out value));
+    }
+
+    /// <summary>Starts reading the leaves of keys from the disk. Does nothing in a write transaction.</summary>
+    public void Prefetch(List<ReadOnlyMemory<byte>> keys)
+    {
+        if (_isThere && _writer is null)
+        {
+            _reader.Prefetch(CollectionsMarshal.AsSpan(keys));
+        }
     }
 
     /// <summary>Opens a cursor. Not for a tree that <see cref="IsEmpty"/>.</summary>

@@ -17,6 +17,7 @@ internal sealed class EventStreamWriter
     private const int MaxSnapshotsDeletedAtOnce = 256;
 
     private readonly StreamTrees _trees;
+    private readonly StreamIndexWriter _index;
     private readonly DeletionMarks _deletions;
     private readonly StreamSweeper _sweeper;
     private readonly UploadWriter _uploads;
@@ -26,9 +27,10 @@ internal sealed class EventStreamWriter
     private long _sweepUnits;
 
     /// <summary>Creates it for a transaction, which stays its owner's.</summary>
-    public EventStreamWriter(WriteTransaction transaction)
+    public EventStreamWriter(WriteTransaction transaction, DeferredIndex deferred)
     {
         _trees = new StreamTrees(transaction);
+        _index = new StreamIndexWriter(_trees, deferred);
         _system = transaction.OpenTree(KeyspaceLayout.SystemTree);
         _deletions = new DeletionMarks(_system);
         _sweeper = new StreamSweeper(_trees, _deletions);
@@ -63,7 +65,8 @@ internal sealed class EventStreamWriter
 
         counters.Number = _isVersion3 ? Math.Max(counters.Number, _floor) : counters.Number;
         var journal = new StreamKey(command.Journal.Span);
-        StreamRecord stream = command.Stream.IsEmpty ? default : Find(journal, command.Stream.Span);
+        StreamRecord stream =
+            command.Stream.IsEmpty ? default : _index.Find(command.Journal, counters, command.Stream.Span);
         Outcome outcome = command.ActionCase switch
         {
             Action.Append => Append(journal, counters, ref stream, command),
@@ -96,9 +99,10 @@ internal sealed class EventStreamWriter
         RestoreMarks.WriteFloor(_system, _floor);
     }
 
-    /// <summary>Ends a log entry. One that had stream commands frees some space.</summary>
+    /// <summary>Ends a log entry. One with stream commands merges some of the index, and frees some space.</summary>
     public void EndEntry()
     {
+        _index.EndEntry();
         _sweeper.Sweep(_sweepUnits);
         _sweepUnits = 0;
         _trees.WriteJournals();
@@ -119,7 +123,9 @@ internal sealed class EventStreamWriter
             return Outcome.Malformed;
         }
 
-        stream = stream.Number != 0 ? stream : Create(journal, counters, stream, command.Stream.Span);
+        bool isNew = stream.Number == 0;
+        stream = isNew ? Create(journal, counters, stream, command.Stream.Span) : stream;
+        long newest = 0;
         if (!run.IsEmpty)
         {
             if (_isVersion3 && counters.End < _floor)
@@ -130,13 +136,21 @@ internal sealed class EventStreamWriter
             counters.Position = counters.End;
             while (!run.IsEmpty)
             {
-                Store(journal, counters, stream.Number, ++counters.Position, new EventCodec(ref run));
+                var next = new EventCodec(ref run);
+                Store(command.Journal, counters, stream.Number, ++counters.Position, next);
+                newest = next.Sequence;
             }
 
             stream = stream with { Position = _isVersion3 ? counters.Position : 0 };
         }
 
-        stream = Write(journal, counters, stream with { Highest = command.Append.Last }, command.Stream.Span);
+        // A record can be deferred only if the events alone say what it becomes.
+        stream = stream with { Highest = command.Append.Last };
+        if (isNew || counters.Deferral is null || newest != stream.Highest)
+        {
+            _index.Write(journal, stream, command.Stream.Span);
+        }
+
         Topics.Add(StreamLayout.Topic(Kind.EventsOfStream, command.Journal.Span, command.Stream.Span));
         Topics.Add(StreamLayout.Topic(Kind.AllEvents, command.Journal.Span, []));
         return Outcome.Done;
@@ -167,7 +181,7 @@ internal sealed class EventStreamWriter
             return Outcome.Malformed;
         }
 
-        if (!TryAdvanceStreams(journal, page, out OrderedDictionary<ByteString, StreamRecord> streams))
+        if (!TryAdvanceStreams(command.Journal, counters, page, out OrderedDictionary<ByteString, StreamRecord> streams))
         {
             return Outcome.Conflict;
         }
@@ -184,7 +198,7 @@ internal sealed class EventStreamWriter
             long position = (long)Varint.Read(ref page);
             ReadOnlySpan<byte> name = EventCodec.ReadBytes(ref page);
             stream = name.IsEmpty ? stream : streams[ByteString.CopyFrom(name)].Number;
-            Store(journal, counters, stream, position, new EventCodec(ref page));
+            Store(command.Journal, counters, stream, position, new EventCodec(ref page));
         }
 
         counters.Position = command.Import.Through;
@@ -195,14 +209,18 @@ internal sealed class EventStreamWriter
 
     // What the streams of a page will be after it, without writing. False if one repeats a sequence number.
     private bool TryAdvanceStreams(
-        in StreamKey journal, ReadOnlySpan<byte> page, out OrderedDictionary<ByteString, StreamRecord> streams)
+        ByteString journal,
+        JournalRecord counters,
+        ReadOnlySpan<byte> page,
+        out OrderedDictionary<ByteString, StreamRecord> streams)
     {
         streams = [];
         for (ByteString name = ByteString.Empty; !page.IsEmpty;)
         {
             long position = (long)Varint.Read(ref page);
             name = EventCodec.ReadBytes(ref page) is { IsEmpty: false } next ? ByteString.CopyFrom(next) : name;
-            StreamRecord stream = streams.TryGetValue(name, out StreamRecord known) ? known : Find(journal, name.Span);
+            StreamRecord stream =
+                streams.TryGetValue(name, out StreamRecord known) ? known : _index.Find(journal, counters, name.Span);
             long sequence = new EventCodec(ref page).Sequence;
             if (sequence <= stream.Highest)
             {
@@ -239,23 +257,21 @@ internal sealed class EventStreamWriter
         return Outcome.Done;
     }
 
-    private void Store(in StreamKey journal, JournalRecord counters, long stream, long position, EventCodec next)
+    private void Store(ByteString name, JournalRecord counters, long stream, long position, EventCodec next)
     {
+        var journal = new StreamKey(name.Span);
         counters.Events++;
         counters.EventBytes += next.Encoded.Length;
         _trees.Put(StreamTree.Events, journal.With(position).Span, [stream], next.Encoded);
-        _trees.Put(StreamTree.Index, journal.With(stream).With(next.Sequence).Span, [position]);
+        _index.Add(name, counters, stream, new IndexEntry(next.Sequence, position), next.Encoded.Length, _isVersion3);
         _sweepUnits += SweptPerWrittenKey;
         for (ReadOnlySpan<byte> tags = next.Tags; !tags.IsEmpty; _sweepUnits += SweptPerWrittenKey)
         {
             ReadOnlySpan<byte> tag = EventCodec.ReadBytes(ref tags);
             _trees.Put(StreamTree.Tags, journal.With(StreamLayout.HashOfTag(tag)).With(position).Span, []);
-            Topics.Add(StreamLayout.Topic(Kind.EventsWithTag, StreamKey.JournalOf(journal.Span), tag));
+            Topics.Add(StreamLayout.Topic(Kind.EventsWithTag, name.Span, tag));
         }
     }
-
-    private StreamRecord Find(in StreamKey journal, ReadOnlySpan<byte> name) => StreamRecord.Find(
-        new TreeView(_trees[StreamTree.Names]), new TreeView(_trees[StreamTree.Streams]), journal, name);
 
     private Outcome SaveSnapshot(
         in StreamKey journal, JournalRecord counters, StreamRecord stream, StreamCommand command)
@@ -288,10 +304,12 @@ internal sealed class EventStreamWriter
                 _uploads.Abandon(journal, command);
                 break;
             case Action.DeleteThrough when through > stream.DeletedThrough:
+                _index.WriteDeleted(command.Journal, counters, stream, through);
                 Write(journal, counters, stream with { DeletedThrough = through }, command.Stream.Span);
                 _sweeper.Add(journal, stream.Number);
                 break;
             case Action.Purge when stream.Number != 0:
+                _index.WriteDeleted(command.Journal, counters, stream, long.MaxValue);
                 _trees.Delete(StreamTree.Names, journal.With(command.Stream.Span, new byte[StreamKey.MaxNameKeyBytes]));
                 _trees.Delete(StreamTree.Streams, journal.With(stream.Number).Span);
                 counters.Streams--;
@@ -337,9 +355,7 @@ internal sealed class EventStreamWriter
         in StreamKey journal, JournalRecord counters, StreamRecord stream, ReadOnlySpan<byte> name)
     {
         stream = stream.Number != 0 ? stream : Create(journal, counters, stream, name);
-        ReadOnlySpan<long> numbers = [stream.Highest, stream.DeletedThrough, StreamRecord.PositionMark, stream.Position];
-        StreamKey key = journal.With(stream.Number);
-        _trees.Put(StreamTree.Streams, key.Span, stream.Position == 0 ? numbers[..2] : numbers, name);
+        _index.Write(journal, stream, name);
         return stream;
     }
 

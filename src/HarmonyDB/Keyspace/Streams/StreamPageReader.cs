@@ -12,6 +12,7 @@ internal sealed class StreamPageReader
     // Below the size of the large object heap, unless one event is larger.
     private const int MaxPageBytes = 60 << 10;
     private const int MaxExaminedKeys = 4096;
+    private const int MaxPrefetchedEvents = 256;
 
     private readonly ReadTransaction _snapshot;
     private readonly StreamQuery _query;
@@ -20,9 +21,11 @@ internal sealed class StreamPageReader
     private readonly TreeView _events;
     private readonly StreamPage _page;
     private readonly ArrayBufferWriter<byte> _data = new();
+    private DeferredView _deferred;
     private StreamRecord _stream;
     private long _namedStream;
     private int _bytes;
+    private int _examined;
 
     private StreamPageReader(ReadTransaction snapshot, StreamQuery query)
     {
@@ -32,14 +35,22 @@ internal sealed class StreamPageReader
     }
 
     /// <summary>Reads the first page of a query.</summary>
-    public static StreamPage Read(ReadTransaction snapshot, StreamQuery query) =>
-        new StreamPageReader(snapshot, query).Read();
+    /// <param name="snapshot">The snapshot.</param>
+    /// <param name="query">The query.</param>
+    /// <param name="deferred">The store's deferred index. Without it, the page builds its own from the events.</param>
+    public static StreamPage Read(ReadTransaction snapshot, StreamQuery query, DeferredIndex? deferred = null) =>
+        new StreamPageReader(snapshot, query).Read(deferred);
 
-    private StreamPage Read()
+    private StreamPage Read(DeferredIndex? deferred)
     {
         JournalRecord counters = Tree(StreamTree.Journals).TryGet(_journal.Span, out ReadOnlySpan<byte> stored)
             ? JournalRecord.Read(stored)
             : new JournalRecord();
+        if (_query.Of is Kind.EventsOfStream or Kind.Stream or Kind.Streams)
+        {
+            _deferred = DeferredIndex.View(deferred, _snapshot, _query.Journal, counters);
+        }
+
         if (_query.Of is Kind.EventsOfStream or Kind.Stream or Kind.Snapshots)
         {
             _stream = StreamRecord.Find(Tree(StreamTree.Names), _streams, _journal, _query.Name.Span);
@@ -55,7 +66,8 @@ internal sealed class StreamPageReader
         {
             case Kind.EventsOfStream:
                 _page.After = Math.Max(_page.After, _stream.DeletedThrough);
-                Scan(StreamTree.Index, _journal.With(_stream.Number), _stream.Highest);
+                DeferredEntries newest = _deferred.Of(_stream.Number);
+                Scan(StreamTree.Index, _journal.With(_stream.Number), newest.Advance(_stream).Highest, newest);
                 break;
             case Kind.EventsWithTag:
                 Scan(StreamTree.Tags, _journal.With(StreamLayout.HashOfTag(_query.Name.Span)), counters.Position);
@@ -87,41 +99,99 @@ internal sealed class StreamPageReader
         return _page;
     }
 
-    // Reads the keys under a prefix in ascending order. The numbers that follow the prefix are at most `end`.
-    private void Scan(StreamTree tree, in StreamKey prefix, long end)
+    // Reads the keys under a prefix in ascending order, and then a stream's deferred entries.
+    // The numbers that follow the prefix are at most `end`.
+    private void Scan(StreamTree tree, in StreamKey prefix, long end, DeferredEntries deferred = default)
     {
         end = Math.Min(end, _page.Through);
         _page.Through = _query.Follows ? _page.Through : end;
         TreeView view = Tree(tree);
-        if (!view.IsEmpty && _page.After < end)
+        (int next, int last) = (deferred.CountThrough(_page.After), deferred.CountThrough(end));
+        long storedEnd = next < last ? deferred[next].Sequence - 1 : end;
+        if (_query.HasLast && last - next > Math.Max(0, _query.Last))
         {
-            using Cursor cursor = view.OpenCursor();
-            _page.After = _query.HasLast ? BeforeLast(view, prefix, end) : _page.After;
-            bool found = _page.After < end && cursor.SeekCeiling(prefix.With(_page.After + 1).Span);
-            for (int examined = 0;
-                found && prefix.TryReadNext(cursor.Key, out long number) && number <= end;
-                examined++)
-            {
-                if (_page.Limit <= 0 || examined == MaxExaminedKeys || IsFull(cursor.Value.Length))
-                {
-                    return;
-                }
+            next = last - (int)Math.Max(0, _query.Last);
+            _page.After = deferred[next - 1].Sequence;
+        }
+        else if (_query.HasLast && !view.IsEmpty && _page.After < storedEnd)
+        {
+            _page.After = BeforeLast(view, prefix, storedEnd, _query.Last - Math.Max(0, last - next));
+        }
 
-                _page.Limit -= TryAdd(number, cursor.Value) ? 1 : 0;
-                _page.After = number;
-                found = cursor.Next();
+        if (!view.IsEmpty && _page.After < storedEnd && !TryScanStored(view, prefix, storedEnd))
+        {
+            return;
+        }
+
+        Span<byte> position = stackalloc byte[Varint.BytesMax];
+        for (; next < last; next++)
+        {
+            IndexEntry entry = deferred[next];
+            if (!TryExamine(entry.Sequence, position[..Varint.Write(position, (ulong)entry.Position)]))
+            {
+                return;
             }
         }
 
         (_page.After, _page.IsCaughtUp) = (Math.Max(_page.After, end), true);
     }
 
-    // The number after which the query has no more events than it asks for.
-    private long BeforeLast(TreeView view, in StreamKey prefix, long end)
+    // False if the page is full before the end.
+    private bool TryScanStored(TreeView view, in StreamKey prefix, long end)
+    {
+        if (_query.Of is Kind.EventsOfStream or Kind.EventsWithTag && _snapshot.HasRecentCacheMisses)
+        {
+            PrefetchEvents(view, prefix, end);
+        }
+
+        using Cursor cursor = view.OpenCursor();
+        for (bool found = cursor.SeekCeiling(prefix.With(_page.After + 1).Span);
+            found && prefix.TryReadNext(cursor.Key, out long number) && number <= end;
+            found = cursor.Next())
+        {
+            if (!TryExamine(number, cursor.Value))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    // The events of a stream or a tag lie far apart, and the disk reads them faster together.
+    private void PrefetchEvents(TreeView view, in StreamKey prefix, long end)
+    {
+        List<ReadOnlyMemory<byte>> keys = [];
+        using Cursor cursor = view.OpenCursor();
+        for (bool found = cursor.SeekCeiling(prefix.With(_page.After + 1).Span);
+            found && keys.Count < Math.Min(_page.Limit, MaxPrefetchedEvents)
+                && prefix.TryReadNext(cursor.Key, out long number) && number <= end;
+            found = cursor.Next())
+        {
+            keys.Add(_journal.With(PositionOf(number, cursor.Value)).Span.ToArray());
+        }
+
+        _events.Prefetch(keys);
+    }
+
+    private bool TryExamine(long number, scoped ReadOnlySpan<byte> value)
+    {
+        if (_page.Limit <= 0 || _examined++ == MaxExaminedKeys || IsFull(value.Length))
+        {
+            return false;
+        }
+
+        _page.Limit -= TryAdd(number, value) ? 1 : 0;
+        _page.After = number;
+        return true;
+    }
+
+    // The number after which the tree has no more than `left` events of the query.
+    private long BeforeLast(TreeView view, in StreamKey prefix, long end, long left)
     {
         using Cursor cursor = view.OpenCursor();
         bool found = cursor.SeekFloor(prefix.With(end).Span);
-        for (long left = _query.Last; found && prefix.TryReadNext(cursor.Key, out long number) && number > _page.After;)
+        while (found && prefix.TryReadNext(cursor.Key, out long number) && number > _page.After)
         {
             if (left <= 0)
             {
@@ -134,6 +204,9 @@ internal sealed class StreamPageReader
 
         return _page.After;
     }
+
+    private long PositionOf(long number, ReadOnlySpan<byte> value) =>
+        _query.Of == Kind.EventsOfStream ? (long)Varint.Read(ref value) : number;
 
     private bool IsFull(int nextBytes) =>
         _data.WrittenCount + _bytes is > 0 and var bytes && bytes + nextBytes > MaxPageBytes;
@@ -171,7 +244,7 @@ internal sealed class StreamPageReader
     // Follows a key of the scanned tree to its event, and makes _stream the event's. False if readers do not see it.
     private bool TryFindEvent(long number, ReadOnlySpan<byte> value, out long position, out ReadOnlySpan<byte> encoded)
     {
-        position = _query.Of == Kind.EventsOfStream ? (long)Varint.Read(ref value) : number;
+        position = PositionOf(number, value);
         StreamKey key = _journal.With(position);
         encoded = value;
         if (_query.Of != Kind.AllEvents && !_events.TryGet(key.Span, out encoded))
@@ -198,6 +271,7 @@ internal sealed class StreamPageReader
 
     private void AddStream(StreamRecord stream, ReadOnlySpan<byte> name)
     {
+        stream = _deferred.Of(stream.Number).Advance(stream);
         _bytes += name.Length + (3 * Varint.BytesMax);
         _page.Streams.Add(new StreamState
         {

@@ -25,10 +25,16 @@ internal sealed class JournalRecord
     /// <summary>The highest position that a reader can have saved.</summary>
     public long End => Math.Max(Position, Reserved);
 
-    /// <summary>The stored form: these as varints. <see cref="Reserved"/> is left out while it is 0.</summary>
-    public long[] Numbers => Reserved == 0
-        ? [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes]
-        : [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes, Reserved];
+    /// <summary>How far its index is in the trees; null while all of it is, as before cluster version 3.</summary>
+    public Deferral? Deferral { get; set; }
+
+    /// <summary>The stored form: these as varints. Those that cluster version 3 added are left out if unused.</summary>
+    public long[] Numbers => Deferral is { } part
+        ? [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes, Reserved,
+            part.IndexedThrough, part.MergingThrough, part.MergedStream, part.MergedSequence, part.OpenWeight]
+        : Reserved == 0
+            ? [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes]
+            : [Position, Number, Streams, Events, EventBytes, Snapshots, SnapshotBytes, Reserved];
 
     public static JournalRecord Read(ReadOnlySpan<byte> stored) => new()
     {
@@ -40,7 +46,36 @@ internal sealed class JournalRecord
         Snapshots = (long)Varint.Read(ref stored),
         SnapshotBytes = (long)Varint.Read(ref stored),
         Reserved = stored.IsEmpty ? 0 : (long)Varint.Read(ref stored),
+        Deferral = stored.IsEmpty ? null : new Deferral
+        {
+            IndexedThrough = (long)Varint.Read(ref stored),
+            MergingThrough = (long)Varint.Read(ref stored),
+            MergedStream = (long)Varint.Read(ref stored),
+            MergedSequence = (long)Varint.Read(ref stored),
+            OpenWeight = (long)Varint.Read(ref stored),
+        },
     };
+}
+
+/// <summary>How far the records and the index of a journal's streams lag behind its events.</summary>
+internal sealed class Deferral
+{
+    /// <summary>The trees reflect all events up to this position.</summary>
+    public long IndexedThrough { get; set; }
+
+    /// <summary>The last position of the span that is being merged. The open span follows it.</summary>
+    public long MergingThrough { get; set; }
+
+    /// <summary>The stream of the entry that was merged last; 0 before the first.</summary>
+    public long MergedStream { get; set; }
+
+    /// <summary>The sequence number of that entry.</summary>
+    public long MergedSequence { get; set; }
+
+    /// <summary>The weight of the events in the open span.</summary>
+    public long OpenWeight { get; set; }
+
+    public bool IsMerging => IndexedThrough < MergingThrough;
 }
 
 /// <summary>

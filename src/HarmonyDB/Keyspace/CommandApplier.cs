@@ -1,0 +1,286 @@
+using System.Text;
+using HarmonyDB.Client;
+using HarmonyDB.Messages;
+using HarmonyDB.Storage.Tree;
+
+namespace HarmonyDB.Keyspace;
+
+/// <summary>
+/// Applies the commands of the entries of one <see cref="ApplyBatch"/>. Each command is a transaction of its own, with
+/// a revision of its own.
+/// </summary>
+internal sealed class CommandApplier(
+    KeyspaceStateMachine stateMachine,
+    WriteTransaction transaction,
+    KeyspaceWriter writer,
+    AlarmWriter alarms,
+    AuthWriter auth)
+{
+    // A command makes about one event, so a compaction that removes four for each is sure to end.
+    private const int SweptPerCommand = 4;
+    private const int SweptPerEntry = 16;
+    private const int SweptPerStep = 2048;
+
+    private long _revisionBeforeEntry;
+    private bool _checksHash;
+
+    /// <summary>The state hashes of this node and of others that the entries so far have reported, in order.</summary>
+    public List<StateHashReport> HashReports { get; } = [];
+
+    /// <summary>
+    /// Whether a caller waits for the results of the next entries. If not, the results omit what commands replaced or
+    /// read, and it is read only where the state depends on it.
+    /// </summary>
+    public bool AreAnswersAwaited { get; set; } = true;
+
+    /// <summary>The memory of the results so far in bytes, beyond the fixed size of each.</summary>
+    public long AnswerBytes { get; private set; }
+
+    /// <summary>The writer of the event streams, which is created when it is first used.</summary>
+    public EventStreamWriter Streams =>
+        writer.Streams ??= new EventStreamWriter(transaction, stateMachine.ChangeDeferredIndex());
+
+    /// <summary>Applies an entry that has only plain puts as <see cref="Apply"/> would, without decoding it.</summary>
+    /// <returns>The results; null if it is another kind of entry, and nothing was done.</returns>
+    public CommandResult[]? TryApplyPuts(ulong index, ReadOnlySpan<byte> entry)
+    {
+        var count = alarms.Alarms.All.Count == 0 ? PutFastPath.Count(entry) : 0;
+        if (count == 0)
+        {
+            return null;
+        }
+
+        var answers = AreAnswersAwaited ? new CommandResult[count] : [];
+        var unawaited = new CommandResult();
+        for (var i = 0; PutFastPath.TryTake(ref entry, out var put); i++)
+        {
+            var answer = ApplyPut(put, index, AreAnswersAwaited ? new CommandResult() : unawaited);
+            if (AreAnswersAwaited)
+            {
+                answers[i] = answer;
+            }
+        }
+
+        EndEntry(index, count);
+        return answers;
+    }
+
+    /// <summary>Applies the commands of an entry.</summary>
+    /// <returns>Their results, in order.</returns>
+    public CommandResult[] Apply(ulong index, IReadOnlyList<Command> commands)
+    {
+        _revisionBeforeEntry = writer.Revision;
+        var results = new CommandResult[commands.Count];
+        var room = AreAnswersAwaited ? KeyspaceLayout.AnswerBytesMax : 0;
+        for (var i = 0; i < results.Length; i++)
+        {
+            // A session stores its results, so they must not depend on AreAnswersAwaited or on other commands.
+            var own = AreAnswersAwaited ? Math.Max(room, KeyspaceLayout.SmallAnswerBytes) : 0;
+            writer.Answer.Begin(commands[i].Session is null ? own : KeyspaceLayout.AnswerBytesMax);
+            var result = commands[i].Session is { } request
+                ? ApplyOnce(commands[i], SessionSequence.Of(request), index)
+                : ApplyCommand(commands[i], index);
+            var bytes = writer.Answer.Bytes;
+            if (bytes > own)
+            {
+                (result, bytes) = (ResultBudget.LeaveOut(result), 0);
+            }
+
+            results[i] = result;
+            room -= bytes;
+            AnswerBytes += bytes;
+        }
+
+        EndEntry(index, results.Length);
+        return results;
+    }
+
+    // Returns the stored result if the request is a repeat, and otherwise fills in the given one.
+    private CommandResult ApplyPut(in PlainPut put, ulong index, CommandResult result)
+    {
+        var isOfSession = put.Session.Id != 0;
+        if (isOfSession && Recall(put.Session, index) is { } first)
+        {
+            return first;
+        }
+
+        if (put.HasCaller && auth.State.IsEnabled
+            && new CallerRights(auth.State, Encoding.UTF8.GetString(put.User), put.AuthRevision).CheckWrite(put.Key)
+                is { } refusal)
+        {
+            // A new one: the given result may serve several puts.
+            result = Refused(refusal);
+        }
+        else
+        {
+            writer.Put(put.Key, put.Value, lease: 0, previous: null);
+            writer.EndCommand();
+        }
+
+        result.Revision = writer.Revision;
+        if (isOfSession)
+        {
+            writer.Sessions.Keep(put.Session, result);
+        }
+
+        return result;
+    }
+
+    private void EndEntry(ulong index, int commandCount)
+    {
+        writer.Sessions.EndEntry(index);
+        writer.Streams?.EndEntry();
+
+        // After the entry, not after the batch: how far a compaction is must not depend on how entries are grouped.
+        writer.Sweep(SweptPerEntry + (SweptPerCommand * commandCount));
+        if (_checksHash)
+        {
+            _checksHash = false;
+            HashReports.Add(StateHashReport.Of(index, writer.State));
+        }
+    }
+
+    // A request of a session is applied once, and a repeat gets the first result (R54).
+    private CommandResult ApplyOnce(Command command, SessionSequence request, ulong index)
+    {
+        if (Recall(request, index) is { } answer)
+        {
+            if (answer.Previous.Count > 0 || answer.Txn is not null)
+            {
+                writer.Answer.TryTake(answer.CalculateSize());
+            }
+
+            return answer;
+        }
+
+        var result = ApplyCommand(command, index);
+        writer.Sessions.Keep(request, result);
+        return result;
+    }
+
+    private CommandResult? Recall(SessionSequence request, ulong index)
+    {
+        var answer = writer.Sessions.Recall(request, index);
+        if (answer is { Revision: 0 })
+        {
+            answer.Revision = writer.Revision;
+        }
+
+        return answer;
+    }
+
+    private CommandResult Refused(AuthRefusal refusal) =>
+        new() { Refusal = CommandRefusal.AuthRefused, AuthRefusal = (int)refusal, Revision = writer.Revision };
+
+    private CommandResult ApplyCommand(Command command, ulong index)
+    {
+        if (command.Caller is { } caller && auth.State.IsEnabled
+            && auth.State.RightsOf(caller).Check(command, writer.LeaseKeys) is { } denial)
+        {
+            return Refused(denial);
+        }
+
+        var result = new CommandResult { Refusal = alarms.Alarms.Refusal(command) };
+        if (result.Refusal != CommandRefusal.NotRefused)
+        {
+            result.Revision = writer.Revision;
+            return result;
+        }
+
+        switch (command.OperationCase)
+        {
+            case Command.OperationOneofCase.Put:
+                ApplyPut(command.Put, result);
+                break;
+            case Command.OperationOneofCase.DeleteRange:
+                var delete = command.DeleteRange;
+                result.Deleted = writer.DeleteRange(
+                    RangeBounds.Of(delete.Key.Span, delete.RangeEnd.Span),
+                    delete.PreviousKeyValues ? result.Previous : null);
+                break;
+            case Command.OperationOneofCase.Txn:
+                result = TxnApplier.Apply(command.Txn, writer);
+                break;
+            case Command.OperationOneofCase.Compact:
+                ApplyCompact(command.Compact, result);
+                break;
+            case Command.OperationOneofCase.SessionRegister:
+                result.SessionId = writer.Sessions.Register(index, writer.SessionIdOffset);
+                break;
+            case Command.OperationOneofCase.SessionExpire:
+                writer.Sessions.Expire(command.SessionExpire.UnusedSince, index);
+                break;
+            case Command.OperationOneofCase.Stream:
+                result.Stream = Streams.Apply(command.Stream, writer.ClusterVersion);
+                break;
+            case Command.OperationOneofCase.Auth:
+                result.LoginIndex = command.Auth.Login is null ? 0 : index;
+                result = auth.Apply(command.Auth) is { } refusal ? Refused(refusal) : result;
+                break;
+            case Command.OperationOneofCase.HashCheck:
+                _checksHash = true;
+                break;
+            case Command.OperationOneofCase.HashReport:
+                HashReports.Add(StateHashReport.From(command.HashReport));
+                break;
+            case Command.OperationOneofCase.Alarm:
+                alarms.Apply(command.Alarm, result);
+                break;
+            default:
+                ApplyLease(command, result, index);
+                break;
+        }
+
+        writer.EndCommand();
+        result.Revision = writer.Revision;
+        return writer.Answer.Fit(result);
+    }
+
+    private void ApplyPut(PutCommand put, CommandResult result)
+    {
+        result.Refusal = writer.Refusal(put);
+        if (result.Refusal == CommandRefusal.NotRefused)
+        {
+            writer.Put(put, put.PreviousKeyValue ? result.Previous : null);
+        }
+    }
+
+    // A revision that this same entry makes counts as a future one.
+    // No client can know it yet, and watchers would lose events that they could not have seen.
+    private void ApplyCompact(CompactCommand compact, CommandResult result)
+    {
+        result.Refusal = compact.SweepOnly ? CommandRefusal.NotRefused
+            : compact.Revision > _revisionBeforeEntry ? CommandRefusal.FutureRevision
+            : writer.Compact(compact.Revision);
+        writer.Sweep(SweptPerStep);
+        result.CompactedRevision = writer.State.CompactedRevision;
+        result.SweepUnfinished = writer.State.IsSweeping;
+    }
+
+    private void ApplyLease(Command command, CommandResult result, ulong index)
+    {
+        switch (command.OperationCase)
+        {
+            case Command.OperationOneofCase.LeaseGrant:
+                result.Refusal = writer.TryGrantLease(command.LeaseGrant.Id, command.LeaseGrant.TimeToLive, index)
+                    ? CommandRefusal.NotRefused
+                    : CommandRefusal.LeaseExists;
+                break;
+            case Command.OperationOneofCase.LeaseRevoke:
+                var deleted = writer.RevokeLease(command.LeaseRevoke.Id, command.LeaseRevoke.GrantedAt);
+                result.Deleted = deleted ?? 0;
+                result.Refusal = deleted is null ? CommandRefusal.LeaseNotFound : CommandRefusal.NotRefused;
+                break;
+            case Command.OperationOneofCase.LeaseCheckpoint:
+                foreach (var lease in command.LeaseCheckpoint.Leases)
+                {
+                    writer.CheckpointLease(lease.Id, lease.Remaining, lease.GrantedAt);
+                }
+
+                break;
+            default:
+                throw new KeyspaceCorruptException(
+                    $"Log entry {index} has the operation {command.OperationCase}, which this release cannot apply.");
+        }
+    }
+}
