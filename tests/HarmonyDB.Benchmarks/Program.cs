@@ -40,8 +40,12 @@ const string Usage = """
                 --mib N (5120)  --check
       journal   persistent actors on HarmonyDB against Akka.Persistence.Sql on PostgreSQL (Debian's postgresql)
                 --seconds N (3) per measurement  --rounds N (3)  --events N (100000) for recovery and bytes
-                --scale-events N (10000000)  --only FIGURE,... such as 1n,recovery,scale
+                --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
                 --peer postgres|none (postgres)  --dir DIR (temporary)  --check
+      journal-large
+                one node with a million streams and a store of ten times its memory: bytes written and read, restart,
+                backup and a new member. Needs twice --mib of disk space, and root for the memory limit
+                --mib N (8192)  --streams N (1000000)  --events N (400000) per measurement  --dir DIR  --check
       store     the embedded store against LMDB and SQLite called from C (needs gcc, liblmdb-dev and libsqlite3-dev)
                 --keys N (1000000)  --rounds N (5)  --only FIGURE,...  --dir DIR (temporary)
                 --open-mib N (1024) file size for open-ms  --check
@@ -70,7 +74,7 @@ try
         [.. args.Where(argument => argument is not (Check or CheckAllocation))],
         "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib", "--entries", "--peer",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
-        "--scale-events");
+        "--scale-events", "--streams", "--cgroup", "--join");
     string[] only = arguments.Text("--only", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     switch (arguments.Verb)
     {
@@ -138,6 +142,15 @@ try
         case "journal":
             StopInGoodOrder();
             return await new JournalBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
+        case LargeJournalBenchmark.Verb:
+            StopInGoodOrder();
+            using (var large = new LargeJournalBenchmark(arguments, stopping.Token))
+            {
+                return await large.RunAsync(args.Contains(Check));
+            }
+
+        case JournalNode.Verb:
+            return await JournalNode.RunAsync(arguments);
         case "store":
             return StoreBenchmark.Run(new StoreBenchmarkOptions(
                 arguments.Number("--keys", 1_000_000, 1_000, 20_000_000),

@@ -71,30 +71,3 @@ internal sealed class EventWriter(string id, string? tag) : UntypedPersistentAct
     /// <summary>The response is the number of events that were recovered.</summary>
     public sealed record GetRecovered;
 }
-
-/// <summary>New writers that have recovered, spread evenly over the nodes.</summary>
-internal sealed class EventWriters(IActorRef[] actors) : IDisposable
-{
-    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(30);
-
-    /// <summary>How many events they had recovered together.</summary>
-    public long Recovered { get; private init; }
-
-    public static async Task<EventWriters> StartAsync(
-        JournalSystems journal, int count, string? tag = null, string? name = null)
-    {
-        name ??= Guid.NewGuid().ToString("N")[..8];
-        IActorRef[] actors = [.. Enumerable.Range(0, count).Select(i =>
-            journal.Systems[i % journal.Systems.Count].ActorOf(
-                Props.Create(() => new EventWriter($"{name}-{i}", tag))))];
-        long[] recovered = await Task.WhenAll(
-            actors.Select(a => a.Ask<long>(new EventWriter.GetRecovered(), TimeSpan.FromMinutes(2))));
-        return new EventWriters(actors) { Recovered = recovered.Sum() };
-    }
-
-    /// <returns>How many events they have written since they were created.</returns>
-    public async Task<long> WriteAsync(EventWriter.Write each, CancellationToken cancellationToken) =>
-        (await Task.WhenAll(actors.Select(actor => actor.Ask<long>(each, Timeout, cancellationToken)))).Sum();
-
-    public void Dispose() => Array.ForEach(actors, actor => actor.Tell(PoisonPill.Instance));
-}

@@ -3,7 +3,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Journal;
 
 /// <summary>
-/// Debian's PostgreSQL with its default settings, on a free loopback port and in a temporary directory.
+/// Debian's PostgreSQL with its default settings, on free loopback ports and in a temporary directory.
 /// </summary>
 internal sealed class PostgresServer : IDisposable
 {
@@ -11,17 +11,20 @@ internal sealed class PostgresServer : IDisposable
 
     private readonly string _bin;
     private readonly string _directory;
+    private readonly List<string> _started = [];
 
     /// <summary>Creates a database, and starts the server.</summary>
+    /// <param name="parent">Where to create its directory.</param>
+    /// <param name="standbys">How many standbys to start. A commit waits until one of them has flushed it.</param>
     /// <exception cref="InvalidOperationException">It is not installed, or does not start.</exception>
-    public PostgresServer(string parent)
+    public PostgresServer(string parent, int standbys = 0)
     {
         _bin = Programs
             ?? throw new InvalidOperationException(
                 "PostgreSQL is not installed: apt-get install postgresql, or use --peer none.");
         _directory = Directory.CreateDirectory(Path.Combine(parent, $"harmony-postgres-{Guid.NewGuid():N}")).FullName;
-        int port = FreePorts.Take(1)[0];
-        ConnectionString = $"Host=127.0.0.1;Port={port};Username=bench;Database=postgres";
+        IReadOnlyList<int> ports = FreePorts.Take(1 + standbys);
+        ConnectionString = $"Host=127.0.0.1;Port={ports[0]};Username=bench;Database=postgres";
         try
         {
             if (Environment.IsPrivilegedProcess)
@@ -29,13 +32,17 @@ internal sealed class PostgresServer : IDisposable
                 SystemCommand.Run("chown", "postgres", _directory);
             }
 
-            Run("initdb", "--auth=trust", "--username=bench", "--encoding=UTF8", "--no-sync");
-            string settings = $"-p {port} -c listen_addresses=127.0.0.1 -c unix_socket_directories=''";
-            Run("pg_ctl", "start", "--wait", "--log", Path.Combine(_directory, "server.log"), "-o", settings);
+            Run("initdb", "primary", "--auth=trust", "--username=bench", "--encoding=UTF8", "--no-sync");
+            Start("primary", ports[0], standbys > 0 ? "-c synchronous_standby_names='ANY 1 (*)'" : "");
+            foreach (int port in ports.Skip(1))
+            {
+                Run("pg_basebackup", $"{port}", "-R", "-c", "fast", "-h", "127.0.0.1", $"-p{ports[0]}", "-Ubench");
+                Start($"{port}", port, "");
+            }
         }
         catch
         {
-            Directory.Delete(_directory, recursive: true);
+            Dispose();
             throw;
         }
     }
@@ -50,14 +57,21 @@ internal sealed class PostgresServer : IDisposable
 
     public void Dispose()
     {
-        Run("pg_ctl", "stop", "--wait", "--mode=immediate");
+        _started.ForEach(server => Run("pg_ctl", server, "stop", "--wait", "--mode=immediate"));
         Directory.Delete(_directory, recursive: true);
     }
 
-    // PostgreSQL does not run as root.
-    private void Run(string program, params string[] arguments)
+    private void Start(string server, int port, string settings)
     {
-        string[] command = [Path.Combine(_bin, program), "-D", _directory, .. arguments];
+        settings += $" -p {port} -c listen_addresses=127.0.0.1 -c unix_socket_directories=''";
+        Run("pg_ctl", server, "start", "--wait", "--log", Path.Combine(_directory, $"{server}.log"), "-o", settings);
+        _started.Add(server);
+    }
+
+    // PostgreSQL does not run as root.
+    private void Run(string program, string server, params string[] arguments)
+    {
+        string[] command = [Path.Combine(_bin, program), "-D", Path.Combine(_directory, server), .. arguments];
         command = Environment.IsPrivilegedProcess ? ["runuser", "-u", "postgres", "--", .. command] : command;
         SystemCommand.Run(command[0], command[1..]);
     }

@@ -1,0 +1,149 @@
+using System.Diagnostics;
+using Akka.Actor;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+using HarmonyDB.Persistence;
+
+namespace HarmonyDB.Benchmarks.Journal;
+
+/// <summary>The loads of persistent actors in one ActorSystem, on whatever journal it has.</summary>
+internal sealed class ActorLoads(ActorSystem system)
+{
+    private const int StartedAtOnce = 200;
+
+    private IActorRef[] _residents = [];
+
+    /// <summary>Runs the load that a line names, and returns its figures.</summary>
+    public async Task<double[]> RunAsync(string line) => line.Split(' ') switch
+    {
+        ["rate", var actors, var ms, .. var tag] =>
+            [await RateAsync((int)Number(actors), Number(ms), tag.FirstOrDefault())],
+        ["random", var actors, var inFlight, var ms] =>
+            [await RandomRateAsync((int)Number(actors), (int)Number(inFlight), Number(ms))],
+        ["recover", var events] => [await RecoveryRateAsync(Number(events))],
+        ["fill", var actors, var each, var atOnce, var tag] =>
+            [await FillAsync((int)Number(actors), new(Number(each), (int)Number(atOnce)), tag)],
+        ["pace", var events, var tag] => [await PaceAsync(Number(events), tag)],
+        ["subscribe", var events, var tag] => await SubscribeAsync(Number(events), tag),
+        ["first-event", var events, var tag] => [await FirstEventMillisecondsAsync(Number(events), tag)],
+        _ => throw new FormatException($"'{line}' is no load."),
+    };
+
+    private static long Number(string text) => long.Parse(text, provider: null);
+
+    private static Task<long> AskAsync(IActorRef actor, object message) =>
+        actor.Ask<long>(message, TimeSpan.FromMinutes(30));
+
+    private static void Stop(IActorRef[] actors) => Array.ForEach(actors, actor => actor.Tell(PoisonPill.Instance));
+
+    private HarmonyReadJournal Queries =>
+        PersistenceQuery.Get(system).ReadJournalFor<HarmonyReadJournal>(HarmonyReadJournal.Identifier);
+
+    // New writers that have recovered.
+    private async Task<IActorRef[]> StartAsync(int count, string? tag = null)
+    {
+        string name = Guid.NewGuid().ToString("N")[..8];
+        var actors = new IActorRef[count];
+        await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = StartedAtOnce }, async (i, _) =>
+        {
+            actors[i] = system.ActorOf(Props.Create(() => new EventWriter($"{name}-{i}", tag)));
+            await AskAsync(actors[i], new EventWriter.GetRecovered());
+        });
+        return actors;
+    }
+
+    private async Task<double> FillAsync(int count, EventWriter.Write each, string? tag)
+    {
+        IActorRef[] actors = await StartAsync(count, tag);
+        long[] events = await Task.WhenAll(actors.Select(actor => AskAsync(actor, each)));
+        Stop(actors);
+        return events.Sum();
+    }
+
+    // Each actor writes one event after the other.
+    private async Task<double> RateAsync(int count, long milliseconds, string? tag)
+    {
+        IActorRef[] actors = await StartAsync(count, tag);
+        long started = Stopwatch.GetTimestamp();
+        using var stop = new CancellationTokenSource(TimeSpan.FromMilliseconds(milliseconds));
+        long[] events = await Task.WhenAll(
+            actors.Select(actor => AskAsync(actor, new EventWriter.Write(long.MaxValue, Stop: stop.Token))));
+        double rate = events.Sum() / Stopwatch.GetElapsedTime(started).TotalSeconds;
+        Stop(actors);
+        return rate;
+    }
+
+    // The actors stay alive between rounds. Each write goes to a random one.
+    private async Task<double> RandomRateAsync(int count, int inFlight, long milliseconds)
+    {
+        _residents = _residents.Length == count ? _residents : await StartAsync(count);
+        var clock = Stopwatch.StartNew();
+        long[] events = await Task.WhenAll(Enumerable.Range(0, inFlight).Select(async _ =>
+        {
+            long written = 0;
+            for (; clock.ElapsedMilliseconds < milliseconds; written++)
+            {
+                await _residents[Random.Shared.Next(count)].Ask<long>(new EventWriter.Write(1));
+            }
+
+            return written;
+        }));
+        return events.Sum() / clock.Elapsed.TotalSeconds;
+    }
+
+    // The first call writes the events.
+    private async Task<double> RecoveryRateAsync(long events)
+    {
+        long started = Stopwatch.GetTimestamp();
+        IActorRef actor = system.ActorOf(Props.Create(() => new EventWriter("recovery", null)));
+        long recovered = await AskAsync(actor, new EventWriter.GetRecovered());
+        double rate = recovered / Stopwatch.GetElapsedTime(started).TotalSeconds;
+        await AskAsync(actor, new EventWriter.Write(events - recovered, AtOnce: 100));
+        await actor.GracefulStop(TimeSpan.FromMinutes(1));
+        return recovered == events ? rate
+            : recovered == 0 ? await RecoveryRateAsync(events)
+            : throw new InvalidOperationException($"{recovered} of {events} events were recovered.");
+    }
+
+    // 100 events a second.
+    private async Task<double> PaceAsync(long events, string tag)
+    {
+        IActorRef[] writer = await StartAsync(1, tag);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        for (long i = 0; i < events && await timer.WaitForNextTickAsync(); i++)
+        {
+            await AskAsync(writer[0], new EventWriter.Write(1));
+        }
+
+        Stop(writer);
+        return events;
+    }
+
+    // The milliseconds since each event was persisted. The processes of one machine share the monotonic clock.
+    private async Task<double[]> SubscribeAsync(long events, string tag) =>
+    [
+        .. await Queries.EventsByTag(tag)
+            .Select(e => Stopwatch.GetElapsedTime(BitConverter.ToInt64((byte[])e.Event)).TotalMilliseconds)
+            .Take(events)
+            .RunWith(Sink.Seq<double>(), system.Materializer()),
+    ];
+
+    // The median time to the first event after a random offset. The first half of the queries is a warm-up.
+    private async Task<double> FirstEventMillisecondsAsync(long events, string tag)
+    {
+        var random = new Random(1);
+        double[] times = new double[1000];
+        for (int i = 0; i < times.Length; i++)
+        {
+            (var after, long started) = (new Sequence(random.NextInt64(events)), Stopwatch.GetTimestamp());
+            EventEnvelope first = await (i % 2 == 0 ? Queries.EventsByTag(tag, after) : Queries.AllEvents(after))
+                .RunWith(Sink.First<EventEnvelope>(), system.Materializer());
+            times[i] = ((Sequence)first.Offset).Value == after.Value + 1
+                ? Stopwatch.GetElapsedTime(started).TotalMilliseconds
+                : throw new InvalidOperationException($"The first event after {after} was not the next one.");
+        }
+
+        return Quantile.Median(times.Skip(times.Length / 2));
+    }
+}

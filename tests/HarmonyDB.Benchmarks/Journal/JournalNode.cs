@@ -1,0 +1,44 @@
+using System.Globalization;
+using Akka.Actor;
+using HarmonyDB.Configuration;
+using HarmonyDB.Persistence;
+using HarmonyDB.Testing;
+
+namespace HarmonyDB.Benchmarks.Journal;
+
+/// <summary>
+/// A process of the journal benchmarks: a member with default settings, and actors beside it. It runs the load that
+/// each line of its input names.
+/// </summary>
+internal static class JournalNode
+{
+    public const string Verb = "journal-node";
+
+    public static async Task<int> RunAsync(Arguments arguments)
+    {
+        MemoryLimit.Enter(arguments.Text("--cgroup", ""));
+        IEnumerable<string> members = arguments.Text("--ports", "").Split(',')
+            .Select((port, i) => $"{{ name = n{i}, raft-address = \"127.0.0.1:{port}\" }}");
+        ActorSystem system = HarmonyConfig.CreateActorSystem(HarmonyConfig.Parse($$"""
+            akka { loglevel = ERROR, stdout-loglevel = ERROR }
+            akka.persistence.journal.plugin = "{{HarmonyPersistence.JournalId}}"
+            akka.persistence.snapshot-store.plugin = "{{HarmonyPersistence.SnapshotStoreId}}"
+            harmony {
+              name = n{{arguments.Number("--member", 0, 0, 2)}}
+              data-dir = "{{arguments.Text("--dir", "")}}"
+              cluster { members = [{{string.Join(", ", members)}}], join = {{arguments.Text("--join", "off")}} }
+            }
+            """));
+        HarmonyPersistence.Get(system);
+        var actors = new ActorLoads(system);
+        var streams = new StreamLoads(HarmonyDb.Connect(system).WithTimeout(TimeSpan.FromMinutes(1)));
+        while (Console.ReadLine() is { } line)
+        {
+            double[] figures = await streams.TryRunAsync(line) ?? await actors.RunAsync(line);
+            Console.WriteLine($"@{string.Join(' ', figures.Select(f => f.ToString(CultureInfo.CurrentCulture)))}");
+        }
+
+        await system.Terminate();
+        return 0;
+    }
+}

@@ -1,0 +1,65 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence.Sql;
+
+namespace HarmonyDB.Benchmarks.Journal;
+
+/// <summary>
+/// Akka.Persistence.Sql on a new PostgreSQL. Its actors all run in this process, which gives it the largest batches.
+/// </summary>
+internal sealed class SqlJournal : IAsyncDisposable
+{
+    private readonly PostgresServer _server;
+    private readonly List<ActorSystem> _systems = [];
+
+    /// <summary>Starts the server with a number of synchronous standbys.</summary>
+    public SqlJournal(string parent, int standbys)
+    {
+        _server = new PostgresServer(parent, standbys);
+        Hosts = [Start("TagTable")];
+    }
+
+    /// <summary>With the plugin's default settings.</summary>
+    public LoadHost[] Hosts { get; }
+
+    /// <summary>With tags in a column of the event's row, which is cheaper to write than their own table.</summary>
+    public LoadHost[] CsvHosts => field ??= [Start("Csv")];
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_systems.Select(system => system.Terminate()));
+        _server.Dispose();
+    }
+
+    // Each mode has its own schema, since their tables differ.
+    private LoadHost Start(string tagMode)
+    {
+        string connection = $$"""
+            connection-string = "{{_server.ConnectionString}};Maximum Pool Size=40"
+            provider-name = PostgreSQL
+            auto-initialize = true
+            default.schema-name = {{tagMode.ToLowerInvariant()}}
+            """;
+        using (var database = Npgsql.NpgsqlDataSource.Create(_server.ConnectionString))
+        {
+            database.CreateCommand($"create schema {tagMode}").ExecuteNonQuery();
+        }
+
+        Config config = ConfigurationFactory.ParseString($$"""
+            akka { loglevel = ERROR, stdout-loglevel = ERROR }
+            akka.persistence {
+              journal.plugin = "akka.persistence.journal.sql"
+              journal.sql {
+                {{connection}}
+                tag-write-mode = {{tagMode}}
+              }
+              snapshot-store.plugin = "akka.persistence.snapshot-store.sql"
+              snapshot-store.sql {
+                {{connection}}
+              }
+            }
+            """);
+        _systems.Add(ActorSystem.Create("sql", config.WithFallback(SqlPersistence.DefaultConfiguration)));
+        return new ActorLoads(_systems[^1]).RunAsync;
+    }
+}

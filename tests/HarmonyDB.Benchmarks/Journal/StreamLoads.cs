@@ -1,0 +1,109 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
+using HarmonyDB.Client;
+
+namespace HarmonyDB.Benchmarks.Journal;
+
+/// <summary>Loads on more event streams than there can be actors, and the operations of a large store.</summary>
+internal sealed class StreamLoads(IHarmonyDb database)
+{
+    /// <summary>The size of each event's data.</summary>
+    public const int EventBytes = 200;
+
+    private const int FillsInFlight = 256;
+
+    private readonly IEventStreams _streams = database.Streams();
+    private readonly byte[] _data = RandomNumberGenerator.GetBytes(EventBytes);
+
+    // All streams take their sequence numbers from one counter, so no stream's highest number has to be known.
+    private long _sequence;
+
+    /// <summary>Runs the load that a line names, and returns its figures; null if it names none of these.</summary>
+    public async Task<double[]?> TryRunAsync(string line) => line.Split(' ') switch
+    {
+        ["ready"] => [_sequence = (await _streams.StatisticsAsync()).Position],
+        ["status"] => Describe(await database.StatusAsync()),
+        ["extend", var streams, var each] => [await ExtendAsync(Number(streams), Number(each))],
+        ["append", var streams, var hotPercent, var inFlight, var count] =>
+            [await AppendRateAsync(Number(streams), Number(hotPercent), Number(inFlight), Number(count))],
+        ["read", var streams, var count] => await ReadAsync(Number(streams), Number(count)),
+        ["backup", var path] => [await BackUpAsync(path)],
+        ["add", var address] => [(await database.AddMemberAsync(new(address) { IsLearner = true })).Members.Count],
+        _ => null,
+    };
+
+    private static int Number(string text) => int.Parse(text, provider: null);
+
+    private static double[] Describe(NodeStatus status) => [status.StoreBytesInUse, status.AppliedIndex];
+
+    // Like real ids, the names do not sort in the order of their creation.
+    private static string NameOf(int stream) => $"account-{(uint)stream * 2654435761:x8}";
+
+    private static Task ForEachAsync(int count, int inFlight, Func<int, Task> action) => Parallel.ForAsync(
+        0, count, new ParallelOptions { MaxDegreeOfParallelism = inFlight }, (i, _) => new ValueTask(action(i)));
+
+    // Two appends to one stream can overtake each other, and the older one then takes new numbers.
+    private async Task AppendAsync(int stream, int count)
+    {
+        for (bool isStored = false; !isStored;)
+        {
+            long first = Interlocked.Add(ref _sequence, count) - count + 1;
+            StreamEvent[] events = [.. Enumerable.Range(0, count).Select(i => new StreamEvent(first + i, _data))];
+            try
+            {
+                isStored = (await _streams.AppendAsync(new AppendRequest(NameOf(stream), events))).Succeeded;
+            }
+            catch (HarmonyException e) when (e.IsTransient)
+            {
+                await Task.Delay(10);
+            }
+        }
+    }
+
+    private async Task<double> ExtendAsync(int streams, int each)
+    {
+        await ForEachAsync(streams, FillsInFlight, stream => AppendAsync(stream, each));
+        return (double)streams * each;
+    }
+
+    // A share of the appends goes to every hundredth stream, and the rest to any.
+    private async Task<double> AppendRateAsync(int streams, int hotPercent, int inFlight, int count)
+    {
+        long started = Stopwatch.GetTimestamp();
+        await ForEachAsync(count, inFlight, _ => AppendAsync(
+            Random.Shared.Next(100) < hotPercent ? Random.Shared.Next(streams / 100) * 100 : Random.Shared.Next(streams),
+            1));
+        return count / Stopwatch.GetElapsedTime(started).TotalSeconds;
+    }
+
+    // Whole random streams, one after the other: the median time, and the mean number of events.
+    private async Task<double[]> ReadAsync(int streams, int count)
+    {
+        (double[] times, long events) = (new double[count], 0);
+        for (int i = 0; i < count; i++)
+        {
+            long started = Stopwatch.GetTimestamp();
+            var query = new EventQuery { Stream = NameOf(Random.Shared.Next(streams)) };
+            await foreach (IReadOnlyList<StoredEvent> page in _streams.ReadAsync(query))
+            {
+                events += page.Count;
+            }
+
+            times[i] = Stopwatch.GetElapsedTime(started).TotalMilliseconds;
+        }
+
+        return [Quantile.Median(times), events / (double)count];
+    }
+
+    private async Task<double> BackUpAsync(string path)
+    {
+        await using var file = new FileStream(path, FileMode.CreateNew);
+        await foreach (SnapshotPart part in database.SnapshotAsync())
+        {
+            file.Write(part.Data.Span);
+        }
+
+        file.Flush(flushToDisk: true);
+        return file.Length;
+    }
+}
