@@ -33,10 +33,13 @@ internal sealed class StoreEviction
         StoreSpace store = files.MeasureSpace();
         long capacity = store.CapacityBytes + files.Reserve.HeldBytes;
 
-        // A snapshot takes twice its size, beside the reserve and a log segment. A log from entry 1 would be replayed.
+        // A snapshot takes 1.1 times its size, beside the reserve and a log segment.
+        // A log from entry 1 would be replayed instead.
         long forSnapshot = capacity + files.Log.LengthBytes - ((SpaceReserve.Shares + 1) * files.Reserve.ShareBytes);
         return new DiskMeasure(
-            store.UsedBytes, capacity - store.UsedBytes, files.Log.FirstIndex > 1 ? Math.Max(0, forSnapshot / 2) : 0);
+            store.UsedBytes,
+            capacity - store.UsedBytes,
+            files.Log.FirstIndex > 1 ? Math.Max(0, forSnapshot / 11 * 10) : 0);
     }
 
     /// <summary>Deletes the store of a closed data directory, opens it, and deletes the log set aside.</summary>
