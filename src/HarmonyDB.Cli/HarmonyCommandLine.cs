@@ -6,6 +6,7 @@ using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands;
 using HarmonyDB.Cli.Commands.Auth;
 using HarmonyDB.Cli.Commands.Bench;
+using HarmonyDB.Cli.Commands.Collections;
 using HarmonyDB.Cli.Commands.Coordination;
 using HarmonyDB.Cli.Commands.Export;
 using HarmonyDB.Cli.Commands.Flags;
@@ -79,6 +80,9 @@ internal sealed class HarmonyCommandLine
         Add(journal, new JournalExportCommand(host, _globals));
         Add(journal, new JournalImportCommand(host, _globals));
         AddGroup(new Command("projections", "Inspect and control projections."), ProjectionCommand.All(host, _globals));
+        AddGroup(
+            new Command("collections", "Look inside typed collections, queues and reminders."),
+            CollectionsCommand.All(host, _globals));
         Add(_root, new StatusCommand(host, _globals));
         var member = new Command("member", "Manage the members of the cluster.");
         _root.Add(member);

@@ -1,0 +1,72 @@
+using System.CommandLine;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Collections;
+using HarmonyDB.Server.Client;
+
+namespace HarmonyDB.Cli.Commands.Collections;
+
+/// <summary>What the commands under <c>harmony collections</c> share: the connection, and their errors.</summary>
+internal abstract class CollectionsCommand(CommandHost host, GlobalOptions globals) : ICommand
+{
+    private readonly Option<string?> _prefix = new("--prefix")
+    {
+        Description = "Read the collections under this key prefix, such as a read model's "
+            + "/harmony/projections/NAME/VERSION/data.",
+        HelpName = "KEY",
+    };
+
+    /// <inheritdoc/>
+    public abstract string[] Examples { get; }
+
+    /// <inheritdoc/>
+    public abstract string Notes { get; }
+
+    protected CommandHost Host => host;
+
+    /// <inheritdoc/>
+    public Command Describe()
+    {
+        Command command = DescribeOwn();
+        command.Add(_prefix);
+        return command;
+    }
+
+    /// <inheritdoc/>
+    public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
+    {
+        using HarmonyDbClient client = globals.Connect(arguments);
+        try
+        {
+            await RunAsync(new CollectionInspector(client, arguments.GetValue(_prefix)), arguments, cancellationToken);
+            return ExitCode.Success;
+        }
+        catch (Exception e) when (e is KeyNotFoundException or FormatException)
+        {
+            throw new CommandException(
+                e is FormatException ? ExitCode.Usage : ExitCode.NotFound,
+                ByteText.ForLine(e.Message),
+                "harmony collections list shows the collections and the types of their keys");
+        }
+    }
+
+    /// <summary>Fails the command after its output, if an entry in that could not be decoded.</summary>
+    protected static void ThrowIfUndecodable(string? firstProblem)
+    {
+        if (firstProblem is not null)
+        {
+            throw new CommandException(
+                ExitCode.Failed,
+                ByteText.ForLine(firstProblem),
+                "the output is complete, and has the bytes of such entries as Base64");
+        }
+    }
+
+    protected bool IsJson(ParseResult arguments) => globals.Format(arguments) == OutputFormat.Json;
+
+    protected abstract Command DescribeOwn();
+
+    protected abstract Task RunAsync(
+        CollectionInspector inspector, ParseResult arguments, CancellationToken cancellationToken);
+}

@@ -1,0 +1,90 @@
+using System.CommandLine;
+using System.Globalization;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Commands.Keys;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Cli.Commands.Collections;
+
+/// <summary><c>harmony collections get</c>: prints entries with decoded keys and values.</summary>
+internal sealed class CollectionsGetCommand(CommandHost host, GlobalOptions globals) : CollectionsCommand(host, globals)
+{
+    private readonly Argument<string> _name = new("NAME") { Description = "The collection." };
+    private readonly Argument<string?> _key = new("KEY")
+    {
+        Description = "One key, or an item's id. For tuples, the first item or a JSON array of the first items.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Option<bool> _dead = new("--dead") { Description = "Print a queue's dead letters." };
+    private readonly Option<long> _limit = new("--limit")
+    {
+        Description = "Print at most so many; 0 for all.",
+        HelpName = "N",
+    };
+
+    /// <inheritdoc/>
+    public override string[] Examples =>
+    [
+        "harmony collections get orders --limit 20", "harmony collections get orders 1042",
+        "harmony collections get emails --dead",
+    ];
+
+    /// <inheritdoc/>
+    public override string Notes =>
+        "Each line has the key and the value as JSON, separated by a tab. An item of a queue also has its due time, "
+        + "its attempts and its last error. A value in an application's own format is printed as Base64.";
+
+    protected override Command DescribeOwn()
+    {
+        _limit.Expect(limit => limit >= 0, "--limit must be 0 or more.");
+        return new Command("get", "Print the entries of a collection.") { _name, _key, _dead, _limit };
+    }
+
+    protected override async Task RunAsync(
+        CollectionInspector inspector, ParseResult arguments, CancellationToken cancellationToken)
+    {
+        string name = arguments.GetRequiredValue(_name);
+        var range = new InspectionRange { Key = arguments.GetValue(_key), DeadLetters = arguments.GetValue(_dead) };
+        if (KeyArguments.IsDamaged(range.Key))
+        {
+            throw new CommandException(ExitCode.Usage, "KEY has bytes that are not UTF-8, or U+FFFD");
+        }
+
+        long count = 0;
+        string? problem = null;
+        await foreach (InspectedEntry entry in inspector.ReadAsync(name, range, cancellationToken))
+        {
+            Host.Terminal.WriteLine(IsJson(arguments) ? JsonReport.Write(entry.WriteProperties) : Line(entry));
+            problem ??= entry.Problem;
+            if (++count == arguments.GetValue(_limit))
+            {
+                break;
+            }
+        }
+
+        ThrowIfUndecodable(problem);
+        if (count == 0 && range.Key is not null)
+        {
+            throw new CommandException(
+                ExitCode.NotFound,
+                $"{name} has no key {ByteText.Excerpt(range.Key)}",
+                $"harmony collections get {name} --limit 20");
+        }
+    }
+
+    private static string Line(InspectedEntry entry)
+    {
+        string?[] fields =
+        [
+            entry.Key?.GetRawText(),
+            entry.Bytes is { } bytes ? $"base64:{Convert.ToBase64String(bytes)}" : entry.Value?.GetRawText(),
+            entry.Due?.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture),
+            entry.Attempts?.ToString(CultureInfo.InvariantCulture),
+            entry.Error,
+        ];
+        return string.Join('\t', fields.OfType<string>().Select(field => ByteText.ForLine(field)));
+    }
+}

@@ -1,0 +1,55 @@
+using System.CommandLine;
+using HarmonyDB.Cli.CommandLine;
+using HarmonyDB.Cli.Output;
+using HarmonyDB.Collections;
+
+namespace HarmonyDB.Cli.Commands.Collections;
+
+/// <summary><c>harmony collections list</c>: shows each collection's type and size.</summary>
+internal sealed class CollectionsListCommand(CommandHost host, GlobalOptions globals)
+    : CollectionsCommand(host, globals)
+{
+    /// <inheritdoc/>
+    public override string[] Examples => ["harmony collections list", "harmony collections list -w json"];
+
+    /// <inheritdoc/>
+    public override string Notes =>
+        "COUNT is the number of entries, or the value of a counter or sequence. DUE counts the items of a queue that "
+        + "can be claimed now, and DEAD its dead letters.";
+
+    protected override Command DescribeOwn() => new("list", "List the collections, with their sizes and indexes.");
+
+    protected override async Task RunAsync(
+        CollectionInspector inspector, ParseResult arguments, CancellationToken cancellationToken)
+    {
+        List<CollectionSummary> all = await inspector.ListAsync(null, cancellationToken).ToListAsync(cancellationToken);
+        if (IsJson(arguments))
+        {
+            all.ForEach(summary => Host.Terminal.WriteLine(summary.ToJson().ToJsonString()));
+            return;
+        }
+
+        if (all.Count == 0)
+        {
+            Host.Terminal.WriteRemark("There are no collections.");
+            return;
+        }
+
+        Host.Terminal.WriteTable(
+            ["NAME", "KIND", "KEY", ">COUNT", ">DUE", ">DEAD", "INDEXES"],
+            all.Select(summary => (string[])
+            [
+                summary.Name, summary.Kind, summary.Key, Number(summary.Count), Number(summary.Due),
+                Number(summary.DeadLetters), string.Join(", ", summary.Indexes.Select(Describe)),
+            ]));
+        foreach (CollectionSummary summary in all.Where(summary => summary.Problem is not null))
+        {
+            Host.Terminal.WriteRemark($"warning: {summary.Name}: {ByteText.ForLine(summary.Problem!)}");
+        }
+    }
+
+    private static string Number(long? number) => number is null ? "" : ByteText.Number(number.Value);
+
+    private static string Describe(IndexDescriptor index) => index.Name + (index.Unique ? " (unique)" : "")
+        + (index.State == IndexState.Ready ? "" : $" ({index.State.ToString().ToLowerInvariant()})");
+}
