@@ -5,6 +5,7 @@
 export const PAGES = new Map([
   ['overview', 'Overview'],
   ['keys', 'Keys'],
+  ['collections', 'Collections'],
   ['leases', 'Leases'],
   ['journal', 'Journal'],
   ['projections', 'Projections'],

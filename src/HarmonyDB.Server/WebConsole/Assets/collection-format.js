@@ -1,0 +1,103 @@
+// Decodes the keys of collections and the items of queues, as docs/format.md describes them.
+// Bytes are strings with one character for each byte.
+
+const SIGN = 1n << 63n;
+const TICKS_OF_1970 = 621355968000000000n;
+const TICKS_PER_DAY = 864000000000n;
+
+export const toBytes = text => Uint8Array.from(text, character => character.charCodeAt(0));
+
+export const utf8 = text => new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(toBytes(text));
+
+const hex = text => [...toBytes(text)].map(byte => byte.toString(16).padStart(2, '0')).join('');
+
+const unsigned = text => BigInt(`0x${hex(text)}`);
+
+const signed = text => unsigned(text) - SIGN;
+
+const quoted = text => JSON.stringify(text);
+
+const fraction = (value, digits) => `.${String(value).padStart(digits, '0')}`.replace(/\.?0*$/, '');
+
+/** Ticks as a time in ISO 8601. */
+export function isoTime(ticks) {
+  const seconds = new Date(Number(ticks / 10000000n - TICKS_OF_1970 / 10000000n) * 1000).toISOString().slice(0, 19);
+  return `${seconds}${fraction(ticks % 10000000n, 7)}Z`;
+}
+
+function span(ticks) {
+  const days = (ticks < 0 ? -ticks : ticks) / TICKS_PER_DAY;
+  const time = isoTime((ticks < 0 ? -ticks : ticks) % TICKS_PER_DAY).slice(11, -1);
+  return `${ticks < 0 ? '-' : ''}${days ? `${days}.` : ''}${time}`;
+}
+
+function float(text) {
+  const view = new DataView(new ArrayBuffer(8));
+  const bits = unsigned(text);
+  view.setBigUint64(0, bits >= SIGN ? bits ^ SIGN : ~bits);
+  return String(view.getFloat64(0));
+}
+
+function decimal(text) {
+  const [value, scale] = [unsigned(text) - (1n << 191n), 10n ** 28n];
+  const digits = value < 0 ? -value : value;
+  return `${value < 0 ? '-' : ''}${digits / scale}${fraction(digits % scale, 28)}`;
+}
+
+// For each tag: the length of its content, or null if it is escaped; and the content as JSON.
+const PARTS = {
+  '\0': [0, () => 'null'],
+  s: [null, text => quoted(utf8(text))],
+  b: [null, text => quoted(btoa(text))],
+  o: [1, text => String(text !== '\0')],
+  i: [8, text => String(signed(text))],
+  u: [8, text => String(unsigned(text))],
+  f: [8, float],
+  m: [24, decimal],
+  g: [16, text => quoted(hex(text).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-'))],
+  t: [8, text => quoted(isoTime(signed(text)))],
+  d: [8, text => quoted(isoTime(signed(text) * TICKS_PER_DAY).slice(0, 10))],
+  c: [8, text => quoted(span(signed(text)))],
+  p: [8, text => quoted(span(signed(text)))],
+};
+
+/** A key as JSON text; as hexadecimal if it cannot be decoded. */
+export function keyText(key) {
+  try {
+    const parts = [];
+    for (let rest = key; rest;) {
+      const [length, decode] = PARTS[rest[0]];
+      const end = length === null ? rest.indexOf('\0\x01', 1) : 1 + length;
+      if (end < 0 || end > rest.length) {
+        throw new RangeError('The key is cut short.');
+      }
+      const content = rest.slice(1, end);
+      parts.push(decode(length === null ? content.replaceAll('\0\xff', '\0') : content));
+      rest = rest.slice(length === null ? end + 2 : end);
+    }
+    return parts.length === 1 ? parts[0] : `[${parts.join(',')}]`;
+  } catch {
+    return `0x${hex(key)}`;
+  }
+}
+
+/** The part of an item's key for a due time. */
+export function dueKey(date) {
+  const ticks = BigInt(date.getTime()) * 10000n + TICKS_OF_1970 + SIGN;
+  return `t${ticks.toString(16).replace(/../g, byte => String.fromCharCode(parseInt(byte, 16)))}`;
+}
+
+/** An item or a dead letter. If the bytes are not one, they are all payload. */
+export function queueItem(value) {
+  try {
+    const end = 14 + Number(unsigned(value.slice(12, 14)));
+    return {
+      due: isoTime(unsigned(value.slice(0, 8))),
+      attempts: Number(unsigned(value.slice(8, 12))),
+      error: utf8(value.slice(14, end)),
+      payload: value.slice(end),
+    };
+  } catch {
+    return { payload: value };
+  }
+}
