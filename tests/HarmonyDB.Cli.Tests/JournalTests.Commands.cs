@@ -179,7 +179,7 @@ public sealed partial class JournalTests
         Assert.Equal(
             "3\traw\t2\t0\t\t\t\"y\\n\"\n", (await cluster.RunAsync("journal", "events", "raw", "--last", "1")).Output);
         Assert.EndsWith(
-            "\"payload\":\"e30=\"}\n",
+            "\"payload\":\"e30=\",\"value\":{}}\n",
             (await cluster.RunAsync("journal", "events", "--through", "1", "-w", "json")).Output,
             StringComparison.Ordinal);
         Assert.Contains("\"events\":\"3\"", (await cluster.RunAsync("journal", "stats", "-w", "json")).Output,

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -29,7 +30,7 @@ public sealed record CollectionSummary(string Name, string Kind)
     /// <summary>Why programs cannot use it: a drop is unfinished, or something cannot be decoded. Else null.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>The summary as the command line and the console show it.</summary>
+    /// <summary>The summary as the command line prints it, with 64-bit numbers as strings.</summary>
     public JsonObject ToJson() => new()
     {
         ["name"] = Name,
@@ -43,9 +44,9 @@ public sealed record CollectionSummary(string Name, string Kind)
             ["unique"] = index.Unique,
             ["state"] = Descriptor.NameOf(index.State),
         })]),
-        ["count"] = Count,
-        ["due"] = Due,
-        ["dead_letters"] = DeadLetters,
+        ["count"] = Count.ToString(CultureInfo.InvariantCulture),
+        ["due"] = Due?.ToString(CultureInfo.InvariantCulture),
+        ["dead_letters"] = DeadLetters?.ToString(CultureInfo.InvariantCulture),
         ["problem"] = Problem,
     };
 }

@@ -13,7 +13,7 @@ internal abstract class CollectionsCommand(CommandHost host, GlobalOptions globa
     private readonly Option<string?> _prefix = new("--prefix")
     {
         Description = "Read the collections under this key prefix, such as a read model's "
-            + "/harmony/projections/NAME/VERSION/data.",
+            + "/harmony/projections/data/NAME/VERSION.",
         HelpName = "KEY",
     };
 
@@ -24,6 +24,14 @@ internal abstract class CollectionsCommand(CommandHost host, GlobalOptions globa
     public abstract string Notes { get; }
 
     protected CommandHost Host => host;
+
+    /// <summary>The commands of the group.</summary>
+    public static ICommand[] All(CommandHost host, GlobalOptions globals) =>
+    [
+        new CollectionsListCommand(host, globals),
+        new CollectionsGetCommand(host, globals),
+        new CollectionsExportCommand(host, globals),
+    ];
 
     /// <inheritdoc/>
     public Command Describe()
@@ -48,6 +56,13 @@ internal abstract class CollectionsCommand(CommandHost host, GlobalOptions globa
                 e is FormatException ? ExitCode.Usage : ExitCode.NotFound,
                 ByteText.ForLine(e.Message),
                 "harmony collections list shows the collections and the types of their keys");
+        }
+        catch (CollectionException e)
+        {
+            throw new CommandException(
+                ExitCode.Failed,
+                ByteText.ForLine(e.Message),
+                "name only the other collections, or use a later release");
         }
     }
 

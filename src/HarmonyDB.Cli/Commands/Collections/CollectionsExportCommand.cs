@@ -1,11 +1,9 @@
 using System.CommandLine;
-using System.IO.Compression;
 using System.Text;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.StoreTools;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Collections;
-using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Cli.Commands.Collections;
 
@@ -16,11 +14,7 @@ internal sealed class CollectionsExportCommand(CommandHost host, GlobalOptions g
     private const int WriteChars = 64 << 10;
 
     private readonly Argument<string[]> _names = new("NAME") { Description = "The collections. Default: all." };
-    private readonly Option<string?> _output = new("--output", "-o")
-    {
-        Description = "Write to this new file instead of standard output. A name that ends in .gz is compressed.",
-        HelpName = "FILE",
-    };
+    private readonly Option<string?> _output = ExportFile.NewOption();
 
     /// <inheritdoc/>
     public override string[] Examples =>
@@ -31,42 +25,26 @@ internal sealed class CollectionsExportCommand(CommandHost host, GlobalOptions g
         "Each line has the collection, the key and the value; a dead letter also has \"dead\":true. All are read at "
         + "one revision. The export is for analysis; 'harmony snapshot save' makes a backup.";
 
-    protected override Command DescribeOwn()
-    {
-        _output.Refuse(file => file is "", "--output is empty.");
-        return new Command("export", "Write collections as JSON Lines, with decoded keys and values.")
-        {
-            _names, _output,
-        };
-    }
+    protected override Command DescribeOwn() =>
+        new("export", "Write collections as JSON Lines, with decoded keys and values.") { _names, _output };
 
     protected override async Task RunAsync(
         CollectionInspector inspector, ParseResult arguments, CancellationToken cancellationToken)
     {
         string file = arguments.GetValue(_output) ?? "-";
-        string? path = file == "-" ? null : NewFile.FullPath(file);
         List<CollectionSummary> collections = await SelectAsync(inspector, arguments, cancellationToken);
-        long total = collections.Sum(c => (c.Key.Length == 0 ? 1 : c.Count) + (c.DeadLetters ?? 0));
+        var lines = LinesAsync(inspector, collections, cancellationToken);
         Totals totals;
-        if (path is null)
+        if (file == "-")
         {
             await using Stream output = Host.OpenOutput();
-            totals = await (Host.Terminal.IsInteractive ? WriteAsync(output, _ => { }) : WithProgressAsync(output));
+            totals = await (Host.Terminal.IsInteractive
+                ? WriteAsync(lines, output, _ => { }, cancellationToken)
+                : WithProgressAsync(output));
         }
         else
         {
-            var disk = new SystemDisk();
-            totals = await StoreReplacement.WriteAsync(disk, path, async temporary =>
-            {
-                await using var stream = new DiskFileStream(disk, temporary);
-                await using GZipStream? gzip = file.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)
-                    ? new GZipStream(stream, CompressionLevel.Optimal, leaveOpen: true)
-                    : null;
-                Totals written = await WithProgressAsync((Stream?)gzip ?? stream);
-                gzip?.Dispose();
-                stream.FlushToDevice();
-                return written;
-            });
+            totals = await ExportFile.WriteAsync(file, WithProgressAsync);
             Host.Terminal.WriteLine(IsJson(arguments)
                 ? JsonReport.Write(json => JsonReport.Number(json, "records", totals.Records))
                 : $"{ByteText.Count(totals.Records, "record")} of {ByteText.Count(collections.Count, "collection")} "
@@ -75,31 +53,42 @@ internal sealed class CollectionsExportCommand(CommandHost host, GlobalOptions g
 
         ThrowIfUndecodable(totals.Problem);
 
-        Task<Totals> WithProgressAsync(Stream output) =>
-            ProgressDisplay.RunAsync(Host.Terminal, "exporting", total, report => WriteAsync(output, report));
+        Task<Totals> WithProgressAsync(Stream output) => ProgressDisplay.RunAsync(
+            Host.Terminal,
+            "exporting",
+            collections.Sum(RecordsOf),
+            report => WriteAsync(lines, output, report, cancellationToken));
+    }
 
-        async Task<Totals> WriteAsync(Stream output, Action<TransferProgress> report)
+    // A counter and a sequence have no keys, and one record.
+    private static long RecordsOf(CollectionSummary collection) =>
+        collection.Key.Length == 0 ? 1 : collection.Count + (collection.DeadLetters ?? 0);
+
+    private static async Task<Totals> WriteAsync(
+        IAsyncEnumerable<(string Line, string? Problem)> lines,
+        Stream output,
+        Action<TransferProgress> report,
+        CancellationToken cancellationToken)
+    {
+        var written = new Totals(0, null);
+        var buffer = new StringBuilder();
+        await foreach ((string line, string? problem) in lines)
         {
-            var written = new Totals(0, null);
-            var lines = new StringBuilder();
-            await foreach ((string line, string? problem) in LinesAsync(inspector, collections, cancellationToken))
+            written = new Totals(written.Records + 1, written.Problem ?? problem);
+            if (buffer.Append(line).Append('\n').Length >= WriteChars)
             {
-                written = new Totals(written.Records + 1, written.Problem ?? problem);
-                if (lines.Append(line).Append('\n').Length >= WriteChars)
-                {
-                    await FlushAsync();
-                }
+                await FlushAsync();
             }
+        }
 
-            await FlushAsync();
-            return written;
+        await FlushAsync();
+        return written;
 
-            async Task FlushAsync()
-            {
-                await output.WriteAsync(Encoding.UTF8.GetBytes(lines.ToString()), cancellationToken);
-                lines.Clear();
-                report(new TransferProgress(written.Records, written.Records));
-            }
+        async Task FlushAsync()
+        {
+            await output.WriteAsync(Encoding.UTF8.GetBytes(buffer.ToString()), cancellationToken);
+            buffer.Clear();
+            report(new TransferProgress(written.Records, written.Records));
         }
     }
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.IO.Compression;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Commands.StoreTools;
@@ -7,7 +6,6 @@ using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
 using HarmonyDB.Server.Client;
-using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Cli.Commands.Export;
 
@@ -28,11 +26,7 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
         Description = "The format. Default: jsonl, or csv for an output file named *.csv.",
     };
 
-    private readonly Option<string?> _output = new("--output", "-o")
-    {
-        Description = "Write to this new file instead of standard output. A name that ends in .gz is compressed.",
-        HelpName = "FILE",
-    };
+    private readonly Option<string?> _output = ExportFile.NewOption();
 
     /// <inheritdoc/>
     public string[] Examples =>
@@ -53,7 +47,6 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
     {
         _format.AcceptOnlyFromAmong("jsonl", "csv");
         _prefix.Refuse(KeyArguments.IsDamaged, "--prefix has bytes that are not UTF-8, or U+FFFD.");
-        _output.Refuse(file => file is "", "--output is empty.");
         return new Command("export", "Write the keys of one revision as JSON Lines or CSV.")
         {
             _prefix, _revision, _format, _output,
@@ -64,10 +57,9 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
     public async Task<int> RunAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         string file = arguments.GetValue(_output) ?? "-";
-        bool isGzip = file.EndsWith(".gz", StringComparison.OrdinalIgnoreCase);
         bool isCsv = arguments.GetValue(_format) is { } format
             ? format == "csv"
-            : file.EndsWith(isGzip ? ".csv.gz" : ".csv", StringComparison.OrdinalIgnoreCase);
+            : file.EndsWith(ExportFile.IsGzip(file) ? ".csv.gz" : ".csv", StringComparison.OrdinalIgnoreCase);
         if (file == "-")
         {
             await using Stream output = host.OpenOutput();
@@ -76,19 +68,11 @@ internal sealed class ExportCommand(CommandHost host, GlobalOptions globals) : I
             return ExitCode.Success;
         }
 
-        var disk = new SystemDisk();
-        (long keys, long revision) = await StoreReplacement.WriteAsync(disk, NewFile.FullPath(file), async temporary =>
+        (long keys, long revision) = await ExportFile.WriteAsync(file, output =>
         {
-            await using var stream = new DiskFileStream(disk, temporary);
-            await using GZipStream? gzip = isGzip ? new GZipStream(stream, CompressionLevel.Optimal, true) : null;
-            Stream output = (Stream?)gzip ?? stream;
-
             // Excel needs a byte order mark to recognize UTF-8.
             output.Write(isCsv ? "\ufeff"u8 : []);
-            var result = await ExportAsync(new ExportWriter(output, isCsv), arguments, true, cancellationToken);
-            gzip?.Dispose();
-            stream.FlushToDevice();
-            return result;
+            return ExportAsync(new ExportWriter(output, isCsv), arguments, true, cancellationToken);
         });
         host.Terminal.WriteLine(globals.Format(arguments) == OutputFormat.Json
             ? JsonReport.Write(json =>

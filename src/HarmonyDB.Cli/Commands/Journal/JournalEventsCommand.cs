@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Unicode;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.Keys;
 using HarmonyDB.Cli.Errors;
@@ -38,7 +39,7 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
     /// <inheritdoc/>
     public override string Notes =>
         "Each line has the offset, id, sequence number, time, tags, serializer's manifest and payload, separated "
-        + "by tabs.";
+        + "by tabs. With -w json, a payload that is JSON is also given decoded, as \"value\".";
 
     /// <inheritdoc/>
     public override bool Lasts => true;
@@ -148,5 +149,25 @@ internal sealed class JournalEventsCommand(CommandHost host, GlobalOptions globa
         json.WriteString("writer", payload.WriterGuid);
         json.WritePropertyName("payload");
         json.WriteBase64StringSegment(payload.Bytes.Span, isFinalSegment: true);
+        if (ParseJson(payload.Bytes) is { } value)
+        {
+            json.WritePropertyName("value");
+            json.WriteRawValue(value, skipInputValidation: true);
+        }
+    }
+
+    // The payload on one line, with control characters escaped; null if it is not JSON.
+    private static string? ParseJson(ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            return payload.Span is [(byte)'{' or (byte)'[' or (byte)'"', ..] && Utf8.IsValid(payload.Span)
+                ? JsonSerializer.Serialize(JsonElement.Parse(payload.Span))
+                : null;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException or ArgumentException)
+        {
+            return null;
+        }
     }
 }

@@ -1,22 +1,16 @@
 using System.CommandLine;
-using System.IO.Compression;
 using HarmonyDB.Cli.CommandLine;
 using HarmonyDB.Cli.Commands.StoreTools;
 using HarmonyDB.Cli.Errors;
 using HarmonyDB.Cli.Output;
 using HarmonyDB.Client;
-using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Cli.Commands.Journal;
 
 /// <summary><c>harmony journal export</c>: writes a journal to a file or to standard output.</summary>
 internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globals) : JournalCommand(host, globals)
 {
-    private readonly Option<string?> _output = new("--output", "-o")
-    {
-        Description = "Write to this new file instead of standard output. A name that ends in .gz is compressed.",
-        HelpName = "FILE",
-    };
+    private readonly Option<string?> _output = ExportFile.NewOption();
 
     /// <inheritdoc/>
     public override string[] Examples =>
@@ -27,11 +21,8 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
         "It has the events that existed when it began. For one point in time, stop the writers or use 'harmony "
         + "snapshot save'.";
 
-    protected override Command DescribeOwn()
-    {
-        _output.Refuse(file => file is "", "--output is empty.");
-        return new Command("export", "Write a journal's events and snapshots as JSON Lines.") { _output };
-    }
+    protected override Command DescribeOwn() =>
+        new("export", "Write a journal's events and snapshots as JSON Lines.") { _output };
 
     protected override async Task<int> RunAsync(
         IEventStreams streams, ParseResult arguments, CancellationToken cancellationToken)
@@ -44,19 +35,8 @@ internal sealed class JournalExportCommand(CommandHost host, GlobalOptions globa
             return ExitCode.Success;
         }
 
-        var disk = new SystemDisk();
-        JournalRecord totals = await StoreReplacement.WriteAsync(disk, NewFile.FullPath(file), async temporary =>
-        {
-            await using var stream = new DiskFileStream(disk, temporary);
-            await using GZipStream? gzip = file.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)
-                ? new GZipStream(stream, CompressionLevel.Optimal, leaveOpen: true)
-                : null;
-            JournalRecord end = await ExportAsync(
-                streams, (Stream?)gzip ?? stream, showsProgress: true, cancellationToken);
-            gzip?.Dispose();
-            stream.FlushToDevice();
-            return end;
-        });
+        JournalRecord totals = await ExportFile.WriteAsync(
+            file, output => ExportAsync(streams, output, showsProgress: true, cancellationToken));
         Print(arguments, totals, $"exported to {file}");
         return ExitCode.Success;
     }

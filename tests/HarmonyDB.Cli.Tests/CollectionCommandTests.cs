@@ -1,0 +1,186 @@
+using System.Diagnostics;
+using System.IO.Compression;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using HarmonyDB.Cli.Errors;
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+using HarmonyDB.Persistence;
+using Xunit;
+
+namespace HarmonyDB.Cli.Tests;
+
+/// <summary>The commands under <c>harmony collections</c>, and the manual's recipe for SQL.</summary>
+public sealed class CollectionCommandTests(RealCluster cluster) : IClassFixture<RealCluster>
+{
+    private const string Escape = "\u001b[2J";
+
+    private static readonly DictionaryDefinition<long, Order> Orders = new("orders");
+    private static readonly DictionaryDefinition<string, Customer> Customers = new("customers");
+    private static readonly IndexDefinition<Order, string> ByCustomer = new(Orders, "customer", o => o.Customer);
+
+    private readonly HarmonyCollections _collections = new(cluster.Database, ByCustomer);
+
+    [Fact]
+    public async Task ListAndGet_ShowDecodedEntriesDepthsAndDeadLetters()
+    {
+        await FillShopAsync();
+        await _collections.Open(new CounterDefinition("visits")).AddAsync(long.MaxValue);
+        HarmonyQueue<string> emails = _collections.Open(new QueueDefinition<string>("emails") { MaxAttempts = 1 });
+        await emails.EnqueueAsync(Escape, id: "bad");
+        await emails.RetryAsync(await emails.ReceiveAsync(TimeSpan.FromHours(1)).FirstAsync(), $"failed {Escape}");
+        await emails.EnqueueAsync("now", id: "a");
+        await emails.EnqueueAsync("later", new DateTimeOffset(2200, 1, 2, 3, 4, 5, TimeSpan.Zero), "b");
+
+        string table = await OutputAsync("list");
+        Assert.Matches(@"emails +queue +string +2 +1 +1", table);
+        Assert.Matches(@"orders +dictionary +int +3 +customer", table);
+        Assert.Contains($"\"count\":\"{long.MaxValue}\"", await OutputAsync("list", "-w", "json"));
+        Assert.Equal("2\t{\"Customer\":\"ada\",\"Total\":5}\n", await OutputAsync("get", "orders", "2"));
+        Assert.Equal(2, Lines(await OutputAsync("get", "orders", "--limit", "2")).Length);
+        Assert.Equal($"{long.MaxValue}\n", await OutputAsync("get", "visits"));
+        Assert.Equal("\"b\"\t\"later\"\t2200-01-02T03:04:05.000Z\t0\n", await OutputAsync("get", "emails", "b"));
+
+        string dead = await OutputAsync("get", "emails", "--dead");
+        string json = await OutputAsync("get", "emails", "--dead", "-w", "json");
+        Assert.Matches("^\"bad\"\t.*\t1\t\"failed ", dead);
+        Assert.Equal($"failed {Escape}", JsonElement.Parse(json).GetProperty("error").GetString());
+        Assert.DoesNotContain('\u001b', dead + json);
+
+        string[] exported = Lines(Encoding.UTF8.GetString((await RunAsync("export", "emails")).Bytes.ToArray()));
+        Assert.Equal([false, false, true], exported.Select(line => line.Contains("\"dead\":true")));
+    }
+
+    [Fact]
+    public async Task Export_OfManyPages_IsCompleteAndCompressed_AndKeepsAnExistingFile()
+    {
+        var numbers = new DictionaryDefinition<(string, int), string>("numbers");
+        await _collections.TransactAsync(async scope =>
+        {
+            for (int i = 0; i < 2000; i++)
+            {
+                await scope.Open(numbers).SetAsync((i % 2 == 0 ? "even" : "odd", i), new string('é', 50));
+            }
+        });
+        string file = Path.Combine(cluster.Root.FullName, "numbers.jsonl.gz");
+
+        Assert.StartsWith("2,000 records of 1 collection", await OutputAsync("export", "numbers", "-o", file));
+        Assert.Equal(ExitCode.Usage, (await RunAsync("export", "numbers", "-o", file)).ExitCode);
+
+        using var reader = new StreamReader(new GZipStream(File.OpenRead(file), CompressionMode.Decompress));
+        Assert.Equal(
+            Enumerable.Range(0, 2000).OrderBy(i => i % 2),
+            Lines(await reader.ReadToEndAsync())
+                .Select(line => JsonElement.Parse(line).GetProperty("key")[1].GetInt32()));
+        Assert.Equal(1000, Lines(await OutputAsync("get", "numbers", "odd")).Length);
+        Assert.StartsWith("[\"odd\",7]\t\"éé", await OutputAsync("get", "numbers", "[\"odd\", 7]"));
+    }
+
+    [Fact]
+    public async Task UndecodableBytes_ArePrinted_AndFailTheCommandWithCollectionAndKey()
+    {
+        const string Prefix = "/harmony/projections/data/model/1";
+        await PutAsync(
+            $"{Prefix}/rows/definition",
+            """{"format":1,"kind":"dictionary","key":"string","value":"json","indexes":[]}""");
+        await PutAsync($"{Prefix}/rows/e/sa\0\u0001", "{");
+        await PutAsync($"{Prefix}/rows/e/sb\0\u0001", "1");
+        await PutAsync($"{Prefix}/unreadable/definition", Escape);
+
+        CommandRun get = await RunAsync("get", "rows", "--prefix", Prefix);
+        Assert.Equal((ExitCode.Failed, "\"a\"\tbase64:ew==\n\"b\"\t1\n"), (get.ExitCode, get.Output));
+        Assert.Contains("Collection \"rows\", key \"a\"", get.Error);
+        CommandRun list = await RunAsync("list", "--prefix", Prefix);
+        Assert.Equal(ExitCode.Success, list.ExitCode);
+        Assert.Contains("warning: unreadable", list.Error);
+
+        string file = Path.Combine(cluster.Root.FullName, "unreadable.jsonl");
+        CommandRun export = await RunAsync("export", "--prefix", Prefix, "-o", file);
+        Assert.Equal((ExitCode.Failed, false), (export.ExitCode, File.Exists(file)));
+        Assert.Contains("Collection \"unreadable\"", export.Error);
+        Assert.DoesNotContain('\u001b', list.Output + list.Error + export.Error);
+    }
+
+    [Theory]
+    [InlineData(ExitCode.NotFound, "get", "unknown")]
+    [InlineData(ExitCode.NotFound, "get", "orders/e")]
+    [InlineData(ExitCode.NotFound, "get", "orders", "99")]
+    [InlineData(ExitCode.NotFound, "export", "orders", "unknown")]
+    [InlineData(ExitCode.Usage, "get", "orders", "one")]
+    [InlineData(ExitCode.Usage, "get", "orders", "--dead")]
+    [InlineData(ExitCode.Usage, "get", "orders", "--limit", "-1")]
+    [InlineData(ExitCode.Usage, "export", "-o", "")]
+    public async Task WrongArguments_AreRejected(int exitCode, params string[] arguments)
+    {
+        await FillShopAsync();
+        Assert.Equal(exitCode, (await RunAsync(arguments)).ExitCode);
+    }
+
+    [SqliteFact]
+    public async Task SqlRecipe_OfTheManual_PrintsWhatTheManualShows()
+    {
+        await FillShopAsync();
+        await cluster.Database.Streams().AppendAsync(new("order-1", [Paid(1, 10), Paid(2, 2)]));
+        await cluster.Database.Streams().AppendAsync(new("order-3", [Paid(1, 7), new(2, new byte[] { 255 })]));
+        Match recipe = Regex.Match(
+            await File.ReadAllTextAsync(ManualPath()),
+            "## SQL.*?```sh\n(.*?)```.*?```\n(.*?)```",
+            RegexOptions.Singleline);
+        string harmony = $"harmony() {{ dotnet '{typeof(HarmonyCommandLine).Assembly.Location}' \"$@\" ; }}";
+        var start = new ProcessStartInfo("/bin/sh", ["-ec", $"{harmony}\n{recipe.Groups[1].Value}"])
+        {
+            WorkingDirectory = cluster.Root.CreateSubdirectory("sql").FullName,
+            RedirectStandardOutput = true,
+            Environment = { ["HARMONY_ENDPOINTS"] = cluster.Endpoint(0) },
+        };
+
+        using Process shell = Process.Start(start)!;
+        string output = await shell.StandardOutput.ReadToEndAsync().WaitAsync(RealCluster.Timeout);
+        await shell.WaitForExitAsync();
+
+        Assert.Equal(0, shell.ExitCode);
+        Assert.Equal(Lines(recipe.Groups[2].Value), Lines(output));
+        Assert.Equal(3, Lines(output).Count(line => line.Any(char.IsLetter)));
+
+        static StreamEvent Paid(long number, int amount) =>
+            new(number, new StoredPayload(1, "Paid", Encoding.UTF8.GetBytes($"{{\n\"Amount\": {amount}}}")).Encode());
+    }
+
+    private static string ManualPath([CallerFilePath] string source = "") =>
+        Path.Combine(Path.GetDirectoryName(source)!, "../../docs/collections.md");
+
+    private static string[] Lines(string text) =>
+        text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
+    private Task FillShopAsync() => _collections.TransactAsync(async scope =>
+    {
+        await scope.Open(Customers).SetAsync("ada", new Customer("London"));
+        await scope.Open(Customers).SetAsync("bob", new Customer("Zürich"));
+        await scope.Open(Orders).SetAsync(1, new Order("ada", 12));
+        await scope.Open(Orders).SetAsync(2, new Order("ada", 5));
+        await scope.Open(Orders).SetAsync(3, new Order("bob", 7));
+    });
+
+    private Task<CommandRun> RunAsync(params string[] arguments) => cluster.RunAsync(["collections", .. arguments]);
+
+    private async Task<string> OutputAsync(params string[] arguments)
+    {
+        CommandRun run = await RunAsync(arguments);
+        Assert.True(run.ExitCode == ExitCode.Success, run.Error);
+        return run.Output;
+    }
+
+    private Task<PutResult> PutAsync(string key, string value) =>
+        cluster.Database.PutAsync(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value));
+
+    private sealed record Order(string Customer, int Total);
+
+    private sealed record Customer(string City);
+
+    private sealed class SqliteFactAttribute : FactAttribute
+    {
+        public SqliteFactAttribute() => Skip = File.Exists("/usr/bin/sqlite3") ? null : "sqlite3 is not installed.";
+    }
+}
