@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Actor.Dsl;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
@@ -139,6 +140,57 @@ public sealed class HostingTests : IDisposable
         Assert.Equal(["a second", "a%2Fb first"], _received.Distinct().Order(StringComparer.Ordinal));
         Assert.Throws<InvalidOperationException>(reminders.ForActor<Receiver>);
         await host.StopAsync();
+    }
+
+    // HARMONY_REMINDERS=1000000 runs it at full size.
+    [Fact]
+    public async Task PendingReminders_WhetherDueOrNot_AreNotHeldInMemory()
+    {
+        const int TotalBytes = 24 << 20;
+        const int Batch = 50;
+        int count = int.Parse(Environment.GetEnvironmentVariable("HARMONY_REMINDERS") ?? "10000", provider: null);
+        await HeapOfAsync(akka => akka.WithHarmonyReminders(AddReceiver), async host =>
+        {
+            HarmonyCollections collections = host.Services.GetRequiredService<HarmonyCollections>();
+            ActorReminders reminders = host.Services.GetRequiredService<HarmonyReminders>().ForActor<Receiver>();
+            byte[] message = new byte[TotalBytes / count];
+            var parallel = new ParallelOptions { MaxDegreeOfParallelism = 8 };
+            await Parallel.ForAsync(0, count / Batch, parallel, async (batch, token) =>
+                await collections.TransactAsync(scope => Task.WhenAll(Enumerable.Range(batch * Batch, Batch)
+                    .Select(i => reminders.In(scope).ScheduleAsync($"{i}", message, i % 2 * Hour, null, token)))));
+        });
+
+        long without = await HeapOfAsync(
+            akka => akka, host => host.Services.GetRequiredService<IHarmonyDb>().GetAsync("any"u8.ToArray()));
+
+        // The receiver never replies, so the half that is due stays pending too.
+        int delivered = 0;
+        long with = await HeapOfAsync(
+            akka => akka.WithHarmonyReminders(AddReceiver).WithActors((system, registry) => registry.Register<Receiver>(
+                system.ActorOf(actor => actor.ReceiveAny((_, _) => Interlocked.Increment(ref delivered))))),
+            _ => Poll.UntilAsync("all slots are taken", () => Volatile.Read(ref delivered) >= 64));
+
+        Assert.Equal(64, delivered);
+        Assert.InRange(with - without, long.MinValue, TotalBytes / 4);
+
+        static void AddReceiver(HarmonyRemindersOptions options)
+        {
+            options.AddActor<Receiver>("receiver");
+            options.MaxConcurrentDeliveries = 64;
+            options.ReplyTimeout = Hour;
+        }
+    }
+
+    // The growth of the managed heap from before the start of a host until after its use.
+    private async Task<long> HeapOfAsync(
+        Func<AkkaConfigurationBuilder, AkkaConfigurationBuilder> add, Func<IHost, Task> use)
+    {
+        long before = GC.GetTotalMemory(forceFullCollection: true);
+        using IHost host = await StartAsync("", add);
+        await use(host);
+        long bytes = GC.GetTotalMemory(forceFullCollection: true) - before;
+        await host.StopAsync();
+        return bytes;
     }
 
     private bool Logged(string text) => _logs.Events.Any(line => line.Text.Contains(text, StringComparison.Ordinal));

@@ -294,6 +294,60 @@ describe('web console', () => {
     await page.locator('pre', { hasText: '"n": 2000' }).waitFor();
   });
 
+  const golden = async name => (await readFile(`../HarmonyDB.Collections.Tests/Golden/${name}`, 'utf8'))
+    .trimEnd().split('\n');
+  const cells = () => page.locator('main table').evaluate(table => [...table.tBodies[0].rows]
+    .map(line => [...line.cells].map(cell => cell.textContent).join('|')));
+
+  test('collections show their sizes, decoded entries and dead letters', async () => {
+    await open('collections');
+    await see('There are no collections');
+    const put = (key, value) =>
+      node.put(Buffer.from(`/harmony/collections/${key}`, 'latin1'), Buffer.from(value, 'latin1'));
+    for (const line of await golden('collections.txt')) {
+      await put(...line.split('\t').map(unescape));
+    }
+    await put('ids/state', '1');
+    await put('broken/definition', '{"format":1,"kind":7}');
+    await press('Refresh');
+    await link('users').waitFor();
+    assert.deepEqual(await cells(), [
+      'broken|unreadable||||', 'feed|list||2||', 'flags|set||1||', 'hits|counter||5||', 'ids|sequence||3||',
+      'jobs|queue||1|1|1', 'scores|sorted-set|score|1||', 'users|dictionary|email, age|1||',
+    ]);
+    await picture('collections');
+
+    await link('users').click();
+    await press('View ["eu",1]');
+    assert.match(await page.getByLabel('Value').textContent(), /"City": "London"/);
+    await put(`jobs/x/s${MARKUP}\0\x01`, `${'\0'.repeat(13)}${String.fromCharCode(MARKUP.length)}${MARKUP}${MARKUP}`);
+    await open('collections?name=jobs');
+    await see('Items, by due time');
+    assert.deepEqual(await cells(), ['"b"|2|2026-01-02 03:04:05|0|View']);
+    await link('Show dead letters').click();
+    await press(`View ${JSON.stringify(MARKUP)}`);
+    assert.equal(await page.getByLabel('Value').textContent(), MARKUP);
+    await press('View "a"');
+    await see('failed');
+    assert.equal(await page.locator('main img, main b').count(), 0);
+    await picture('dead-letters');
+    await open('collections?name=none');
+    await see('The collection none does not exist');
+  });
+
+  test('the keys of collections are decoded as the library decodes them, in pages', async () => {
+    const prefix = Buffer.from('/harmony/collections/flags/e/');
+    const keys = (await golden('keys.txt')).map(line => line.split(/ (.*)/, 2));
+    keys.push(['3f', '0x3f'], ['6f00', 'false'], ...Array.from({ length: 10 }, (_, i) => [`737a3${i}0001`, `"z${i}"`]));
+    await Promise.all(keys.map(([hex]) => node.put(Buffer.concat([prefix, Buffer.from(hex, 'hex')]), '')));
+    await open('collections?name=flags');
+    await see('0x3f');
+    const first = await cells();
+    await press('Next');
+    await see('"z9"');
+    assert.deepEqual([...first, ...await cells()], keys.sort().map(([, text]) => text));
+  });
+
   test('a snapshot is downloaded whole, and the history is compacted', async () => {
     await open('maintenance');
     const [download] = await Promise.all([page.waitForEvent('download'), press('Download snapshot')]);
@@ -353,6 +407,11 @@ describe('web console', () => {
     }
     const perm = { permType: 'READ', key: base64('/config/'), range_end: base64('/config0') };
     await node.call('auth/role/grant', { name: 'reader', perm });
+    const jobs = { key: base64('/harmony/collections/jobs/'), range_end: base64('/harmony/collections/jobs0') };
+    await node.call('auth/user/add', { name: 'worker', password: 'worker-secret' });
+    await node.call('auth/role/add', { name: 'worker' });
+    await node.call('auth/user/grant', { user: 'worker', role: 'worker' });
+    await node.call('auth/role/grant', { name: 'worker', perm: { permType: 'READ', ...jobs } });
     await node.call('auth/enable');
 
     await open('keys');
@@ -371,6 +430,14 @@ describe('web console', () => {
     await row('/config/').getByText('1', { exact: true }).waitFor();
     assert.equal(await link('/paged/').count(), 0);
     await press('Log out reader');
+
+    await open('collections');
+    await page.getByLabel('User').fill('worker');
+    await page.getByLabel('Password').fill('worker-secret');
+    await confirm('Log in');
+    await link('jobs').waitFor();
+    assert.equal((await cells()).length, 1);
+    await press('Log out worker');
     await page.getByLabel('Password').waitFor();
   });
 

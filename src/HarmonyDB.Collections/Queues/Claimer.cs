@@ -57,7 +57,7 @@ internal sealed class Claimer : IDisposable
 
     private static bool IsTransient(Exception e) => e is RequestTimeoutException or OutcomeUnknownException
         or TooManyRequestsException or NodeTimeoutException or DiskSpaceException or CorruptClusterException
-        or ServerFailedException or CompactedRevisionException;
+        or ServerFailedException or CompactedRevisionException or ClusterChangedException;
 
     // Runs a step until the claimer stops. A long step reports through its argument that the database works again.
     private async Task RepeatAsync(Func<Action, Task> step)

@@ -60,6 +60,13 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
         }
     }
 
+    // A gRPC server rejects a much larger message before it parses it, and with another status.
+    private static bool IsOverALimit(HarmonyException e) => e is TooManyRequestsException { IsTransient: false }
+        or InvalidRequestException
+        {
+            Reason: InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations,
+        };
+
     private async ValueTask<bool> TryCommitAsync(
         Transaction transaction, long revision, CancellationToken cancellationToken)
     {
@@ -84,8 +91,7 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
             outcome = "conflict";
             return false;
         }
-        catch (InvalidRequestException e)
-            when (e.Reason is InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations)
+        catch (HarmonyException e) when (IsOverALimit(e))
         {
             throw new TransactionTooLargeException(
                 $"The transaction writes {transaction.Writes.Bytes} bytes in {transaction.Writes.Count} keys, which "

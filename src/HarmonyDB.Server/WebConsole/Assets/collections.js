@@ -68,8 +68,8 @@ async function describe(read, name) {
   const entries = withPrefix(`${prefix}e/`);
   try {
     const definition = { ...JSON.parse(stored.value), name };
-    if (definition.format !== 1) {
-      throw new SyntaxError('Another format.');
+    if (!isDefinition(definition)) {
+      throw new SyntaxError('It is not a definition of format 1.');
     }
     if (definition.kind === 'counter' || definition.kind === 'sequence') {
       const parts = [...await valuesOf(only(`${prefix}state`)), ...await valuesOf(entries)];
@@ -154,6 +154,9 @@ async function entryList(read, { name, kind, value: codec }, isDead) {
   await pages.reload();
   return [list, pages.element];
 }
+
+const isDefinition = ({ format, kind, key, value, indexes }) => format === 1 && Array.isArray(indexes)
+  && [kind, key, value, ...indexes.map(index => index?.name)].every(text => typeof text === 'string');
 
 const only = key => ({ start: key, end: `${key}\0` });
 

@@ -1,0 +1,54 @@
+using Akka.Hosting;
+using HarmonyDB.Hosting;
+using HarmonyDB.Samples;
+using HarmonyDB.Samples.Orders;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+using var nodes = new SampleNodes();
+string directory = nodes.DirectoryOf(nodes.Ports[0]);
+
+using (IHost first = await StartAsync(directory))
+{
+    Shop shop = first.Services.GetRequiredService<Shop>();
+    await shop.PayAsync(await shop.PlaceAsync(new Order("ada", 12.50m), payWithin: TimeSpan.FromDays(14)));
+    await shop.PayAsync(await shop.PlaceAsync(new Order("bob", 7), payWithin: TimeSpan.FromDays(14)));
+    await shop.PlaceAsync(new Order("ada", 99), payWithin: TimeSpan.FromSeconds(1));
+    Console.WriteLine("Three orders are placed, and two are paid. The application restarts.");
+    await first.StopAsync();
+}
+
+// The queue and the reminder are in the database, so the next start goes on with them.
+using IHost second = await StartAsync(directory);
+Shop restarted = second.Services.GetRequiredService<Shop>();
+using var stopping = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+Task shipping = restarted.ShipAsync(stopping.Token);
+List<KeyValuePair<long, Order>> orders;
+do
+{
+    await Task.Delay(100, stopping.Token);
+    orders = await restarted.OrdersOf("ada").Concat(restarted.OrdersOf("bob")).ToListAsync();
+}
+while (orders.Exists(order => order.Value.State is OrderState.Placed or OrderState.Paid));
+
+orders.ForEach(order => Console.WriteLine($"{order.Key}: {order.Value}"));
+await stopping.CancelAsync();
+await shipping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+await second.StopAsync();
+OrderState[] expected = [OrderState.Shipped, OrderState.Cancelled, OrderState.Shipped];
+return orders.Select(order => order.Value.State).SequenceEqual(expected) ? 0 : 1;
+
+static async Task<IHost> StartAsync(string directory)
+{
+    HostApplicationBuilder builder = SampleNodes.CreateBuilder();
+    builder.Services.AddSingleton<Shop>();
+    builder.Services.AddAkka("shop", akka => SampleNodes.Tune(akka)
+        .WithHarmonyDb(db => db.DataDirectory = directory)
+        .WithHarmonyCollections(Shop.ByCustomer)
+        .WithHarmonyReminders(options => options.AddActor<Deadlines>("deadlines"))
+        .WithActors((system, registry, resolver) =>
+            registry.Register<Deadlines>(system.ActorOf(resolver.Props<Deadlines>(), "deadlines"))));
+    IHost host = builder.Build();
+    await host.StartAsync();
+    return host;
+}

@@ -1,0 +1,87 @@
+using HarmonyDB.Client;
+using HarmonyDB.Collections;
+using HarmonyDB.Hosting;
+
+namespace HarmonyDB.Samples.Orders;
+
+internal enum OrderState
+{
+    Placed,
+    Paid,
+    Shipped,
+    Cancelled,
+}
+
+internal sealed record Order(string Customer, decimal Total, OrderState State = OrderState.Placed);
+
+/// <summary>Orders that are shipped once they are paid, and cancelled if they are not paid in time.</summary>
+internal sealed class Shop(HarmonyCollections collections, HarmonyReminders reminders)
+{
+    public static readonly DictionaryDefinition<long, Order> Orders = new("orders");
+    public static readonly IndexDefinition<Order, string> ByCustomer = new(Orders, "customer", o => o.Customer);
+    public static readonly QueueDefinition<long> Shipping = new("shipping");
+
+    /// <summary>Stores an order together with its deadline, and returns its number.</summary>
+    public async Task<long> PlaceAsync(Order order, TimeSpan payWithin)
+    {
+        long id = await collections.NextAsync("order-numbers");
+        await collections.TransactAsync(async scope =>
+        {
+            await scope.Open(Orders).SetAsync(id, order);
+            await reminders.ForActor<Deadlines>().In(scope).ScheduleAsync($"{id}", new PaymentOverdue(id), payWithin);
+        });
+        return id;
+    }
+
+    /// <summary>Marks an order as paid and queues it for shipping, unless it was paid or cancelled before.</summary>
+    public Task PayAsync(long id) => collections.TransactAsync(async scope =>
+    {
+        if (await TryMoveAsync(scope, id, OrderState.Placed, OrderState.Paid))
+        {
+            await scope.Open(Shipping).EnqueueAsync(id);
+            await reminders.ForActor<Deadlines>().In(scope).CancelAsync($"{id}");
+        }
+    });
+
+    /// <summary>Cancels an order that is not paid. It is safe to repeat, as a reminder may fire twice.</summary>
+    public Task<bool> CancelUnpaidAsync(long id) =>
+        collections.TransactAsync(scope => TryMoveAsync(scope, id, OrderState.Placed, OrderState.Cancelled));
+
+    /// <summary>Ships paid orders until it is stopped. Any number of nodes may run this.</summary>
+    public async Task ShipAsync(CancellationToken stopping)
+    {
+        HarmonyQueue<long> queue = collections.Open(Shipping);
+        await foreach (Delivery<long> delivery in queue.ReceiveAsync(TimeSpan.FromSeconds(30), 8, stopping))
+        {
+            try
+            {
+                await collections.TransactAsync(async scope =>
+                {
+                    await TryMoveAsync(scope, delivery.Item, OrderState.Paid, OrderState.Shipped);
+                    await scope.Open(Shipping).AckAsync(delivery);
+                });
+            }
+            catch (HarmonyException e)
+            {
+                // Both writes happened or neither did. An item that is still queued comes back.
+                Console.WriteLine($"Order {delivery.Item}: {e.Message}");
+            }
+        }
+    }
+
+    /// <summary>The orders of a customer, by their numbers.</summary>
+    public IAsyncEnumerable<KeyValuePair<long, Order>> OrdersOf(string customer) =>
+        collections.Open(Orders).FindAsync(ByCustomer, customer);
+
+    private static async Task<bool> TryMoveAsync(ICollectionScope scope, long id, OrderState from, OrderState to)
+    {
+        (bool found, Order order) = await scope.Open(Orders).TryGetAsync(id);
+        if (!found || order.State != from)
+        {
+            return false;
+        }
+
+        await scope.Open(Orders).SetAsync(id, order with { State = to });
+        return true;
+    }
+}
