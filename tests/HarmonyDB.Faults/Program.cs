@@ -1,6 +1,7 @@
 using HarmonyDB.Faults.Applications;
 using HarmonyDB.Faults.BitFlips;
 using HarmonyDB.Faults.ClockSteps;
+using HarmonyDB.Faults.Collections;
 using HarmonyDB.Faults.CrashImages;
 using HarmonyDB.Faults.Dataless;
 using HarmonyDB.Faults.DiskFull;
@@ -63,6 +64,9 @@ const string Usage = """
                     --rounds N (50)
       journal       sharded actors and a projection under kills, pauses and partitions; no event lost, repeated or skipped
                     --rounds N (30)  --seed N (random)
+      collections   random transactions over all types, and a queue whose consumers' clocks are an hour apart, under
+                    kills, pauses and partitions; then without each kind of guard, which its checker must notice
+                    --rounds N (20)  --seed N (random)
       lifecycle     restarts, moves, wipes, scales and restores the nodes of a sharded application, waiting only for
                     readiness; one database may serve, and no event may be lost
                     --rounds N (35)  --seed N (random)
@@ -157,6 +161,13 @@ try
                 arguments.Number("--nodes", 0, 0, JournalNode.Members),
                 arguments.Text("--case", "") == "founder",
                 arguments.Text("--folder", ""),
+                seed);
+        case "collections":
+            return await CollectionsRun.RunAsync(arguments.Number("--rounds", 20, 1, 1_000), seed, stopping.Token);
+        case QueueWorker.Verb:
+            return await QueueWorker.RunAsync(
+                arguments.Text("--members", "").Split(','),
+                TimeSpan.FromMinutes(arguments.Number("--minutes", 0, 0, 60)),
                 seed);
         case "lifecycle":
             return await LifecycleRun.RunAsync(arguments.Number("--rounds", 35, 1, 1_000), seed, stopping.Token);
