@@ -1,6 +1,7 @@
 using HarmonyDB.Benchmarks.Clients;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Benchmarks.Cluster.Bare;
+using HarmonyDB.Benchmarks.Collections;
 using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Keyspace;
 using HarmonyDB.Benchmarks.Log;
@@ -38,6 +39,10 @@ const string Usage = """
       bulk-elections
                 elections during a bulk load, while a fourth node joins and gets a snapshot
                 --mib N (5120)  --check
+      collections
+                typed collections against PostgreSQL and Redis (Debian's postgresql and redis-server)
+                --seconds N (2) per measurement  --rounds N (3)  --keys N (1000000) items of the long queue
+                --only update,queue,counter,contention,depth  --dir DIR (temporary)  --check
       journal   persistent actors on HarmonyDB against Akka.Persistence.Sql on PostgreSQL (Debian's postgresql)
                 --seconds N (3) per measurement  --rounds N (3)  --events N (100000) for recovery and bytes
                 --scale-events N (10000000)  --only FIGURE,... such as replicated,recovery,1n,scale
@@ -139,6 +144,9 @@ try
                 stopping.Token);
         case "bulk-elections":
             return await BulkElections.RunAsync(arguments.Number("--mib", 5 << 10, 64, 1 << 20), args.Contains(Check), stopping.Token);
+        case CollectionsBenchmark.Verb:
+            StopInGoodOrder();
+            return await new CollectionsBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
         case "journal":
             StopInGoodOrder();
             return await new JournalBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));

@@ -48,11 +48,14 @@ internal sealed record ClusterFigure(string Name, string Verb, string Meaning, d
     /// <summary>Prints figures, and a line for each that misses its limit.</summary>
     /// <param name="figures">What was measured.</param>
     /// <param name="check">Whether a missed limit is a failure.</param>
+    /// <param name="targets">The limits; null for <see cref="All"/>.</param>
     /// <returns>The exit code.</returns>
-    public static int Report(Figures figures, bool check)
+    public static int Report(Figures figures, bool check, IEnumerable<ClusterFigure>? targets = null)
     {
         figures.Print(Console.Out);
-        var missed = All.Where(figure => figures.Find(figure.Name) is { } value && !figure.IsReached(value)).ToList();
+        var missed = (targets ?? All)
+            .Where(figure => figures.Find(figure.Name) is { } value && !figure.IsReached(value))
+            .ToList();
         missed.ForEach(figure => Console.WriteLine($"missed: {figure.Name} must be {figure.LimitText}: {figure.Meaning}"));
         return check && missed.Count > 0 ? 1 : 0;
     }

@@ -1,0 +1,31 @@
+using Akka.Actor;
+using HarmonyDB.Collections;
+using HarmonyDB.Configuration;
+
+namespace HarmonyDB.Benchmarks.Collections;
+
+/// <summary>One node in this process, with default settings and a directory of its own.</summary>
+internal sealed class EmbeddedNode : IAsyncDisposable
+{
+    private readonly string _directory;
+    private readonly ActorSystem _system;
+
+    public EmbeddedNode(string parent)
+    {
+        _directory = Path.Combine(parent, $"harmony-collections-{Guid.NewGuid():N}");
+        _system = ActorSystem.Create("bench", HarmonyConfig.Parse($$"""
+            akka { loglevel = ERROR, stdout-loglevel = ERROR }
+            harmony.data-dir = "{{_directory}}"
+            """));
+        Collections = new HarmonyCollections(
+            HarmonyDb.Get(_system).WithTimeout(TimeSpan.FromMinutes(1)), HarmonyUpdates.ByOwner);
+    }
+
+    public HarmonyCollections Collections { get; }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _system.Terminate();
+        Directory.Delete(_directory, recursive: true);
+    }
+}
