@@ -55,6 +55,32 @@ public sealed class ProjectionCommandTests(RealCluster cluster) : IClassFixture<
         Assert.DoesNotContain("/10/", keys, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Commands_WithAuthenticationOn_NeedRoot()
+    {
+        await PutAsync("state/guarded/1/checkpoint", Checkpoint);
+        foreach (string line in (string[])["user add root:secret", "user add ann:secret", "auth enable"])
+        {
+            Assert.Equal(ExitCode.Success, (await cluster.RunAsync(line.Split(' '))).ExitCode);
+        }
+
+        try
+        {
+            foreach (string line in (string[])["list", "pause guarded", "parked guarded", "drop guarded 1"])
+            {
+                CommandRun denied = await RunAsync($"{line} --user ann:secret".Split(' '));
+                Assert.Contains("permission denied", denied.Error, StringComparison.Ordinal);
+                Assert.Equal(ExitCode.Success, (await RunAsync($"{line} --user root:secret".Split(' '))).ExitCode);
+            }
+        }
+        finally
+        {
+            await cluster.RunAsync("auth", "disable", "--user", "root:secret");
+        }
+
+        Assert.DoesNotContain("guarded", (await RunAsync("list")).Output, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(ExitCode.NotFound, "pause", "unknown")]
     [InlineData(ExitCode.NotFound, "parked", "a/b")]

@@ -4,13 +4,15 @@ namespace HarmonyDB.Persistence;
 
 /// <summary>
 /// The lease of all owner keys that a node has in one database. Renewals write nothing to the log. It is renewed
-/// until the database says that it is gone: an owner that is cut off needs no clock, since it cannot commit.
+/// while the node can read, until the database says that it is gone. An owner that is cut off needs no clock, since it
+/// cannot commit.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class OwnerLease(IHarmonyDb database, CancellationToken stopping)
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(1);
+    private static readonly RangeRequest Probe = new(ProjectionKeys.AllStates) { CountOnly = true };
 
     private readonly Lock _lock = new();
     private Task<long>? _grant;
@@ -63,7 +65,11 @@ internal sealed class OwnerLease(IHarmonyDb database, CancellationToken stopping
             try
             {
                 await Task.Delay(RenewalInterval, stopping).ConfigureAwait(false);
-                await database.WithTimeout(TimeToLive / 2).KeepAliveAsync(id, stopping).ConfigureAwait(false);
+                IHarmonyDb limited = database.WithTimeout(TimeToLive / 2);
+
+                // A member whose disk has stalled could still renew, but it gets no more events.
+                await limited.RangeAsync(Probe, stopping).ConfigureAwait(false);
+                await limited.KeepAliveAsync(id, stopping).ConfigureAwait(false);
             }
             catch (LeaseException)
             {

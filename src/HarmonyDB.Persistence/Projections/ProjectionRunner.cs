@@ -42,7 +42,7 @@ internal sealed class ProjectionRunner(ProjectionContext context, OwnerLease lea
                     logged = e.Message;
                 }
 
-                TimeSpan delay = e is HarmonyException { IsTransient: true } or ClusterChangedException
+                TimeSpan delay = e is HarmonyException { IsTransient: true } or ClusterChangedException or LeaseException
                     ? Backoff.After(++failures)
                     : ErrorDelay;
                 await Task.Delay(delay, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

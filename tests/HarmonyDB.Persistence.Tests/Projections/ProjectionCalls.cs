@@ -85,3 +85,27 @@ public class LocalReads : DispatchProxy
             ? _read(request)
             : targetMethod!.Invoke(_inner, BindingFlags.DoNotWrapExceptions, null, args, null);
 }
+
+/// <summary>A member whose disk can stall. Its reads and writes then time out, but it still renews leases.</summary>
+public class StallingMember : DispatchProxy
+{
+    private IHarmonyDb _inner = null!;
+    private volatile bool _isStalled;
+
+    public static StallingMember Over(IHarmonyDb inner)
+    {
+        var member = (StallingMember)Create<IHarmonyDb, StallingMember>();
+        member._inner = inner;
+        return member;
+    }
+
+    public void Stall() => _isStalled = true;
+
+    protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => targetMethod!.Name switch
+    {
+        nameof(IHarmonyDb.WithTimeout) => this,
+        nameof(IHarmonyDb.RangeAsync) or nameof(IHarmonyDb.TxnAsync) when _isStalled =>
+            throw new RequestTimeoutException("The disk has stalled."),
+        _ => targetMethod.Invoke(_inner, BindingFlags.DoNotWrapExceptions, null, args, null),
+    };
+}

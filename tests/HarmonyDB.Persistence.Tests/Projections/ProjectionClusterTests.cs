@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using HarmonyDB.Client;
+using HarmonyDB.Messages;
 using HarmonyDB.Testing;
 using HarmonyDB.Tests;
 using Xunit;
 using static HarmonyDB.Persistence.Tests.ProjectionCalls;
+using AuthAction = HarmonyDB.Messages.AuthCommand.Types.Action;
 
 namespace HarmonyDB.Persistence.Tests;
 
@@ -124,6 +126,39 @@ public sealed class ProjectionClusterTests
         await stop.CancelAsync();
         Assert.Equal(await writing, await new Chain(Name, 1).CheckEveryRevisionAsync(new(cluster["n1"].System)));
         Assert.Equal(await writing, await new Chain(Name, 2).CheckEveryRevisionAsync(new(cluster["n2"].System)));
+    }
+
+    [Fact]
+    public async Task Authentication_TurnedOnUnderLoad_StopsNoOwnerWithOrWithoutData()
+    {
+        await using TestCluster cluster = await StartAsync(_ => { });
+        TestNode member = cluster.Members[0];
+        TestNode client = cluster.Nodes.Except(cluster.Members).Single();
+        (TestNode Node, Chain Chain)[] owners = [(member, new Chain("member")), (client, new Chain("client"))];
+        Array.ForEach(owners, owner => Of(owner.Node).Start(owner.Chain));
+        await Task.WhenAll(owners.Select(owner => Of(owner.Node).WaitForAsync(owner.Chain.Name)));
+        using var stop = new CancellationTokenSource();
+        Task<int> writing = WriteAsync(client, stop.Token);
+
+        foreach (AuthAction action in (AuthAction[])[AuthAction.UserAdd, AuthAction.UserGrantRole, AuthAction.Enable])
+        {
+            var command = new AuthCommand { Action = action, User = "root", Role = "root" };
+            await ((HarmonyDb)member.Database).Auth.WriteAsync(command, null, default);
+        }
+
+        Assert.True((await ((HarmonyDb)member.Database).Auth.ReadAsync(default)).IsEnabled);
+        foreach ((TestNode node, Chain chain) in owners)
+        {
+            Assert.True(await Of(node).SetPausedAsync(chain.Name, true));
+            Assert.True(await Of(node).DropAsync(chain.Name, 1));
+            await Of(node).UntilAsync(chain.Name, s => s is { State: ProjectionState.Running, Position: > 0 });
+        }
+
+        await stop.CancelAsync();
+        foreach ((TestNode node, Chain chain) in owners)
+        {
+            Assert.Equal(await writing, await chain.CheckEveryRevisionAsync(new Plugins(node.System)));
+        }
     }
 
     private static HarmonyProjections Of(TestNode node) => new(node.System);

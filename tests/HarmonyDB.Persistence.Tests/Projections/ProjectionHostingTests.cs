@@ -7,6 +7,7 @@ using Akka.Persistence.Query;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.DataFolder;
+using HarmonyDB.Fixtures;
 using HarmonyDB.Hosting;
 using HarmonyDB.Tests;
 using Microsoft.Extensions.DependencyInjection;
@@ -39,7 +40,8 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
 
         // Each round stands for one period of the compaction. The events are deleted as the manual advises.
         List<long> sizes = [];
-        for (int round = 0; round < (TestNodes.IsFullSize ? 48 : 2); round++)
+        List<int> backups = [];
+        for (int round = 0; round < (TestNodes.IsFullSize ? 48 : 4); round++)
         {
             await new Plugins(system).WriteAsync("a", (1000 * round) + 1, Texts(0, 1000));
             await projections.WaitForAsync(nameof(Latest));
@@ -48,11 +50,16 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
                 "the events are gone", async () => (await database.Streams().StatisticsAsync()).Events == 0);
             await database.CompactAsync(new((await database.StatusAsync()).Header.Revision) { Physical = true });
             sizes.Add((await database.StatusAsync()).StoreBytesInUse);
+            backups.Add(await database.SnapshotAsync().Select(part => part.Data.Length).SumAsync());
         }
 
         Assert.Equal(1000, await projections.ReadModel(nameof(Latest)).Open(Latest.Offsets).CountAsync());
 
-        // The size settles within 24 rounds, which only the full size has time for.
+        File.WriteAllText("/tmp/scratch/projections/sizes", string.Join(' ', backups));
+        // A backup has all that the store holds, without the slack of its pages.
+        Assert.True(backups[^1] <= 1.05 * backups[1], $"The store's content grew: {string.Join(' ', backups)}");
+
+        // The slack settles within 24 rounds, which only the full size has time for.
         Assert.True(
             !TestNodes.IsFullSize || sizes[^1] <= 1.1 * sizes[20..28].Max(),
             $"The store grew: {string.Join(' ', sizes)}");
@@ -175,6 +182,41 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
             position = batch.Through;
             return Task.CompletedTask;
         }
+    }
+
+    // The directory has authentication on, events 4 to 10 of "small", of which the even ones have a tag, and one more.
+    [Fact]
+    public async Task DirectoryOfTheLastRelease_IsProjected_BeforeAndAfterTheClusterVersionRises()
+    {
+        const string Settings = """
+            limits { max-request-bytes = 64KiB, request-timeout = 30s }
+            log.segment-bytes = 256KiB
+            cluster.auto-upgrade = off
+            """;
+        ReleasedArchive.Extract("0.2.0", _nodes.Root);
+        ActorSystem system = await _nodes.StartAsync(akka => akka
+            .WithHarmonyDb(_nodes.In("data", Settings))
+            .WithHarmonyPersistence()
+            .WithHarmonyProjection(_ => new Chain(Name) { Tag = "even" }));
+        var projections = new HarmonyProjections(system);
+        var plugins = new Plugins(system);
+        HarmonyDb database = HarmonyDb.Get(system);
+
+        await plugins.WriteTaggedAsync("even", "small", 11, "e12");
+        Assert.Equal(Link.Of("e4", "e6", "e8", "e10", "e12"), await projections.LinkAsync(Name));
+        Assert.Equal(2, (await database.StatusAsync()).ClusterVersion);
+
+        Assert.Equal(3, await database.FinalizeUpgradeAsync());
+        await plugins.WriteTaggedAsync("even", "small", 12, "e14");
+        Assert.Equal(Link.Of("e4", "e6", "e8", "e10", "e12", "e14"), await projections.LinkAsync(Name));
+        Assert.Null((await projections.StatusAsync(Name)).MissedPosition);
+
+        // From now on a rebuild learns of deletes, also of events that the last release has stored.
+        await plugins.DeleteAsync("small", 8);
+        await Poll.UntilAsync("the events are gone", async () => (await plugins.Streams.StatisticsAsync()).Events == 5);
+        await projections.DropAsync(Name, 1);
+        Assert.Equal(Link.Of("e10", "e12", "e14"), await projections.LinkAsync(Name));
+        Assert.Equal(8, (await projections.StatusAsync(Name)).MissedPosition);
     }
 
     private static MeterListener Listen(ConcurrentDictionary<string, double> measured)

@@ -322,6 +322,27 @@ public sealed class ReadModelTests(ProjectionHost host) : IClassFixture<Projecti
     }
 
     [Fact]
+    public async Task Owner_WhoseDiskStalls_IsReplaced()
+    {
+        var chain = new Chain(Name) { JournalPluginId = _plugins.JournalId };
+        var member = StallingMember.Over(Database);
+        var journal = PluginSettings.From(host.System, _plugins.JournalId);
+        var context = new ProjectionContext((ExtendedActorSystem)host.System, chain, journal, (IHarmonyDb)member);
+        using var stop = new CancellationTokenSource(Plugins.Timeout);
+        Task running = new ProjectionRunner(context, new OwnerLease(context.Database, stop.Token)).RunAsync(stop.Token);
+        await _plugins.WriteAsync("a", 1, "before");
+        await context.Catalog.WaitAsync(Name, 1, stop.Token);
+        _projections.Start(chain);
+
+        member.Stall();
+        await _plugins.WriteAsync("a", 2, "after");
+
+        Assert.Equal(2, await chain.CheckEveryRevisionAsync(_plugins));
+        await stop.CancelAsync();
+        await running;
+    }
+
+    [Fact]
     public async Task OverwrittenCheckpoint_IsNamed_AndADropRepairsIt()
     {
         await _plugins.WriteAsync("a", 1, "one");
