@@ -5,6 +5,7 @@ using HarmonyDB.Benchmarks.Collections;
 using HarmonyDB.Benchmarks.Journal;
 using HarmonyDB.Benchmarks.Keyspace;
 using HarmonyDB.Benchmarks.Log;
+using HarmonyDB.Benchmarks.Projections;
 using HarmonyDB.Benchmarks.Raft;
 using HarmonyDB.Benchmarks.Store;
 using HarmonyDB.Testing;
@@ -51,6 +52,11 @@ const string Usage = """
                 one node with a million streams and a store of ten times its memory: bytes written and read, restart,
                 backup and a new member. Needs twice --mib of disk space, and root for the memory limit
                 --mib N (8192)  --streams N (1000000)  --events N (400000) per measurement  --dir DIR  --check
+      projections
+                a read model on HarmonyDB against Marten's async daemon on PostgreSQL (Debian's postgresql, and NuGet)
+                --events N (1000000)  --seconds N (20) for latency  --rounds N (3) of takeovers
+                --only FIGURE,... such as catchup,p99,takeover,idle,scale
+                --peer marten|none (marten)  --dir DIR (temporary)  --check
       store     the embedded store against LMDB and SQLite called from C (needs gcc, liblmdb-dev and libsqlite3-dev)
                 --keys N (1000000)  --rounds N (5)  --only FIGURE,...  --dir DIR (temporary)
                 --open-mib N (1024) file size for open-ms  --check
@@ -159,6 +165,14 @@ try
 
         case JournalNode.Verb:
             return await JournalNode.RunAsync(arguments);
+        case ProjectionsBenchmark.Verb:
+            StopInGoodOrder();
+            return await new ProjectionsBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
+        case ProjectionNode.Verb:
+            return await ProjectionNode.RunAsync(
+                arguments.Number("--member", 0, 0, 2),
+                [.. arguments.Text("--ports", "").Split(',').Select(int.Parse)],
+                arguments.Text("--dir", Path.GetTempPath()));
         case "store":
             return StoreBenchmark.Run(new StoreBenchmarkOptions(
                 arguments.Number("--keys", 1_000_000, 1_000, 20_000_000),

@@ -1,0 +1,44 @@
+using HarmonyDB.Testing;
+
+namespace HarmonyDB.Benchmarks.Projections;
+
+/// <summary>The processes of one new database, and their directories.</summary>
+internal sealed class ProjectionCluster : IDisposable
+{
+    private readonly IReadOnlyList<int> _ports;
+    private readonly string _root;
+    private readonly CancellationToken _cancellationToken;
+
+    public ProjectionCluster(int nodes, string parent, CancellationToken cancellationToken)
+    {
+        _ports = FreePorts.Take(nodes);
+        _root = Directory.CreateDirectory(Path.Combine(parent, $"harmony-projections-{Guid.NewGuid():N}")).FullName;
+        _cancellationToken = cancellationToken;
+        Nodes = [.. Enumerable.Range(0, nodes).Select(Start)];
+    }
+
+    public LineProcess[] Nodes { get; }
+
+    /// <summary>The node that a projection's status names as its owner.</summary>
+    public int IndexOf(string owner) => _ports.Select(port => $"127.0.0.1:{port}").ToList().IndexOf(owner);
+
+    public Task<string[]> AskAllAsync(string command) => Task.WhenAll(Nodes.Select(node => node.AskAsync(command)));
+
+    /// <summary>Kills a node if it still runs, and starts it again.</summary>
+    public LineProcess Restart(int node)
+    {
+        Nodes[node].Dispose();
+        return Nodes[node] = Start(node);
+    }
+
+    public void Dispose()
+    {
+        Array.ForEach(Nodes, node => node.Dispose());
+        Directory.Delete(_root, recursive: true);
+    }
+
+    private LineProcess Start(int node) => new(
+        _cancellationToken,
+        typeof(ProjectionNode).Assembly.Location, ProjectionNode.Verb,
+        "--member", $"{node}", "--ports", string.Join(',', _ports), "--dir", Path.Combine(_root, $"{node}"));
+}

@@ -1,0 +1,229 @@
+using System.Diagnostics;
+using HarmonyDB.Benchmarks.Cluster;
+using HarmonyDB.Benchmarks.Journal;
+using HarmonyDB.Testing;
+
+namespace HarmonyDB.Benchmarks.Projections;
+
+/// <summary>A read model on HarmonyDB, against Marten's async daemon on PostgreSQL.</summary>
+internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, CancellationToken cancellationToken)
+{
+    public const string Verb = "projections";
+    private const string Prefix = "projection-";
+    private const int WarmUpEvents = 50_000;
+    private const int WarmUpSeconds = 8;
+    private const int IdleProjections = 100;
+
+    private static readonly ClusterFigure[] All =
+    [
+        new($"{Prefix}catchup-1n", Verb, "events/s of a catch-up on one node, over Marten's", 3),
+        new($"{Prefix}catchup-3n", Verb, "the same on three nodes", 1.5),
+        new($"{Prefix}p99-ms", Verb, "from Persist to a visible read model at 1,000 events/s", 20, IsCeiling: true),
+        new($"{Prefix}takeover-s", Verb, "takeover after kill -9 of the owner", 8, IsCeiling: true),
+        new($"{Prefix}takeover-graceful-s", Verb, "takeover after a graceful stop", 0.5, IsCeiling: true),
+        new($"{Prefix}idle-entries", Verb, "log entries a minute of 100 idle projections", 0, IsCeiling: true),
+        new($"{Prefix}scale-rate", Verb, "events/s of a catch-up, with ten times the events", 0.8),
+        new($"{Prefix}scale-memory", Verb, "private memory, with ten times the events", 1.2, IsCeiling: true),
+    ];
+
+    private readonly int _events = arguments.Number("--events", 1_000_000, WarmUpEvents, 100_000_000);
+    private readonly int _seconds = arguments.Number("--seconds", 20, 1, 3600);
+    private readonly int _rounds = arguments.Number("--rounds", 3, 1, 1_000);
+    private readonly string _directory = Path.GetFullPath(arguments.Text("--dir", Path.GetTempPath()));
+    private readonly Figures _figures = new();
+
+    /// <returns>The exit code.</returns>
+    public async Task<int> RunAsync(bool check)
+    {
+        if (only.FirstOrDefault(part => !All.Any(figure => Selects(part, figure.Name))) is { } unknown)
+        {
+            throw new FormatException(
+                $"'--only {unknown}': the figures are {string.Join(", ", All.Select(figure => figure.Name))}.");
+        }
+
+        bool hasPeer = arguments.Text("--peer", "marten") switch
+        {
+            "marten" => true,
+            "none" => false,
+            var other => throw new FormatException($"'--peer {other}': marten or none."),
+        };
+        await (hasPeer && Wants("catchup-1n", "catchup-3n", "p99-ms") ? MeasureMartenAsync() : Task.CompletedTask);
+        await WithClusterAsync(1, Wants("catchup-1n", "scale-rate", "scale-memory"), MeasureOneNodeAsync);
+        await WithClusterAsync(3, Wants("catchup-3n"), MeasureThreeNodesAsync);
+        await WithClusterAsync(3, Wants("p99-ms"), MeasureLatencyAsync);
+        await WithClusterAsync(3, Wants("takeover-s", "takeover-graceful-s"), MeasureTakeoversAsync);
+        await WithClusterAsync(3, Wants("idle-entries"), MeasureIdleAsync);
+
+        _figures.Print(Console.Out);
+        ClusterFigure[] missed = [.. All.Where(f => _figures.Find(f.Name) is { } value && !f.IsReached(value))];
+        Array.ForEach(missed, f => Console.WriteLine($"missed: {f.Name} must be {f.LimitText}: {f.Meaning}"));
+        return check && missed.Length > 0 ? 1 : 0;
+    }
+
+    // A figure's name, or its beginning up to a hyphen; the prefix may be left out.
+    private static bool Selects(string part, string figure) =>
+        $"{figure}-".StartsWith($"{part}-", StringComparison.Ordinal)
+        || $"{figure}-".StartsWith($"{Prefix}{part}-", StringComparison.Ordinal);
+
+    // Marten needs other versions of this solution's packages, so it is a program of its own. Returns its path.
+    private static string BuildMarten()
+    {
+        string source = Path.Combine(AppContext.BaseDirectory, "Projections", "marten-peer.cs");
+        string output = Path.Combine(AppContext.BaseDirectory, "Projections", "marten");
+        string program = Path.Combine(output, "marten-peer.dll");
+        if (File.GetLastWriteTimeUtc(program) > File.GetLastWriteTimeUtc(source))
+        {
+            return program;
+        }
+
+        // Outside the repository, whose MSBuild files would otherwise apply.
+        DirectoryInfo outside = Directory.CreateTempSubdirectory("harmony-marten-");
+        try
+        {
+            string copy = Path.Combine(outside.FullName, "marten-peer.cs");
+            File.Copy(source, copy);
+            SystemCommand.Run("dotnet", "build", copy, "-c", "Release", "-o", output, "--disable-build-servers");
+            return program;
+        }
+        finally
+        {
+            outside.Delete(recursive: true);
+        }
+    }
+
+    // Runs a new projection over the whole journal. Returns its events/s, and the owner's private memory in MiB.
+    private static async Task<(double Rate, double Memory)> CatchUpAsync(ProjectionCluster cluster, int events)
+    {
+        string name = $"balances-{events}-{Guid.NewGuid():N}";
+        await cluster.Nodes[0].AskAsync($"fill {events}");
+        await cluster.AskAllAsync("index");
+        long started = Stopwatch.GetTimestamp();
+        await cluster.AskAllAsync($"start {name} beginning");
+        string owner = await cluster.Nodes[0].AskAsync($"wait {name}");
+        double rate = events / Stopwatch.GetElapsedTime(started).TotalSeconds;
+        double memory = ProcessTimes.PrivateBytes(cluster.Nodes[cluster.IndexOf(owner)].Id) / (double)(1 << 20);
+        await cluster.Nodes[0].AskAsync($"pause {name}");
+        return await cluster.Nodes[0].AskAsync($"count {name}") is var count && count == $"{events}"
+            ? (rate, memory)
+            : throw new InvalidOperationException($"The read model has {count} of {events} events.");
+    }
+
+    private bool Wants(params string[] figures) =>
+        only.Length == 0 || only.Any(part => figures.Any(figure => Selects(part, Prefix + figure)));
+
+    private void Add(string figure, double value, string unit)
+    {
+        Console.WriteLine($"{Prefix}{figure}: {value:N2} {unit}");
+        _figures.Add(Prefix + figure, value, unit);
+    }
+
+    private async Task WithClusterAsync(int nodes, bool isWanted, Func<ProjectionCluster, Task> measure)
+    {
+        if (isWanted)
+        {
+            using var cluster = new ProjectionCluster(nodes, _directory, cancellationToken);
+            await cluster.AskAllAsync("index");
+            await measure(cluster);
+        }
+    }
+
+    private async Task MeasureMartenAsync()
+    {
+        string program = BuildMarten();
+        using var postgres = new PostgresServer(_directory);
+        using var marten = new LineProcess(cancellationToken, program, postgres.ConnectionString);
+        if (Wants("catchup-1n", "catchup-3n"))
+        {
+            await marten.AskAsync($"catchup {WarmUpEvents}");
+            Add("catchup-peer-rate", (await marten.MeasureAsync($"catchup {_events}"))[0], "events/s");
+        }
+
+        if (Wants("p99-ms"))
+        {
+            await marten.AskAsync($"latency {WarmUpSeconds}");
+            double[] latency = await marten.MeasureAsync($"latency {_seconds}");
+            Add("peer-p50-ms", latency[0], "ms");
+            Add("peer-p99-ms", latency[1], "ms");
+        }
+    }
+
+    private async Task<(double Rate, double Memory)> CompareCatchUpAsync(ProjectionCluster cluster, string figure)
+    {
+        await CatchUpAsync(cluster, WarmUpEvents);
+        (double rate, double memory) = await CatchUpAsync(cluster, _events);
+        Add($"{figure}-rate", rate, "events/s");
+        if (_figures.Find($"{Prefix}catchup-peer-rate") is { } peer)
+        {
+            Add(figure, rate / peer, "x");
+        }
+
+        return (rate, memory);
+    }
+
+    private async Task MeasureOneNodeAsync(ProjectionCluster cluster)
+    {
+        (double rate, double memory) = await CompareCatchUpAsync(cluster, "catchup-1n");
+        if (Wants("scale-rate", "scale-memory"))
+        {
+            (double largeRate, double largeMemory) = await CatchUpAsync(cluster, 10 * _events);
+            Add("scale-rate", largeRate / rate, "x");
+            Add("scale-memory-mib", largeMemory, "MiB");
+            Add("scale-memory", largeMemory / memory, "x");
+        }
+    }
+
+    private Task MeasureThreeNodesAsync(ProjectionCluster cluster) => CompareCatchUpAsync(cluster, "catchup-3n");
+
+    // The node that persists and reads is not the owner.
+    private async Task MeasureLatencyAsync(ProjectionCluster cluster)
+    {
+        await cluster.AskAllAsync("start live end");
+        LineProcess writer = cluster.Nodes[(cluster.IndexOf(await cluster.Nodes[0].AskAsync("wait live")) + 1) % 3];
+        await writer.AskAsync($"latency live {WarmUpSeconds}");
+        double[] latency = await writer.MeasureAsync($"latency live {_seconds}");
+        Add("p50-ms", latency[0], "ms");
+        Add("p99-ms", latency[1], "ms");
+    }
+
+    // Until another node has handled a new event. The slowest round counts.
+    private async Task MeasureTakeoversAsync(ProjectionCluster cluster)
+    {
+        await cluster.AskAllAsync("start moving end");
+        await cluster.AskAllAsync("takeover moving none");
+        string owner = await cluster.Nodes[0].AskAsync("wait moving");
+        foreach (bool isGraceful in new[] { true, false })
+        {
+            double slowest = 0;
+            for (int round = 0; round < _rounds; round++)
+            {
+                int victim = cluster.IndexOf(owner);
+                long started = Stopwatch.GetTimestamp();
+                (isGraceful ? (Action)cluster.Nodes[victim].Stop : cluster.Nodes[victim].Dispose)();
+                owner = await cluster.Nodes[(victim + 1) % 3].AskAsync($"takeover moving {owner}");
+                slowest = Math.Max(slowest, Stopwatch.GetElapsedTime(started).TotalSeconds);
+                LineProcess restarted = cluster.Restart(victim);
+                await restarted.AskAsync("start moving end");
+                await restarted.AskAsync("takeover moving none");
+            }
+
+            Add(isGraceful ? "takeover-graceful-s" : "takeover-s", slowest, "s");
+        }
+    }
+
+    // A database compares hashes once after its last write, within a minute. That is not the projections' work.
+    private async Task MeasureIdleAsync(ProjectionCluster cluster)
+    {
+        foreach (string command in (string[])["start idle-{0} end", "wait idle-{0}"])
+        {
+            for (int i = 0; i < IdleProjections; i++)
+            {
+                await cluster.AskAllAsync(string.Format(null, command, i));
+            }
+        }
+
+        await Task.Delay(TimeSpan.FromSeconds(65), cancellationToken);
+        double before = (await cluster.Nodes[0].MeasureAsync("index"))[0];
+        await Task.Delay(TimeSpan.FromMinutes(1), cancellationToken);
+        Add("idle-entries", (await cluster.Nodes[0].MeasureAsync("index"))[0] - before, "entries/min");
+    }
+}
