@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Checks that samples/Quickstart has the README's first snippet unchanged, and that it survives the restart of each
-# node: one without its data directory, one gracefully, and the first seed node by a kill.
+# Checks that samples/Quickstart survives the restart of each node: one without its data directory, one gracefully, and
+# the first seed node by a kill. DocsTests checks that it has the README's first snippet.
 #
 #   dotnet build -c Release && tests/quickstart.sh
 set -euo pipefail
@@ -16,14 +16,6 @@ fail() {
   tail -n 15 "$work"/*.log 2>/dev/null
   exit 1
 }
-
-# Each paragraph of the snippet must be in one of the sample's files.
-snippet=$(awk '/^```csharp/ { inside = 1; next } inside && /^```/ { exit } inside && !/^using /' README.md)
-[[ $snippet == *WithHarmonyProjection* ]] || fail "the README's first snippet has no projection"
-sources=$(cat samples/Quickstart/*.cs)
-while IFS= read -r -d '' paragraph; do
-  [[ $sources == *"$paragraph"* ]] || fail "samples/Quickstart lacks these lines of the README:"$'\n'"$paragraph"
-done < <(awk -v RS= '{ printf "%s%c", $0, 0 }' <<<"$snippet")
 
 start() {
   (cd "$work" && exec dotnet "$program" "$1" >"$1.log" 2>&1) &

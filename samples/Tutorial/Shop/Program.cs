@@ -1,0 +1,22 @@
+using Akka.Actor;
+using Akka.Hosting;
+using HarmonyDB.Hosting;
+using HarmonyDB.Persistence;
+using Shop;
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+int node = builder.Configuration.GetValue("node", 1);
+
+builder.Services.AddAkka("shop", akka => akka
+    .WithShopCluster(node, builder.Configuration)
+    .WithHarmonyDb(db => db.DataDirectory = $"data/{node}")
+    .WithEtcdApi($"http://127.0.0.1:{5300 + node}")
+    .WithHarmonyPersistence()
+    .WithHarmonyProjection<Sales>()
+    .WithActors((system, actors) => actors.Register<Till>(system.ActorOf(Props.Create<Till>($"till-{node}")))));
+
+WebApplication app = builder.Build();
+app.MapPost("/sales/{item}", (string item, IRequiredActor<Till> till) =>
+    till.ActorRef.Ask<Receipt>(new Sell(item), TimeSpan.FromSeconds(60)));
+app.MapGet("/sales/{item}", Sales.CountAsync);
+app.Run($"http://127.0.0.1:{5100 + node}");

@@ -1,0 +1,22 @@
+using Akka.Cluster.Hosting;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
+
+namespace Shop;
+
+public static class ShopCluster
+{
+    public static AkkaConfigurationBuilder WithShopCluster(
+        this AkkaConfigurationBuilder akka, int node, IConfiguration configuration)
+    {
+        if (!configuration.GetValue<bool>("cluster"))
+        {
+            return akka;
+        }
+
+        string[] seeds = [.. Enumerable.Range(5201, 3).Select(port => $"akka.tcp://shop@127.0.0.1:{port}")];
+        return akka
+            .WithRemoting("127.0.0.1", 5200 + node)
+            .WithClustering(new() { SeedNodes = seeds, Roles = ["harmony"] });
+    }
+}

@@ -1,0 +1,102 @@
+#!/usr/bin/env bash
+# Does with samples/Tutorial what docs/tutorial.md tells its reader to do: one local node, three nodes, a killed leader,
+# a backup and a restore. Then checks that samples/ApiByExample prints the outputs of docs/api.md. DocsTests compares
+# the pages' code with these samples.
+#
+#   dotnet build -c Release && tests/tutorial.sh
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+root=$PWD
+built=bin/${CONFIGURATION:-Release}/net10.0
+work=$(mktemp -d)
+declare -A pids
+trap 'kill -9 "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null; rm -rf "$work"' EXIT
+cd "$work"
+export HARMONY_ENDPOINTS=127.0.0.1:5301,127.0.0.1:5302,127.0.0.1:5303
+
+fail() {
+  echo "FAILED: $*"
+  tail -n 15 ./*.log 2>/dev/null
+  exit 1
+}
+
+harmony() { dotnet "$root/src/HarmonyDB.Cli/$built/harmony.dll" "$@"; }
+
+# eventually WHAT COMMAND...
+eventually() {
+  local deadline=$((SECONDS + 90))
+  until "${@:2}"; do
+    [ $SECONDS -lt $deadline ] || fail "timed out waiting until $1"
+    sleep 0.2
+  done
+}
+
+# start CLUSTER NODE...
+start() {
+  for node in "${@:2}"; do
+    rm -f "$node.log"
+    dotnet "$root/samples/Tutorial/Shop/$built/Shop.dll" --node "$node" --cluster "$1" >"$node.log" 2>&1 &
+    pids[$node]=$!
+  done
+  for node in "${@:2}"; do eventually "node $node listens" grep -qs 'Now listening' "$node.log"; done
+}
+
+# stop SIGNAL NODE...
+stop() {
+  for node in "${@:2}"; do
+    kill "-$1" "${pids[$node]}"
+    wait "${pids[$node]}" 2>/dev/null || [ "$1" = KILL ] || fail "node $node did not stop gracefully"
+    unset "pids[$node]"
+  done
+}
+
+# expect METHOD NODE RESPONSE
+expect() {
+  local response
+  response=$(curl -sS --noproxy '*' --max-time 90 -X "$1" "http://127.0.0.1:510$2/sales/apple") || true
+  [ "$response" = "$3" ] || fail "$1 on node $2 gave '$response' instead of '$3'"
+}
+
+sell() { expect POST "$1" "{\"till\":\"till-$1\",\"number\":$2}"; }
+
+has_three_voters() { [ "$(harmony status --cluster 2>&1 | tee status.log | grep -cE ' (leader|follower) +up ')" = 3 ]; }
+
+start false 1
+sell 1 1
+stop KILL 1
+start false 1
+sell 1 2
+expect GET 1 2
+stop TERM 1
+echo "one node: the till and the projection survive a kill"
+
+start true 1 2 3
+sell 2 1
+expect GET 3 3
+eventually "three members vote" has_three_voters
+cat status.log
+
+# Node 1 was the only voter, so it leads unless a busy machine has caused an election.
+leader=$(sed -nE 's/^[^ ]*520([123]) .* leader .*/\1/p' status.log)
+[ -n "$leader" ] || fail "the status names no leader"
+survivor=$((leader == 3 ? 1 : 3))
+stop KILL "$leader"
+sell $survivor $((survivor == 3 ? 1 : 3))
+expect GET $survivor 4
+echo "three nodes: they have the first node's events, and survive the leader's kill"
+
+harmony snapshot save shop.snapshot || fail "the snapshot was not saved"
+stop KILL "${!pids[@]}"
+rm -r data
+harmony snapshot restore shop.snapshot --data-dir data/1 --name local --raft-address localhost:5201 ||
+  fail "the snapshot was not restored"
+start false 1
+expect GET 1 4
+stop TERM 1
+echo "the backup has every sale"
+
+dotnet "$root/samples/ApiByExample/$built/ApiByExample.dll" >examples.log 2>&1 || fail "the API's examples failed"
+awk '/^```/ { inside = ($0 == "```text"); next } inside' "$root/docs/api.md" | diff - examples.log ||
+  fail "docs/api.md shows other outputs than its examples print"
+echo "the API's examples print what docs/api.md shows"
