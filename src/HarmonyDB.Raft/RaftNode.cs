@@ -135,7 +135,7 @@ public sealed partial class RaftNode
         }
         if (message is RequestPreVote or RequestVote)
         {
-            _membership.TellRemoved(message.From);
+            _membership.NotifyIfRemoved(message.From);
         }
         switch (message)
         {
@@ -405,10 +405,10 @@ public sealed partial class RaftNode
         _behavior.EntriesRead(request, entries);
     }
 
-    internal bool TryStandForElection()
+    internal bool TryCampaign()
     {
         // A member also withholds its vote from itself while a leader may rely on that promise.
-        if (!Ballot.CanStand || Ballot.IsWithheld)
+        if (!Ballot.CanCampaign || Ballot.IsWithheld)
         {
             return false;
         }

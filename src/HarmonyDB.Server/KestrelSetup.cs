@@ -83,7 +83,7 @@ internal sealed class KestrelSetup(
         listen.Protocols = HttpProtocols.Http1AndHttp2;
         if (listener.UsesTls)
         {
-            listen.Use(limits.Tls.AdmitStranger);
+            listen.Use(limits.Tls.AdmitHandshake);
             listen.Use(next => new ClearTextRefusal(next, options.RequestHeadersTimeout).OnConnectionAsync);
             listen.UseHttps(new TlsHandshakeCallbackOptions
             {

@@ -11,7 +11,7 @@ internal sealed class FakeDatabase : IHarmonyDb
         Comparer<byte[]>.Create((x, y) => x.AsSpan().SequenceCompareTo(y)));
     private long _revision = 1;
     private int _requests;
-    private int _looks;
+    private int _polls;
 
     /// <summary>What each request but status ends with.</summary>
     public Exception? Failure { get; set; }
@@ -44,7 +44,7 @@ internal sealed class FakeDatabase : IHarmonyDb
     public int Requests => Volatile.Read(ref _requests);
 
     /// <summary>How often its status was asked for.</summary>
-    public int Looks => Volatile.Read(ref _looks);
+    public int Looks => Volatile.Read(ref _polls);
 
     public ulong MemberId { get; set; } = 7;
 
@@ -171,7 +171,7 @@ internal sealed class FakeDatabase : IHarmonyDb
 
     public Task<NodeStatus> StatusAsync(CancellationToken cancellationToken = default)
     {
-        Interlocked.Increment(ref _looks);
+        Interlocked.Increment(ref _polls);
         return StatusFailure is not null ? throw StatusFailure : Task.FromResult(new NodeStatus
         {
             Header = Header,

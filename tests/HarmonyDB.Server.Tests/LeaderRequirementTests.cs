@@ -43,14 +43,14 @@ public sealed class LeaderRequirementTests : ServerFixture
     {
         var clock = new Clock();
         var requirement = new LeaderRequirement(Database, Patience, clock);
-        await requirement.ThrowIfUnmetAsync(isLasting: false, default);
+        await requirement.ThrowIfUnmetAsync(isLongLived: false, default);
         Database.Leader = 0;
         clock.Milliseconds = 9;
-        await requirement.ThrowIfUnmetAsync(isLasting: false, default);
+        await requirement.ThrowIfUnmetAsync(isLongLived: false, default);
         Assert.Equal(1, Database.Looks);
         clock.Milliseconds = 10;
-        await Assert.ThrowsAsync<GrpcStatusException>(() => requirement.ThrowIfUnmetAsync(isLasting: false, default));
-        await Assert.ThrowsAsync<GrpcStatusException>(() => requirement.ThrowIfUnmetAsync(isLasting: false, default));
+        await Assert.ThrowsAsync<GrpcStatusException>(() => requirement.ThrowIfUnmetAsync(isLongLived: false, default));
+        await Assert.ThrowsAsync<GrpcStatusException>(() => requirement.ThrowIfUnmetAsync(isLongLived: false, default));
         Assert.Equal(3, Database.Looks);
     }
 

@@ -12,8 +12,8 @@ namespace HarmonyDB.Server.Tests;
 public sealed class RequestPacerTests : ServerFixture
 {
     private readonly RingingTime _time = new();
-    private readonly Stack<RequestPacer.WorkedOn> _calls = new();
-    private int _unbegun;
+    private readonly Stack<RequestPacer.ActiveCall> _calls = new();
+    private int _queuedCalls;
 
     private protected override HarmonyServerOptions Options { get; } = new() { Port = 0, MaxUnpacedCalls = 1 };
 
@@ -62,12 +62,12 @@ public sealed class RequestPacerTests : ServerFixture
     public void LargeMessages_CountAsSeveralCalls()
     {
         var pacer = new RequestPacer(4, _time, () => 0);
-        using (new RequestPacer.WorkedOn(pacer, (48 * 1024) - 1))
+        using (new RequestPacer.ActiveCall(pacer, (48 * 1024) - 1))
         {
             Assert.False(pacer.IsToWait());
         }
 
-        using (new RequestPacer.WorkedOn(pacer, 48 * 1024))
+        using (new RequestPacer.ActiveCall(pacer, 48 * 1024))
         {
             Assert.True(pacer.IsToWait());
         }
@@ -79,12 +79,12 @@ public sealed class RequestPacerTests : ServerFixture
     public async Task OtherWorkOfTheThreadPoolIsDone_AllGoOnThoughNoCallEnds()
     {
         var pacer = Crowded(calls: 32);
-        _unbegun = 3;
+        _queuedCalls = 3;
         var waiting = Enumerable.Range(0, 5).Select(_ => pacer.WaitAsync()).ToList();
         End(30);
         _time.Ring(1);
         Assert.DoesNotContain(waiting, turn => turn.IsCompleted);
-        _unbegun = 0;
+        _queuedCalls = 0;
         _time.Ring(1);
         Assert.All(await Task.WhenAll(waiting).WaitAsync(Patience), Assert.True);
         Assert.False(_time.IsSet);
@@ -157,7 +157,7 @@ public sealed class RequestPacerTests : ServerFixture
 
     private RequestPacer Crowded(int calls)
     {
-        var pacer = new RequestPacer(calls, _time, () => _unbegun);
+        var pacer = new RequestPacer(calls, _time, () => _queuedCalls);
         Assert.False(pacer.IsToWait());
         Begin(pacer, calls);
         Assert.True(pacer.IsToWait());
@@ -168,7 +168,7 @@ public sealed class RequestPacerTests : ServerFixture
     {
         for (; calls > 0; calls--)
         {
-            _calls.Push(new RequestPacer.WorkedOn(pacer));
+            _calls.Push(new RequestPacer.ActiveCall(pacer));
         }
     }
 

@@ -130,9 +130,9 @@ public sealed class RpcInvokerTests
 
         public override bool IsAskedFor(RpcCall call) => true;
 
-        public override Task ThrowIfUnmetAsync(bool isLasting, CancellationToken cancellationToken)
+        public override Task ThrowIfUnmetAsync(bool isLongLived, CancellationToken cancellationToken)
         {
-            IsOfLasting = isLasting;
+            IsOfLasting = isLongLived;
             return Task.CompletedTask;
         }
 

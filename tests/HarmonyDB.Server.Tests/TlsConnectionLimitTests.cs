@@ -22,7 +22,7 @@ public sealed class TlsConnectionLimitTests : IDisposable
     {
         var fault = new IOException("The peer is gone.");
         Task ConnectAsync(Func<Task> serve) =>
-            _limit.AdmitStranger(_limit.AdmitClient(_ => serve()))(new DefaultConnectionContext());
+            _limit.AdmitHandshake(_limit.AdmitClient(_ => serve()))(new DefaultConnectionContext());
         await ConnectAsync(() => Task.CompletedTask);
         await Assert.ThrowsAsync<IOException>(() => ConnectAsync(() => Task.FromException(fault)));
         await Assert.ThrowsAsync<IOException>(() => ConnectAsync(() => throw fault));
@@ -42,9 +42,9 @@ public sealed class TlsConnectionLimitTests : IDisposable
     {
         var handshake = new TaskCompletionSource();
         var connections = Enumerable.Range(0, 3).Select(_ => new DefaultConnectionContext()).ToArray();
-        var client = _limit.AdmitStranger(_limit.AdmitClient(_ => handshake.Task))(connections[0]);
-        var first = _limit.AdmitStranger(_ => handshake.Task)(connections[1]);
-        var second = _limit.AdmitStranger(_ => handshake.Task)(connections[2]);
+        var client = _limit.AdmitHandshake(_limit.AdmitClient(_ => handshake.Task))(connections[0]);
+        var first = _limit.AdmitHandshake(_ => handshake.Task)(connections[1]);
+        var second = _limit.AdmitHandshake(_ => handshake.Task)(connections[2]);
 
         var aborted = new TaskCompletionSource();
         await using var registration = connections[1].ConnectionClosed.Register(aborted.SetResult);

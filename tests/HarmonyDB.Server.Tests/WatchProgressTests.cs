@@ -83,7 +83,7 @@ public sealed class WatchProgressTests : ServerFixture
     {
         using var requests = new ProgressRequests(_progress);
         using var first = StreamOf(new SentMessages());
-        requests.GoOnWith(first);
+        requests.ContinueOn(first);
         _progress.Request();
         _progress.Request();
         _progress.Request();
@@ -92,7 +92,7 @@ public sealed class WatchProgressTests : ServerFixture
 
         var asked = new SentMessages();
         using var second = StreamOf(asked);
-        requests.GoOnWith(second);
+        requests.ContinueOn(second);
         Assert.Equal(1, asked.Count);
     }
 

@@ -154,7 +154,7 @@ public sealed class WatchStreamTests : ServerFixture
     {
         // A large revision that is cut off shows that there was time.
         Database.Watch = (request, cancellation) =>
-            TellLargeAsync(request, 10 * PartBytes, isFragment: request.Key.Span[0] == 'b', cancellation);
+            SendLargeAsync(request, 10 * PartBytes, isFragment: request.Key.Span[0] == 'b', cancellation);
         _happens.SetResult();
         _ends.SetResult();
         var methods = EtcdApi.CreateMethods(Database, new AnswerBudget(1), TimeSpan.FromMilliseconds(100));
@@ -174,7 +174,7 @@ public sealed class WatchStreamTests : ServerFixture
     public async Task S2_LargeEvents_WaitForTheTurnOfAStreamThatNobodyReads_AreBounded(bool areFragments)
     {
         const int Watches = 10;
-        Database.Watch = (request, cancellation) => TellLargeAsync(request, 16 << 20, areFragments, cancellation);
+        Database.Watch = (request, cancellation) => SendLargeAsync(request, 16 << 20, areFragments, cancellation);
         var caller = Assert.Single(await WatchAsync(Server, 1, Watches));
         _happens.SetResult();
         await UntilAsync(() => _over == Watches);
@@ -185,7 +185,7 @@ public sealed class WatchStreamTests : ServerFixture
     public async Task S2_LargeEvent_ThereIsNoRoom_StreamEndsWithTheReasonInstead()
     {
         Database.Watch = (request, cancellation) =>
-            TellLargeAsync(request, 10 * PartBytes, isFragment: false, cancellation);
+            SendLargeAsync(request, 10 * PartBytes, isFragment: false, cancellation);
         _happens.SetResult();
         var watch = new StreamingMethod<Wire.WatchRequest, Wire.WatchResponse>(
             EtcdMethods.Watch, Wire.WatchRequest.Parser, async stream =>
@@ -256,7 +256,7 @@ public sealed class WatchStreamTests : ServerFixture
         await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
     }
 
-    private async IAsyncEnumerable<WatchResponse> TellLargeAsync(
+    private async IAsyncEnumerable<WatchResponse> SendLargeAsync(
         WatchRequest request,
         int valueBytes,
         bool isFragment,

@@ -10,8 +10,8 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private const string KeepLogs = "read the nodes' logs; with --dir DIR they stay, as DIR/n1/node.log and so on";
 
-    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
     private readonly CommandHost _host;
     private readonly List<ChildNode> _nodes = [];
@@ -48,7 +48,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
     public async Task<IReadOnlyList<EndpointReport>> WaitForLeaderAsync(CancellationToken cancellationToken)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(LeaderPatience);
+        patience.CancelAfter(LeaderTimeout);
         IReadOnlyList<EndpointReport> reports = [];
         try
         {
@@ -78,7 +78,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
                 ", ", _nodes.Zip(reports, (node, report) => $"{node.Layout.Name} is {report.Role}"));
             throw new CommandException(
                 ExitCode.Failed,
-                $"the nodes have no leader after {LeaderPatience.TotalSeconds:0} s ({states})",
+                $"the nodes have no leader after {LeaderTimeout.TotalSeconds:0} s ({states})",
                 KeepLogs,
                 exception);
         }
@@ -97,7 +97,7 @@ internal sealed class PlaygroundCluster : IAsyncDisposable
     public async Task<IReadOnlyList<string>> StopAsync()
     {
         var stopped = await Task.WhenAll(
-            _nodes.Select(async node => (node.Layout.Name, InTime: await node.StopAsync(StopPatience))));
+            _nodes.Select(async node => (node.Layout.Name, InTime: await node.StopAsync(StopTimeout))));
         return [.. stopped.Where(node => !node.InTime).Select(node => node.Name)];
     }
 

@@ -29,7 +29,7 @@ internal sealed class ProgressRequests : IDisposable
     }
 
     /// <summary>The watch continues on this stream. Requests that the previous one left open are repeated.</summary>
-    public void GoOnWith(EtcdStream<Etcd.WatchRequest, Etcd.WatchResponse> stream)
+    public void ContinueOn(EtcdStream<Etcd.WatchRequest, Etcd.WatchResponse> stream)
     {
         lock (_gate)
         {

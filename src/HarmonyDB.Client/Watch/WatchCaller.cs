@@ -60,7 +60,7 @@ internal sealed class WatchCaller
                     catch (EtcdException exception) when (exception.StatusCode
                         is GrpcStatusCode.Unavailable or GrpcStatusCode.Internal or GrpcStatusCode.Unknown
                             or GrpcStatusCode.DeadlineExceeded
-                        ? isCreated || beginning.GoesOnAfter(exception)
+                        ? isCreated || beginning.ResumesAfter(exception)
                         : isCreated && exception.IsTransient)
                     {
                         break;
@@ -172,7 +172,7 @@ internal sealed class WatchCaller
         var stream = await _caller.OpenAsync<Etcd.WatchRequest, Etcd.WatchResponse>(
             endpoint, EtcdMethods.Watch, Etcd.WatchResponse.Parser, _timeout, cancellationToken, request,
             needsLeader: true, goesOn: true);
-        asked.GoOnWith(stream);
+        asked.ContinueOn(stream);
         return stream;
     }
 
@@ -186,7 +186,7 @@ internal sealed class WatchCaller
         private int _failures;
         private bool _isWithoutLeader;
 
-        public bool GoesOnAfter(EtcdException failure)
+        public bool ResumesAfter(EtcdException failure)
         {
             _failures++;
             _isWithoutLeader |= failure.IsWithoutLeader;

@@ -33,7 +33,7 @@ internal sealed class Ballot
     /// how to reach its peers (R14, etcd's hasUnappliedConfChanges), or while its disk is stalled, since it could not
     /// save its vote (R38).
     /// </summary>
-    public bool CanStand => _node.MayBeNeededToWin && !_node.HasUnappliedConfiguration && !_node.IsDiskStalled;
+    public bool CanCampaign => _node.MayBeNeededToWin && !_node.HasUnappliedConfiguration && !_node.IsDiskStalled;
 
     /// <summary>
     /// Records a message from the leader. The clock was set after the message arrived, so this promise starts no

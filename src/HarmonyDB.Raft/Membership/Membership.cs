@@ -49,7 +49,7 @@ internal sealed class Membership(RaftNode node, ConfigurationHistory configurati
     /// Notifies a candidate that it was removed. The vote is not rejected for that reason: this member's configuration
     /// may be the outdated one (R6), and the receiver can check that.
     /// </summary>
-    public void TellRemoved(MemberId member)
+    public void NotifyIfRemoved(MemberId member)
     {
         if (configurations.CurrentIndex > LogIndex.Zero && configurations.CurrentIndex <= node.Commit
             && !configurations.Current.IsMember(member))

@@ -43,7 +43,7 @@ internal sealed class Candidate(RaftNode node, bool isLeadershipTransfer) : Role
             // slow disk lets it begin.
             _electionTimer.Restart(_electionTimeout);
         }
-        else if (!Node.TryStandForElection())
+        else if (!Node.TryCampaign())
         {
             Node.BecomeFollower();
         }

@@ -11,7 +11,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     private readonly ElectionTimer _electionTimer = new(node);
     private TimeSpan _forwardDeadline;
     private ulong _forwardedRound;
-    private bool _standsWhenApplied;
+    private bool _campaignsWhenApplied;
 
     /// <inheritdoc/>
     public override Role Role => Role.Follower;
@@ -31,7 +31,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     {
         if (_electionTimer.HasElapsed(isLate))
         {
-            if (Node.TryStandForElection())
+            if (Node.TryCampaign())
             {
                 return;
             }
@@ -96,7 +96,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
     /// <inheritdoc/>
     public override void Applied()
     {
-        if (_standsWhenApplied && Node.Ballot.CanStand)
+        if (_campaignsWhenApplied && Node.Ballot.CanCampaign)
         {
             Node.Campaign(isLeadershipTransfer: true);
         }
@@ -104,12 +104,12 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
 
     private void OnTimeoutNow()
     {
-        if (!Node.Ballot.CanStand)
+        if (!Node.Ballot.CanCampaign)
         {
             // A leader that removes itself sends this once, right after it announces the commit (R15). The request must
             // not be lost because that change is not applied yet.
-            _standsWhenApplied = Node.HasUnappliedConfiguration;
-            if (!_standsWhenApplied)
+            _campaignsWhenApplied = Node.HasUnappliedConfiguration;
+            if (!_campaignsWhenApplied)
             {
                 Node.Drop(DropReason.CannotStand);
             }
@@ -127,7 +127,7 @@ internal sealed class Follower(RaftNode node) : RoleBehavior(node)
             return false;
         }
         // A leader that still wants the transfer repeats it after the next response. A commit notice gets no response.
-        _standsWhenApplied &= message is AppendEntries { IsNotice: true };
+        _campaignsWhenApplied &= message is AppendEntries { IsNotice: true };
         Node.Leader = message.From;
         Node.Ballot.LeaderHeard();
         _electionTimer.Restart();

@@ -34,7 +34,7 @@ internal sealed class Leader : RoleBehavior
     {
         get
         {
-            var deadline = Earlier(_heartbeatDeadline, Earlier(_transfer.Deadline, HandOverAt));
+            var deadline = Earlier(_heartbeatDeadline, Earlier(_transfer.Deadline, StepDownAt));
             return Node.Options.CheckQuorum ? Earlier(deadline, _lease.LostAt) : deadline;
         }
     }
@@ -43,7 +43,7 @@ internal sealed class Leader : RoleBehavior
     public override bool HasWork => _replication.IsDue || _hasLostVote;
 
     /// <inheritdoc/>
-    public override bool LeadsWithQuorum => _lease.IsConfirmedOfLate;
+    public override bool LeadsWithQuorum => _lease.IsRecentlyConfirmed;
 
     /// <inheritdoc/>
     public override LogIndex PeersHaveThrough => _replication.LowestMatch;
@@ -58,7 +58,7 @@ internal sealed class Leader : RoleBehavior
     public bool HasCaughtUp(MemberId member) => _replication.HasCaughtUp(member);
 
     // A sole voter has no successor, so stepping down on a stalled disk would gain nothing.
-    private TimeSpan HandOverAt => Node.IsOnlyVoter ? TimeSpan.MaxValue : Node.DiskStallsAt;
+    private TimeSpan StepDownAt => Node.IsOnlyVoter ? TimeSpan.MaxValue : Node.DiskStallsAt;
 
     private bool HasCommittedInOwnTerm => Log.TryTermAt(Log.Commit, out var term) && term == Node.Term;
 
@@ -85,9 +85,9 @@ internal sealed class Leader : RoleBehavior
     /// <inheritdoc/>
     public override void Tick(bool isLate)
     {
-        if (Node.Now >= HandOverAt)
+        if (Node.Now >= StepDownAt)
         {
-            HandOver();
+            StepDown();
             return;
         }
         if (Node.Options.CheckQuorum && _lease.IsLost(isLate))
@@ -124,13 +124,13 @@ internal sealed class Leader : RoleBehavior
                 {
                     AdvanceCommit();
                 }
-                _transfer.Urge(peer);
+                _transfer.RequestCampaign(peer);
                 break;
             case HeartbeatResponse response when _replication.Find(response.From) is { } peer:
                 _replication.Confirmed(peer, Math.Min(response.Round, _lease.Round));
                 _lease.Confirmed();
                 CompleteReads();
-                _transfer.Urge(peer);
+                _transfer.RequestCampaign(peer);
                 break;
         }
     }
@@ -220,7 +220,7 @@ internal sealed class Leader : RoleBehavior
         {
             // The change that removed this member's vote is committed and being announced, so it must stop leading
             // (R15).
-            HandOver();
+            StepDown();
         }
     }
 
@@ -410,7 +410,7 @@ internal sealed class Leader : RoleBehavior
     // Steps down because the disk is stalled and blocks the cluster (R38), or because this member is no longer a voter
     // (R15). The most up-to-date peer takes over at once instead of after an election timeout. Without one, a normal
     // election follows.
-    private void HandOver()
+    private void StepDown()
     {
         var successor = _transfer.FindSuccessor();
         if (!successor.IsNone)

@@ -39,7 +39,7 @@ internal sealed class LeaderLease(RaftNode node, List<Progress> peers)
     }
 
     /// <summary>Whether a quorum was heard so recently that it certainly still follows.</summary>
-    public bool IsConfirmedOfLate => node.Now - QuorumHeardAt < node.Options.ElectionTimeoutMinimum;
+    public bool IsRecentlyConfirmed => node.Now - QuorumHeardAt < node.Options.ElectionTimeoutMinimum;
 
     /// <summary>
     /// Whether no other leader can exist now. A quorum that responded to a heartbeat withholds its votes for the

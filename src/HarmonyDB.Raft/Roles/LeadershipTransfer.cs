@@ -7,7 +7,7 @@ namespace HarmonyDB.Raft.Roles;
 /// date, and it is then asked to campaign at once. If it has not taken over within an election timeout, the leader
 /// resumes (R12).
 /// </summary>
-internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, LeaderLease authority)
+internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, LeaderLease lease)
 {
     private TimeSpan _deadline = TimeSpan.MaxValue;
 
@@ -33,8 +33,8 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
         {
             Target = target;
             _deadline = node.Now + node.Options.ElectionTimeoutMaximum;
-            authority.ForfeitLease();
-            Urge(peers.First(peer => peer.Member == target));
+            lease.ForfeitLease();
+            RequestCampaign(peers.First(peer => peer.Member == target));
         }
         return new TransferResult(TransferStatus.Started, target);
     }
@@ -53,7 +53,7 @@ internal sealed class LeadershipTransfer(RaftNode node, List<Progress> peers, Le
     /// Call it when a peer has responded. If the peer is the target and holds the whole log, asks it to campaign, even
     /// if it was asked before.
     /// </summary>
-    public void Urge(Progress peer)
+    public void RequestCampaign(Progress peer)
     {
         if (peer.Member == Target && peer.Match == node.LastIndex)
         {

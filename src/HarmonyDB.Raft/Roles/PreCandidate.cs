@@ -49,7 +49,7 @@ internal sealed class PreCandidate(RaftNode node) : RoleBehavior(node)
     /// <inheritdoc/>
     public override void Tick(bool isLate)
     {
-        if (_electionTimer.HasElapsed(isLate) && !Node.TryStandForElection())
+        if (_electionTimer.HasElapsed(isLate) && !Node.TryCampaign())
         {
             Node.BecomeFollower();
         }

@@ -197,7 +197,7 @@ internal sealed class Replication(RaftNode node)
             {
                 var commit = LogIndex.Min(Log.Commit, peer.Match);
                 node.Outbox.Send(new Heartbeat(node.Id, peer.Member, node.Term, commit, round));
-                peer.Told(commit);
+                peer.CommitSent(commit);
             }
         }
         DropRemoved();

@@ -8,7 +8,7 @@ namespace HarmonyDB.Raft;
 internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
 {
     private readonly OutstandingEntries _inflight = new();
-    private LogIndex _toldCommit;
+    private LogIndex _sentCommit;
     private bool _isInstalling;
     private bool _hasLostEntries;
 
@@ -87,21 +87,21 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         _inflight.Count == 0 || InflightBytes + Entry.SizeOf(entries) <= options.MaximumInflightBytes;
 
     /// <summary>Whether the peer is known to hold this entry and was sent a commit index that covers it.</summary>
-    public bool Knows(LogIndex index) => Match >= index && _toldCommit >= index;
+    public bool Knows(LogIndex index) => Match >= index && _sentCommit >= index;
 
     /// <summary>Whether a message without entries would advance the peer's commit index.</summary>
-    public bool CanLearn(LogIndex commit) => IsReplicating && LogIndex.Min(commit, Next.Previous) > _toldCommit;
+    public bool CanLearn(LogIndex commit) => IsReplicating && LogIndex.Min(commit, Next.Previous) > _sentCommit;
 
     /// <summary>
     /// Records the commit index sent to the peer. If the message is lost, the next heartbeat repeats it.
     /// </summary>
-    public void Told(LogIndex commit) => _toldCommit = LogIndex.Max(_toldCommit, commit);
+    public void CommitSent(LogIndex commit) => _sentCommit = LogIndex.Max(_sentCommit, commit);
 
     /// <summary>Records a sent AppendEntries.</summary>
     public void Sent(IReadOnlyList<Entry> entries, LogIndex commit)
     {
         var last = entries.Count > 0 ? entries[^1].Index : Next.Previous;
-        Told(LogIndex.Min(commit, last));
+        CommitSent(LogIndex.Min(commit, last));
         if (!IsReplicating)
         {
             // A peer that waits for a snapshot is sent nothing new, but a message prepared earlier may still be sent.
@@ -234,7 +234,7 @@ internal sealed class Progress(MemberId member, LogIndex next, TimeSpan now)
         IsProbeSent = false;
         _isInstalling = false;
         Next = next;
-        _toldCommit = LogIndex.Min(_toldCommit, Match);
+        _sentCommit = LogIndex.Min(_sentCommit, Match);
         _inflight.Clear();
         CheckOrder();
     }

@@ -21,22 +21,22 @@ internal sealed class ClearTextRefusal
     // An empty SETTINGS frame, with which each side has to begin (RFC 9113, section 3.4).
     private static readonly byte[] Http2Opening = [0, 0, 0, 4, 0, 0, 0, 0, 0];
 
-    private static readonly TimeSpan ReadingPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ConnectionDelegate _next;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
 
     /// <param name="next">The handshake.</param>
-    /// <param name="patience">How long a connection may stay silent.</param>
-    public ClearTextRefusal(ConnectionDelegate next, TimeSpan patience)
+    /// <param name="timeout">How long a connection may stay silent.</param>
+    public ClearTextRefusal(ConnectionDelegate next, TimeSpan timeout)
     {
         _next = next;
-        _patience = patience;
+        _timeout = timeout;
     }
 
     public async Task OnConnectionAsync(ConnectionContext connection)
     {
-        switch (await connection.ReadOpeningAsync(_patience))
+        switch (await connection.ReadOpeningAsync(_timeout))
         {
             case ConnectionOpening.Tls:
                 await _next(connection);
@@ -70,7 +70,7 @@ internal sealed class ClearTextRefusal
     private static async Task ReadUntilAsync(ConnectionContext connection, Func<ReadOnlySequence<byte>, bool>? isEnough)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed);
-        deadline.CancelAfter(ReadingPatience);
+        deadline.CancelAfter(ReadTimeout);
         var input = connection.Transport.Input;
         try
         {

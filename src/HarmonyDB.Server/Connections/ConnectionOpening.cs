@@ -23,14 +23,14 @@ internal static class ConnectionOpenings
 
     /// <summary>Waits for the first bytes without consuming them.</summary>
     /// <param name="connection">The connection.</param>
-    /// <param name="patience">How long it may stay silent (S4, S5): Kestrel's timeouts start only after this.</param>
+    /// <param name="timeout">How long it may stay silent (S4, S5): Kestrel's timeouts start only after this.</param>
     /// <returns>Null when the connection is over: its peer closed it, or sent nothing in time.</returns>
-    public static async Task<ConnectionOpening?> ReadOpeningAsync(this ConnectionContext connection, TimeSpan patience)
+    public static async Task<ConnectionOpening?> ReadOpeningAsync(this ConnectionContext connection, TimeSpan timeout)
     {
         try
         {
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed);
-            deadline.CancelAfter(patience);
+            deadline.CancelAfter(timeout);
             return await ReadAsync(connection, deadline.Token);
         }
         catch (OperationCanceledException)

@@ -13,19 +13,19 @@ namespace HarmonyDB.Server.Connections;
 internal sealed class HttpVersionDetector
 {
     private readonly ConnectionDelegate _next;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
 
     /// <param name="next">Kestrel's own handling.</param>
-    /// <param name="patience">How long a connection may stay silent.</param>
-    public HttpVersionDetector(ConnectionDelegate next, TimeSpan patience)
+    /// <param name="timeout">How long a connection may stay silent.</param>
+    public HttpVersionDetector(ConnectionDelegate next, TimeSpan timeout)
     {
         _next = next;
-        _patience = patience;
+        _timeout = timeout;
     }
 
     public async Task OnConnectionAsync(ConnectionContext connection)
     {
-        if (await connection.ReadOpeningAsync(_patience) is not { } opening)
+        if (await connection.ReadOpeningAsync(_timeout) is not { } opening)
         {
             return;
         }

@@ -20,44 +20,44 @@ internal sealed class RequestPacer : IDisposable
     public static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(250);
 
     // The thread pool's other work may finish without any call ending, so the load is polled too.
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     // How many polls an overload is assumed to last, and the share of the limit that applies meanwhile.
-    private const int LooksOverloaded = 100;
+    private const int OverloadPolls = 100;
     private const int ShareWhenOverloaded = 8;
 
     // A call counts once more for each this many bytes, so that memory is limited too.
     private const int BytesPerCall = 16 * 1024;
 
     private readonly int _callsMax;
-    private readonly Func<long> _unbegun;
+    private readonly Func<long> _queuedCalls;
     private readonly ConcurrentQueue<Turn> _waiting = new();
     private readonly ITimer _timer;
-    private long _looks;
+    private long _polls;
     private long _overloadedUntil;
-    private int _isLooking;
-    private int _workedOn;
+    private int _isPolling;
+    private int _activeCalls;
 
     /// <param name="callsMax">The number of calls from which further ones are held back.</param>
     /// <param name="time">The clock of the pauses.</param>
-    /// <param name="unbegun">
+    /// <param name="queuedCalls">
     /// How many calls have been read and wait for a thread. The thread pool reports only its total queue, which under
     /// load is nearly all calls.
     /// </param>
-    public RequestPacer(int callsMax, TimeProvider time, Func<long> unbegun)
+    public RequestPacer(int callsMax, TimeProvider time, Func<long> queuedCalls)
     {
         _callsMax = callsMax;
-        _unbegun = unbegun;
-        _timer = time.CreateTimer(_ => Look(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _queuedCalls = queuedCalls;
+        _timer = time.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     // Time is counted in polls, which run while a connection waits. At other times it does not matter.
     private int Limit =>
-        Volatile.Read(ref _looks) < Volatile.Read(ref _overloadedUntil)
+        Volatile.Read(ref _polls) < Volatile.Read(ref _overloadedUntil)
             ? Math.Max(1, _callsMax / ShareWhenOverloaded)
             : _callsMax;
 
-    private long Calls => Volatile.Read(ref _workedOn) + _unbegun();
+    private long Calls => Volatile.Read(ref _activeCalls) + _queuedCalls();
 
     /// <summary>The middleware that paces a connection's reads.</summary>
     /// <param name="next">What reads it.</param>
@@ -78,7 +78,7 @@ internal sealed class RequestPacer : IDisposable
         var calls = Calls;
         if (calls >= _callsMax)
         {
-            Volatile.Write(ref _overloadedUntil, Volatile.Read(ref _looks) + LooksOverloaded);
+            Volatile.Write(ref _overloadedUntil, Volatile.Read(ref _polls) + OverloadPolls);
         }
 
         return calls >= Limit;
@@ -88,12 +88,12 @@ internal sealed class RequestPacer : IDisposable
     /// <returns>False if it got none within <see cref="PauseMax"/>.</returns>
     public Task<bool> WaitAsync()
     {
-        var turn = new Turn(Volatile.Read(ref _looks));
+        var turn = new Turn(Volatile.Read(ref _polls));
         _waiting.Enqueue(turn);
 
         // A call that ended just now may have checked for waiters before this one was queued.
         GiveTurns();
-        LookAgain();
+        SchedulePoll();
         return turn.Task;
     }
 
@@ -101,10 +101,10 @@ internal sealed class RequestPacer : IDisposable
     public void Dispose() => _timer.Dispose();
 
     // All waiters have the same timeout, so the first in the queue expires first.
-    private void Look()
+    private void Poll()
     {
-        var looks = Interlocked.Increment(ref _looks);
-        while (_waiting.TryPeek(out var first) && (looks - first.Since) * LookInterval > PauseMax
+        var polls = Interlocked.Increment(ref _polls);
+        while (_waiting.TryPeek(out var first) && (polls - first.Since) * PollInterval > PauseMax
             && _waiting.TryDequeue(out var turn))
         {
             turn.SetResult(false);
@@ -114,21 +114,21 @@ internal sealed class RequestPacer : IDisposable
 
         // A full fence: a waiter from before it is seen below, and a later one sets the timer. Otherwise each side
         // could leave that to the other, and no connection would be read again.
-        Interlocked.Exchange(ref _isLooking, 0);
-        LookAgain();
+        Interlocked.Exchange(ref _isPolling, 0);
+        SchedulePoll();
     }
 
-    private void LookAgain()
+    private void SchedulePoll()
     {
-        if (!_waiting.IsEmpty && Interlocked.Exchange(ref _isLooking, 1) == 0)
+        if (!_waiting.IsEmpty && Interlocked.Exchange(ref _isPolling, 1) == 0)
         {
-            _timer.Change(LookInterval, Timeout.InfiniteTimeSpan);
+            _timer.Change(PollInterval, Timeout.InfiniteTimeSpan);
         }
     }
 
     private void End(int weight)
     {
-        Interlocked.Add(ref _workedOn, -weight);
+        Interlocked.Add(ref _activeCalls, -weight);
         if (!_waiting.IsEmpty)
         {
             GiveTurns();
@@ -149,18 +149,18 @@ internal sealed class RequestPacer : IDisposable
     }
 
     /// <summary>Counts a call until it is disposed.</summary>
-    internal readonly struct WorkedOn : IDisposable
+    internal readonly struct ActiveCall : IDisposable
     {
         private readonly RequestPacer? _pacer;
         private readonly int _weight;
 
-        internal WorkedOn(RequestPacer? pacer, int messageBytes = 0)
+        internal ActiveCall(RequestPacer? pacer, int messageBytes = 0)
         {
             _pacer = pacer;
             _weight = 1 + (messageBytes / BytesPerCall);
             if (pacer is not null)
             {
-                Interlocked.Add(ref pacer._workedOn, _weight);
+                Interlocked.Add(ref pacer._activeCalls, _weight);
             }
         }
 

@@ -22,7 +22,7 @@ internal sealed partial class ServerCertificates : IDisposable
     private readonly ILogger _logger;
     private readonly ITimer _timer;
     private DateTime _loggedEnd;
-    private volatile bool _isRefusalTold;
+    private volatile bool _isRejectionLogged;
 
     /// <param name="settings">The files.</param>
     /// <param name="time">The clock for polling the files.</param>
@@ -48,8 +48,8 @@ internal sealed partial class ServerCertificates : IDisposable
             LogWideTrust(_logger, warning);
         }
 
-        TellIfEnded();
-        _timer = time.CreateTimer(_ => Look(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        WarnIfExpired();
+        _timer = time.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _timer.Change(CertificateFiles.ReloadInterval, Timeout.InfiniteTimeSpan);
     }
 
@@ -80,19 +80,19 @@ internal sealed partial class ServerCertificates : IDisposable
     /// <summary>Stops polling the files.</summary>
     public void Dispose() => _timer.Dispose();
 
-    private void Look()
+    private void Poll()
     {
-        _isRefusalTold = false;
+        _isRejectionLogged = false;
         if (_files.Reload() is { } problem)
         {
             LogUnusable(_logger, problem);
         }
 
-        TellIfEnded();
+        WarnIfExpired();
         _timer.Change(CertificateFiles.ReloadInterval, Timeout.InfiniteTimeSpan);
     }
 
-    private void TellIfEnded()
+    private void WarnIfExpired()
     {
         var end = _files.Current.Certificate.TargetCertificate.NotAfter.ToUniversalTime();
         if (end != _loggedEnd && end < _time.GetUtcNow())
@@ -105,9 +105,9 @@ internal sealed partial class ServerCertificates : IDisposable
     private bool Admits(EndPoint? caller, string? problem)
     {
         // One line in each interval: anyone who reaches the port can cause it.
-        if (problem is not null && !_isRefusalTold)
+        if (problem is not null && !_isRejectionLogged)
         {
-            _isRefusalTold = true;
+            _isRejectionLogged = true;
             LogRefusal(_logger, caller, problem);
         }
 

@@ -15,7 +15,7 @@ internal sealed partial class TlsConnectionLimit
     private readonly int _connectionsMax;
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
-    private readonly LinkedList<ConnectionContext> _strangers = new();
+    private readonly LinkedList<ConnectionContext> _handshakes = new();
     private int _clients;
 
     /// <param name="connectionsMax">Most connections after the handshake, and as many before it.</param>
@@ -27,7 +27,7 @@ internal sealed partial class TlsConnectionLimit
     }
 
     /// <summary>Runs before the handshake.</summary>
-    public ConnectionDelegate AdmitStranger(ConnectionDelegate next) => async connection =>
+    public ConnectionDelegate AdmitHandshake(ConnectionDelegate next) => async connection =>
     {
         var place = new LinkedListNode<ConnectionContext>(connection);
         connection.Features.Set(place);
@@ -71,13 +71,13 @@ internal sealed partial class TlsConnectionLimit
     {
         lock (_gate)
         {
-            var oldest = _strangers.Count == _connectionsMax ? _strangers.First : null;
+            var oldest = _handshakes.Count == _connectionsMax ? _handshakes.First : null;
             if (oldest is not null)
             {
-                _strangers.Remove(oldest);
+                _handshakes.Remove(oldest);
             }
 
-            _strangers.AddLast(place);
+            _handshakes.AddLast(place);
             return oldest?.Value;
         }
     }
@@ -89,7 +89,7 @@ internal sealed partial class TlsConnectionLimit
             // It may have been evicted, or have completed its handshake.
             if (place.List is not null)
             {
-                _strangers.Remove(place);
+                _handshakes.Remove(place);
             }
         }
     }

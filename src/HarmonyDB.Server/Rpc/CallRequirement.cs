@@ -12,10 +12,10 @@ internal abstract class CallRequirement
     public abstract bool IsAskedFor(RpcCall call);
 
     /// <summary>Checks it once, before the call begins.</summary>
-    /// <param name="isLasting">Whether the call is long-lived.</param>
+    /// <param name="isLongLived">Whether the call is long-lived.</param>
     /// <param name="cancellationToken">Gives up looking.</param>
     /// <exception cref="GrpcStatusException">It is not met.</exception>
-    public abstract Task ThrowIfUnmetAsync(bool isLasting, CancellationToken cancellationToken);
+    public abstract Task ThrowIfUnmetAsync(bool isLongLived, CancellationToken cancellationToken);
 
     /// <summary>Monitors it during a long-lived call.</summary>
     /// <param name="onUnmet">

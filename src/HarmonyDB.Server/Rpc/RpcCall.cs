@@ -38,7 +38,7 @@ internal abstract class RpcCall
     /// being sent yet.
     /// </summary>
     /// <param name="request">The message.</param>
-    public RequestPacer.WorkedOn Work(IMessage request) => new(Pacer, request.CalculateSize());
+    public RequestPacer.ActiveCall Work(IMessage request) => new(Pacer, request.CalculateSize());
 
     /// <summary>A request header; null if it is absent.</summary>
     public abstract string? Header(string name);

@@ -109,7 +109,7 @@ internal sealed partial class RpcInvoker
             status = GrpcStatus.TooManyRequests;
             if (method.IsLongLived)
             {
-                status = await InvokeLastingAsync(call, method, isRequired);
+                status = await InvokeLongLivedAsync(call, method, isRequired);
             }
             else
             {
@@ -172,7 +172,7 @@ internal sealed partial class RpcInvoker
         return deadline;
     }
 
-    private async Task<GrpcStatus> InvokeLastingAsync(RpcCall call, RpcMethod method, bool isRequired)
+    private async Task<GrpcStatus> InvokeLongLivedAsync(RpcCall call, RpcMethod method, bool isRequired)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(call.Cancellation, _stopping);
         call.Cancellation = end.Token;

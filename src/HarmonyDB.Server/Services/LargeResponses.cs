@@ -15,7 +15,7 @@ internal sealed class LargeResponses
     private const long EventBytes = 256;
 
     // Enough time for a caller that reads to receive the reason why its stream ends.
-    private static readonly TimeSpan Farewell = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromMilliseconds(100);
 
     private readonly object _gate = new();
     private readonly Dictionary<object, int> _sharers = new(ReferenceEqualityComparer.Instance);
@@ -105,7 +105,7 @@ internal sealed class LargeResponses
         }
 
         // All other callers are reading. Let them continue, or resuming callers would disconnect each other forever.
-        CutOff(last, Farewell);
+        CutOff(last, GracePeriod);
     }
 
     // Disconnecting the others would not free enough.

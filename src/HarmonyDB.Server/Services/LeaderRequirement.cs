@@ -30,7 +30,7 @@ internal sealed class LeaderRequirement : CallRequirement
     private readonly object _gate = new();
     private readonly HashSet<Watcher> _watchers = [];
     private long _trustedUntil = long.MinValue;
-    private bool _isLooking;
+    private bool _isPolling;
 
     /// <param name="database">The node.</param>
     /// <param name="patience">
@@ -46,10 +46,10 @@ internal sealed class LeaderRequirement : CallRequirement
 
     public override bool IsAskedFor(RpcCall call) => call.Header(Header) == IsWanted;
 
-    public override Task ThrowIfUnmetAsync(bool isLasting, CancellationToken cancellationToken) =>
+    public override Task ThrowIfUnmetAsync(bool isLongLived, CancellationToken cancellationToken) =>
         _time.GetTimestamp() < Volatile.Read(ref _trustedUntil)
             ? Task.CompletedTask
-            : LookOnceAsync(isLasting, cancellationToken);
+            : PollOnceAsync(isLongLived, cancellationToken);
 
     public override IDisposable Watch(Action<GrpcStatus> onUnmet)
     {
@@ -57,20 +57,20 @@ internal sealed class LeaderRequirement : CallRequirement
         lock (_gate)
         {
             _watchers.Add(watcher);
-            if (!_isLooking)
+            if (!_isPolling)
             {
-                _isLooking = true;
-                _ = LookAsync();
+                _isPolling = true;
+                _ = PollAsync();
             }
         }
 
         return watcher;
     }
 
-    private async Task LookOnceAsync(bool isLasting, CancellationToken cancellationToken)
+    private async Task PollOnceAsync(bool isLongLived, CancellationToken cancellationToken)
     {
         var now = _time.GetTimestamp();
-        if (await LackAsync(isLasting, cancellationToken) is { } lack)
+        if (await LackAsync(isLongLived, cancellationToken) is { } lack)
         {
             throw new GrpcStatusException(lack);
         }
@@ -78,14 +78,14 @@ internal sealed class LeaderRequirement : CallRequirement
         Volatile.Write(ref _trustedUntil, now + (long)(Trust.TotalSeconds * _time.TimestampFrequency));
     }
 
-    private async Task LookAsync()
+    private async Task PollAsync()
     {
         using var timer = new PeriodicTimer(Interval, _time);
         long? leaderlessSince = null;
         while (await timer.WaitForNextTickAsync())
         {
             var now = _time.GetTimestamp();
-            var lack = await LackOfLastingCallsAsync();
+            var lack = await LackForLongLivedCallsAsync();
             leaderlessSince = lack is null ? null : leaderlessSince ?? now;
             var isUnmet = leaderlessSince is { } since && _time.GetElapsedTime(since, now) >= _patience;
             List<Watcher> told;
@@ -95,7 +95,7 @@ internal sealed class LeaderRequirement : CallRequirement
                 told = isUnmet ? [.. _watchers] : [];
                 _watchers.ExceptWith(told);
                 isDone = _watchers.Count == 0;
-                _isLooking = !isDone;
+                _isPolling = !isDone;
             }
 
             told.ForEach(watcher => watcher.OnUnmet(lack!.Value));
@@ -108,7 +108,7 @@ internal sealed class LeaderRequirement : CallRequirement
     }
 
     /// <returns>Why the call must fail over; null if there is a leader.</returns>
-    private async Task<GrpcStatus?> LackAsync(bool isLasting, CancellationToken cancellationToken)
+    private async Task<GrpcStatus?> LackAsync(bool isLongLived, CancellationToken cancellationToken)
     {
         try
         {
@@ -117,13 +117,13 @@ internal sealed class LeaderRequirement : CallRequirement
                 return null;
             }
 
-            if (isLasting)
+            if (isLongLived)
             {
                 // A node that is rebuilding its store does not even report its hash before it has heard from a leader.
                 await _database.HashAsync(cancellationToken);
             }
         }
-        catch (Db.RequestTimeoutException) when (isLasting)
+        catch (Db.RequestTimeoutException) when (isLongLived)
         {
             return EtcdErrors.WatchInterrupted;
         }
@@ -135,11 +135,11 @@ internal sealed class LeaderRequirement : CallRequirement
         return EtcdErrors.NoLeader;
     }
 
-    private async Task<GrpcStatus?> LackOfLastingCallsAsync()
+    private async Task<GrpcStatus?> LackForLongLivedCallsAsync()
     {
         try
         {
-            return await LackAsync(isLasting: true, CancellationToken.None);
+            return await LackAsync(isLongLived: true, CancellationToken.None);
         }
         catch (Db.HarmonyException)
         {

@@ -46,7 +46,7 @@ internal static class SectorReader
         while (count < destination.Length)
         {
             var wanted = Math.Min(destination.Length - count, BlockBytes - (int)((offset + count) % BlockBytes));
-            if (!TryReadPatiently(file, offset + count, destination.Slice(count, wanted), out var read, out var error))
+            if (!TryReadWithRetries(file, offset + count, destination.Slice(count, wanted), out var read, out var error))
             {
                 unreadableAt = offset + count;
                 if (!IsDeviceReading(file, unreadableAt))
@@ -67,7 +67,7 @@ internal static class SectorReader
         return true;
     }
 
-    private static bool TryReadPatiently(
+    private static bool TryReadWithRetries(
         IDiskFile file, long offset, Span<byte> destination, out int count, out int error)
     {
         foreach (var pause in Pauses)

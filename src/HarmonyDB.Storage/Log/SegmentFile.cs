@@ -29,7 +29,7 @@ internal static class SegmentFile
     {
         var path = Path.Combine(directory, header.FileName);
         return Finish(disk, directory, header, Path.ChangeExtension(path, SegmentHeader.UnfinishedSuffix), file =>
-            AllocateAnew(file, header.LengthBytes));
+            Reallocate(file, header.LengthBytes));
     }
 
     /// <summary>The same, from a file that <see cref="CreateSpare"/> made with the header's length.</summary>
@@ -47,7 +47,7 @@ internal static class SegmentFile
         try
         {
             using var file = disk.Open(path, DiskFileMode.OpenOrCreate);
-            AllocateAnew(file, lengthBytes);
+            Reallocate(file, lengthBytes);
             file.Flush();
         }
         catch (DiskFullException)
@@ -85,7 +85,7 @@ internal static class SegmentFile
     }
 
     // One of this name may be left over from an attempt that found the disk full.
-    private static void AllocateAnew(IDiskFile file, long lengthBytes)
+    private static void Reallocate(IDiskFile file, long lengthBytes)
     {
         file.SetLength(0);
         file.Allocate(lengthBytes);

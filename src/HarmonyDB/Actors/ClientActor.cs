@@ -34,7 +34,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     private readonly NodeLog _log = NodeLog.Of(Context);
     private LeaderKnown? _leader;
     private IActorRef _raft = ActorRefs.Nobody;
-    private TimeSpan _handOverFrom;
+    private TimeSpan _sendFrom;
     private ulong _cluster;
     private bool _gathering;
     private bool _ticking;
@@ -90,15 +90,15 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
                 ArrivedAt = now,
                 Activity = submit.Activity,
             });
-            Gather();
+            ScheduleSend();
         });
         Receive<SubmitRead>(submit =>
         {
             (Sender as WaitingCall)?.Uncount();
             _reads.Add(Sender, _clock(), submit.Timeout);
-            Gather();
+            ScheduleSend();
         });
-        Receive<Gathered>(_ => HandOver());
+        Receive<Gathered>(_ => SendBatches());
         Receive<LeaderKnown>(ChangeLeader);
         Receive<AnswerBatchEffect>(answer => Complete(answer.BatchId, answer.Outcome, answer.Results, answer.Times));
         Receive<AnswerReadEffect>(AnswerReads);
@@ -147,7 +147,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void Gather()
+    private void ScheduleSend()
     {
         KeepTime();
         if (!_gathering)
@@ -158,7 +158,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void HandOver()
+    private void SendBatches()
     {
         _gathering = false;
         NoteCluster();
@@ -167,7 +167,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
             // Followers forward at once. Waiting for batches in flight could stall, because the leader's response may
             // be lost.
             while (_writes.AnyWaiting
-                && _clock() >= _handOverFrom
+                && _clock() >= _sendFrom
                 && (leader.IsSelf ? _writes.IsWorthBatch : leader.Address is not null)
                 && _writes.TryTakeBatch(leader, _clock(), out ulong batchId, out ulong after, out byte[] payload))
             {
@@ -206,14 +206,14 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     {
         _raft = Sender;
         _leader = leader;
-        _handOverFrom = TimeSpan.Zero;
+        _sendFrom = TimeSpan.Zero;
         if (leader.IsSelf || leader.Address is not null)
         {
             _writes.LeaderChanged(leader);
             _reads.LeaderChanged();
         }
 
-        HandOver();
+        SendBatches();
     }
 
     // Only the leader knows the times of a batch's stages.
@@ -222,7 +222,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         if (outcome == BatchOutcome.Applied && _writes.Find(batchId) is { } batch)
         {
             TimeSpan now = _clock();
-            _writes.RoundTrip = now - batch.HandedOverAt;
+            _writes.RoundTrip = now - batch.SentAt;
             _slow.Applied(batch, results, times, now);
             NodeActivities.Applied(batch, times, now);
         }
@@ -232,12 +232,12 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         {
             // A node that does not lead will not lead at once. Without a pause, each new request would resend all
             // waiting ones.
-            _handOverFrom = _clock() + TickInterval;
+            _sendFrom = _clock() + TickInterval;
         }
 
         if (_writes.AnyWaiting)
         {
-            Gather();
+            ScheduleSend();
         }
     }
 
@@ -263,7 +263,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
             return;
         }
 
-        if (!IsSound(forwarded.Payload))
+        if (!IsValid(forwarded.Payload))
         {
             Sender.Tell(new ForwardedBatchAnswer(forwarded.BatchId, BatchOutcome.Invalid, []));
             return;
@@ -313,7 +313,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     }
 
     // What a peer sends goes into the log of every member, so it is validated here as strictly as what a client sends.
-    private bool IsSound(ReadOnlyMemory<byte> payload)
+    private bool IsValid(ReadOnlyMemory<byte> payload)
     {
         string? problem = CommandLimits.BatchProblem(payload.Span, _limits, _clusterVersion());
         if (problem is not null)
@@ -335,7 +335,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         }
 
         _slow.Tick(now);
-        HandOver();
+        SendBatches();
         if (!_writes.IsEmpty || !_reads.IsEmpty || _slow.IsPending)
         {
             KeepTime();

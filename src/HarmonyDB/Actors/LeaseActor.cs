@@ -30,7 +30,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     private readonly LeaseActorSettings _settings;
     private readonly IActorRef _client;
     private readonly Lessor _lessor;
-    private readonly LeaseRequests<IActorRef> _questions;
+    private readonly LeaseRequests<IActorRef> _requests;
     private readonly PendingLeaseRequests _pending;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
@@ -40,7 +40,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     private Term _proving;
     private LogIndex _promotedAt;
     private ulong _lastProposal;
-    private bool _isGathering;
+    private bool _isMarkerQueued;
     private TimeSpan _proveFrom;
     private TimeSpan _tickAt = TimeSpan.MaxValue;
 
@@ -52,16 +52,16 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         _settings = settings;
         _client = client;
         _lessor = new Lessor(settings.Lessor);
-        _questions = new LeaseRequests<IActorRef>(_lessor, settings.Limits.PendingRequestsMaximum);
+        _requests = new LeaseRequests<IActorRef>(_lessor, settings.Limits.PendingRequestsMaximum);
         _pending = new PendingLeaseRequests(
             settings.Limits.PendingRequestsMaximum, 2 * settings.Lessor.FailoverExtension);
 
         On<AskLease>(ask =>
         {
             _pending.Add(Sender, ask.Lease, ask.Renews, Now + ask.Timeout);
-            Gather();
+            ScheduleSend();
         });
-        On<Gathered>(_ => HandOver());
+        On<Gathered>(_ => SendRequests());
         On<LeaseAnswers>(Complete);
         On<LeaseQuestions>(TakeForwarded);
         On<LeaderKnown>(ChangeLeader);
@@ -95,23 +95,23 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         handle(received);
         Prove();
         SendAnswers();
-        LetTransfersGo();
+        ReleaseTransfers();
         KeepTime();
     });
 
-    private void Gather()
+    private void ScheduleSend()
     {
-        if (!_isGathering)
+        if (!_isMarkerQueued)
         {
             // The marker returns after all requests already in the mailbox, so they share a message.
-            _isGathering = true;
+            _isMarkerQueued = true;
             Self.Tell(Gathered.Instance);
         }
     }
 
-    private void HandOver()
+    private void SendRequests()
     {
-        _isGathering = false;
+        _isMarkerQueued = false;
         TimeSpan now = Now;
         while (_leader is { } leader && (leader.IsSelf || leader.Address is not null)
             && _pending.Take(now) is { Count: > 0 } questions)
@@ -124,7 +124,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
 
             foreach (LeaseQuestion question in questions)
             {
-                _questions.Ask(Self, question, now);
+                _requests.Ask(Self, question, now);
             }
         }
     }
@@ -141,7 +141,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         TimeSpan now = Now;
         foreach (LeaseQuestion question in questions.Questions)
         {
-            _questions.Ask(Sender, question, now);
+            _requests.Ask(Sender, question, now);
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         if (Leads && !isSameTerm)
         {
             _lessor.Demote();
-            _questions.LeadershipLost();
+            _requests.LeadershipLost();
         }
 
         bool isNew = _leader?.Term != leader.Term || _leader.Address != leader.Address
@@ -170,7 +170,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
             _pending.LeaderChanged();
         }
 
-        HandOver();
+        SendRequests();
     }
 
     private void Changed(LeasesChanged changed)
@@ -186,7 +186,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         {
             foreach (LeaseChange change in entry.LeaseChanges)
             {
-                _questions.Changed(change, now);
+                _requests.Changed(change, now);
             }
         }
     }
@@ -195,10 +195,10 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     private void Prove()
     {
         if (Leads && _proving == default && Now >= _proveFrom
-            && (!_lessor.IsPromoted || _questions.NeedsProof || _lessor.IsDue(Now)))
+            && (!_lessor.IsPromoted || _requests.NeedsProof || _lessor.IsDue(Now)))
         {
             _proving = _leader!.Term;
-            _questions.ProofBegun();
+            _requests.ProofBegun();
             _client.Tell(new SubmitRead(_settings.Limits.RequestTimeout));
         }
     }
@@ -211,7 +211,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         _proving = default;
         if (!Leads || _leader!.Term != proved)
         {
-            _questions.NotProved();
+            _requests.NotProved();
             return;
         }
 
@@ -219,11 +219,11 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         if (answer.Failure is not null || _settings.WasFoundCorrupt() || !(_lessor.IsPromoted || TryPromote(now)))
         {
             _proveFrom = now + TickInterval;
-            _questions.NotProved();
+            _requests.NotProved();
             return;
         }
 
-        _questions.Proved(now);
+        _requests.Proved(now);
         if (_lessor.TakeProposal(now) is { } proposal)
         {
             _client.Tell(new ProposeInTerm(proved, ++_lastProposal, proposal.ToByteArray()));
@@ -256,10 +256,10 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
             if (isUnknown || answer.Outcome == BatchOutcome.DiskFull
                 || answer.Results.Any(r => r.Refusal == CommandRefusal.Corrupt))
             {
-                _lessor.PutOffEnds(Now + ForbiddenRetryInterval, mayStillEnd: isUnknown);
+                _lessor.PostponeRevokes(Now + ForbiddenRetryInterval, mayStillBeRevoked: isUnknown);
             }
 
-            _questions.Settled(answer.Outcome is BatchOutcome.Applied or BatchOutcome.Unknown, Now);
+            _requests.Settled(answer.Outcome is BatchOutcome.Applied or BatchOutcome.Unknown, Now);
         }
     }
 
@@ -267,26 +267,26 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
     {
         _tickAt = TimeSpan.MaxValue;
         _pending.Expire(Now);
-        HandOver();
+        SendRequests();
     }
 
     private void SendAnswers()
     {
-        foreach ((IActorRef asker, LeaseAnswers answers) in _questions.TakeAnswers())
+        foreach ((IActorRef requester, LeaseAnswers answers) in _requests.TakeAnswers())
         {
-            if (asker.Equals(Self))
+            if (requester.Equals(Self))
             {
                 Complete(answers);
             }
             else
             {
-                asker.Tell(answers, Self);
+                requester.Tell(answers, Self);
             }
         }
     }
 
     // A transfer does not wait for checkpoints that cannot be replicated in time. Those leases just live longer.
-    private void LetTransfersGo()
+    private void ReleaseTransfers()
     {
         if (_transfers.Count > 0 && (!_lessor.IsPromoted || _lessor.IsSettled(Now) || _transfers[0].Deadline <= Now))
         {
@@ -303,7 +303,7 @@ internal sealed class LeaseActor : ReceiveActor, IWithTimers
         if (Leads && _proving == default)
         {
             // Due leases also wait until a failed proof may be retried.
-            TimeSpan due = _lessor.IsPromoted && !_questions.NeedsProof && _lessor.NextDeadline > _proveFrom
+            TimeSpan due = _lessor.IsPromoted && !_requests.NeedsProof && _lessor.NextDeadline > _proveFrom
                 ? _lessor.NextDeadline
                 : _proveFrom;
             next = due < next ? due : next;

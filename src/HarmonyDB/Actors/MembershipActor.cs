@@ -19,7 +19,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
 
     // A leader that removes itself transfers leadership at once, so the new leader may be known before the response
     // arrives.
-    private static readonly TimeSpan LateAnswerPatience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan LateResponseTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly Func<ulong> _clusterId;
     private readonly Func<TimeSpan> _clock;
@@ -49,7 +49,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         Receive<LeaderKnown>(leader =>
         {
             (_leader, _raft) = (leader, Sender);
-            HandOverAll();
+            SendAllToLeader();
         });
         Receive<ClockTick>(_ => Tick());
     }
@@ -68,7 +68,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         foreach (Pending pending in _pending.Values)
         {
             Answer(pending, new ChangeAnswer(
-                pending.HandedTo is null ? ChangeOutcome.NotTaken : ChangeOutcome.Unknown, default, null));
+                pending.SentTo is null ? ChangeOutcome.NotTaken : ChangeOutcome.Unknown, default, null));
         }
     }
 
@@ -81,7 +81,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         }
 
         _pending.Add(++_lastId, pending);
-        HandOver(_lastId, pending);
+        SendToLeader(_lastId, pending);
         Timers.StartSingleTimer("tick", ClockTick.Instance, RetryInterval);
     }
 
@@ -98,26 +98,26 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
             new SubmitChange(forwarded.Change, TimeSpan.Zero), ActorRefs.Nobody, Sender, forwarded.ChangeId, _clock()));
     }
 
-    private void HandOverAll()
+    private void SendAllToLeader()
     {
         foreach ((ulong id, Pending pending) in _pending.ToArray())
         {
-            if (pending.HandedTo is not null && !pending.HandedTo.IsSelf && pending.HandedTo != _leader
+            if (pending.SentTo is not null && !pending.SentTo.IsSelf && pending.SentTo != _leader
                 && _leader is not { IsSelf: false, Address: null })
             {
                 // The leader has changed. The outcome is unknown unless the previous leader still responds.
-                _pending[id] = pending with { Deadline = Earlier(pending.Deadline, _clock() + LateAnswerPatience) };
+                _pending[id] = pending with { Deadline = Earlier(pending.Deadline, _clock() + LateResponseTimeout) };
             }
             else
             {
-                HandOver(id, pending);
+                SendToLeader(id, pending);
             }
         }
     }
 
-    private void HandOver(ulong id, Pending pending)
+    private void SendToLeader(ulong id, Pending pending)
     {
-        if (pending.HandedTo is not null || _leader is not { } leader || (!leader.IsSelf && leader.Address is null))
+        if (pending.SentTo is not null || _leader is not { } leader || (!leader.IsSelf && leader.Address is null))
         {
             return;
         }
@@ -142,7 +142,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
                 break;
         }
 
-        _pending[id] = pending with { HandedTo = leader };
+        _pending[id] = pending with { SentTo = leader };
     }
 
     private void Complete(ulong id, ChangeAnswer answer)
@@ -159,7 +159,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         if (again)
         {
             // Nothing happened, so the next tick sends it again.
-            _pending[id] = pending with { HandedTo = null, LastOutcome = answer.Outcome };
+            _pending[id] = pending with { SentTo = null, LastOutcome = answer.Outcome };
         }
         else
         {
@@ -177,11 +177,11 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
             {
                 _pending.Remove(id);
                 Answer(pending, new ChangeAnswer(
-                    pending.HandedTo is null ? pending.LastOutcome : ChangeOutcome.Unknown, default, null));
+                    pending.SentTo is null ? pending.LastOutcome : ChangeOutcome.Unknown, default, null));
             }
             else
             {
-                HandOver(id, pending);
+                SendToLeader(id, pending);
             }
         }
 
@@ -210,7 +210,7 @@ internal sealed class MembershipActor : ReceiveActor, IWithTimers
         object Request, IActorRef Requester, IActorRef? Origin, ulong OriginId, TimeSpan Deadline)
     {
         /// <summary>The leader that it was sent to; null while it is unsent.</summary>
-        public LeaderKnown? HandedTo { get; init; }
+        public LeaderKnown? SentTo { get; init; }
 
         /// <summary>The outcome of the previous attempt, if that was rejected.</summary>
         public ChangeOutcome LastOutcome { get; init; } = ChangeOutcome.NotTaken;

@@ -10,18 +10,18 @@ namespace HarmonyDB.Actors;
 /// </summary>
 internal sealed class PendingLeaseRequests
 {
-    private readonly int _questionsMaximum;
+    private readonly int _maxRequests;
     private readonly TimeSpan _retryAfter;
     private readonly Dictionary<ulong, Pending> _pending = [];
     private readonly Queue<ulong> _unsent = new();
     private ulong _lastId;
 
     /// <summary>Creates an empty set.</summary>
-    /// <param name="questionsMaximum">The maximum number of requests.</param>
+    /// <param name="maxRequests">The maximum number of requests.</param>
     /// <param name="retryAfter">How long to wait for a response before a retry.</param>
-    public PendingLeaseRequests(int questionsMaximum, TimeSpan retryAfter)
+    public PendingLeaseRequests(int maxRequests, TimeSpan retryAfter)
     {
-        _questionsMaximum = questionsMaximum;
+        _maxRequests = maxRequests;
         _retryAfter = retryAfter;
     }
 
@@ -34,10 +34,10 @@ internal sealed class PendingLeaseRequests
     /// <summary>Queues a request, or rejects it if there are too many.</summary>
     public void Add(IActorRef requester, long lease, bool renews, TimeSpan deadline)
     {
-        if (_pending.Count >= _questionsMaximum)
+        if (_pending.Count >= _maxRequests)
         {
             Fail(requester, new TooManyRequestsException(
-                $"{_questionsMaximum} requests are waiting on this node already "
+                $"{_maxRequests} requests are waiting on this node already "
                 + $"(harmony.limits.max-pending-requests)."));
             return;
         }

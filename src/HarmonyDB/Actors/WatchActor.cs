@@ -19,7 +19,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
     private readonly TimeSpan _progressInterval;
     private readonly WatchHub _hub;
     private readonly Queue<object> _waiting = new();
-    private bool _goesOn;
+    private bool _isRoundQueued;
 
     /// <summary>Creates the actor for an open data directory.</summary>
     public WatchActor(NodeFiles files, IActorRef storage, TimeSpan progressInterval, WatchLimits limits)
@@ -31,7 +31,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
         Receive<RevisionApplied>(_ => Publish());
         Receive<Gathered>(_ =>
         {
-            _goesOn = false;
+            _isRoundQueued = false;
             Publish();
         });
         Receive<JoinWatch>(InTurn);
@@ -57,7 +57,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
 
     private void Publish()
     {
-        if (_goesOn)
+        if (_isRoundQueued)
         {
             return;
         }
@@ -74,7 +74,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
 
             using ReadTransaction snapshot = _files.BeginRead();
             _files.UnreadHistory.PublishTo(_hub);
-            _goesOn = _hub.Publish(snapshot);
+            _isRoundQueued = _hub.Publish(snapshot);
         }
         catch (TooManyReadersException)
         {
@@ -82,7 +82,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
             return;
         }
 
-        if (_goesOn)
+        if (_isRoundQueued)
         {
             // Watchers that join or leave meanwhile are handled between rounds.
             Self.Tell(Gathered.Instance);
@@ -141,7 +141,7 @@ internal sealed class WatchActor : ReceiveActor, IWithTimers
     private void TryAgain()
     {
         _files.UnreadHistory.PublishTo(_hub);
-        _goesOn = true;
+        _isRoundQueued = true;
         Timers.StartSingleTimer("again", Gathered.Instance, RetryInterval);
     }
 }

@@ -8,35 +8,35 @@ namespace HarmonyDB.Leases;
 /// began after the request arrived. A renewal also waits until the replicated state grants at least the promised time.
 /// Pure.
 /// </summary>
-/// <typeparam name="TAsker">Identifies a requester.</typeparam>
-internal sealed class LeaseRequests<TAsker>
-    where TAsker : notnull
+/// <typeparam name="TRequester">Identifies a requester.</typeparam>
+internal sealed class LeaseRequests<TRequester>
+    where TRequester : notnull
 {
     private readonly Lessor _lessor;
-    private readonly int _questionsMaximum;
-    private readonly Queue<(TAsker Asker, LeaseQuestion Question)> _waiting = new();
-    private readonly HashSet<(TAsker Asker, ulong Id)> _waitingIds = [];
-    private readonly List<(TAsker Asker, LeaseQuestion Question)> _renewing = [];
-    private readonly Dictionary<TAsker, List<LeaseAnswer>> _answers = [];
+    private readonly int _maxRequests;
+    private readonly Queue<(TRequester Requester, LeaseQuestion Question)> _waiting = new();
+    private readonly HashSet<(TRequester Requester, ulong Id)> _waitingIds = [];
+    private readonly List<(TRequester Requester, LeaseQuestion Question)> _renewing = [];
+    private readonly Dictionary<TRequester, List<LeaseAnswer>> _answers = [];
     private int _underProof;
 
     /// <summary>Starts with no requests.</summary>
     /// <param name="lessor">Times the leases. Its owner promotes and demotes it.</param>
-    /// <param name="questionsMaximum">
+    /// <param name="maxRequests">
     /// The maximum number of requests that wait for a proof, and of renewals that wait for the replicated state; at
     /// least 1.
     /// </param>
-    public LeaseRequests(Lessor lessor, int questionsMaximum)
+    public LeaseRequests(Lessor lessor, int maxRequests)
     {
         _lessor = lessor;
-        _questionsMaximum = questionsMaximum;
+        _maxRequests = maxRequests;
     }
 
     /// <summary>Whether a request waits for a proof of leadership that has not begun yet.</summary>
     public bool NeedsProof => _waiting.Count > _underProof;
 
     /// <summary>Queues a request.</summary>
-    public void Ask(TAsker asker, LeaseQuestion question, TimeSpan now)
+    public void Ask(TRequester requester, LeaseQuestion question, TimeSpan now)
     {
         if (question.Renews)
         {
@@ -44,20 +44,20 @@ internal sealed class LeaseRequests<TAsker>
             _lessor.Defer(question.Lease, now);
         }
 
-        if (_waitingIds.Contains((asker, question.Id)))
+        if (_waitingIds.Contains((requester, question.Id)))
         {
             // A retry of a request whose proof is slow.
             return;
         }
 
-        if (_waiting.Count >= _questionsMaximum)
+        if (_waiting.Count >= _maxRequests)
         {
-            Answer(asker, new LeaseAnswer(question.Id, LeaseOutcome.Overloaded, 0, default));
+            Answer(requester, new LeaseAnswer(question.Id, LeaseOutcome.Overloaded, 0, default));
             return;
         }
 
-        _waiting.Enqueue((asker, question));
-        _waitingIds.Add((asker, question.Id));
+        _waiting.Enqueue((requester, question));
+        _waitingIds.Add((requester, question.Id));
     }
 
     /// <summary>A proof of leadership begins. It covers all requests so far.</summary>
@@ -68,21 +68,21 @@ internal sealed class LeaseRequests<TAsker>
     {
         for (; _underProof > 0; _underProof--)
         {
-            (TAsker asker, LeaseQuestion question) = _waiting.Dequeue();
-            _waitingIds.Remove((asker, question.Id));
+            (TRequester requester, LeaseQuestion question) = _waiting.Dequeue();
+            _waitingIds.Remove((requester, question.Id));
             RenewalStatus status = question.Renews ? _lessor.Renew(question.Lease, now) : RenewalStatus.Renewed;
             if (status == RenewalStatus.Waits)
             {
-                AwaitState(asker, question);
+                AwaitState(requester, question);
             }
             else if (status == RenewalStatus.NotFound)
             {
                 // Its revocation may be in flight. The lease is still known, but must not appear renewed.
-                AnswerNotFound(asker, question);
+                AnswerNotFound(requester, question);
             }
             else
             {
-                Answer(asker, question, now);
+                Answer(requester, question, now);
             }
         }
 
@@ -122,9 +122,9 @@ internal sealed class LeaseRequests<TAsker>
     /// <summary>Leadership is lost. The requesters must retry with the next leader.</summary>
     public void LeadershipLost()
     {
-        foreach ((TAsker asker, LeaseQuestion question) in _waiting.Concat(_renewing))
+        foreach ((TRequester requester, LeaseQuestion question) in _waiting.Concat(_renewing))
         {
-            Answer(asker, new LeaseAnswer(question.Id, LeaseOutcome.NotLeader, 0, default));
+            Answer(requester, new LeaseAnswer(question.Id, LeaseOutcome.NotLeader, 0, default));
         }
 
         _waiting.Clear();
@@ -136,14 +136,14 @@ internal sealed class LeaseRequests<TAsker>
     /// <summary>
     /// Returns the responses since the last call, by requester, in messages small enough for any frame (A1).
     /// </summary>
-    public IReadOnlyList<(TAsker Asker, LeaseAnswers Answers)> TakeAnswers()
+    public IReadOnlyList<(TRequester Requester, LeaseAnswers Answers)> TakeAnswers()
     {
         if (_answers.Count == 0)
         {
             return [];
         }
 
-        (TAsker, LeaseAnswers)[] answers =
+        (TRequester, LeaseAnswers)[] answers =
         [
             .. _answers.SelectMany(
                 a => a.Value.Chunk(LeaseAnswers.Maximum), (a, part) => (a.Key, new LeaseAnswers(part))),
@@ -154,49 +154,49 @@ internal sealed class LeaseRequests<TAsker>
 
     // While nothing can be written, this list only grows, though most of its requests have timed out. Drop the older
     // half; a requester that still waits retries.
-    private void AwaitState(TAsker asker, LeaseQuestion question)
+    private void AwaitState(TRequester requester, LeaseQuestion question)
     {
-        if (_renewing.Count >= _questionsMaximum)
+        if (_renewing.Count >= _maxRequests)
         {
-            _renewing.RemoveRange(0, (_questionsMaximum + 1) / 2);
+            _renewing.RemoveRange(0, (_maxRequests + 1) / 2);
         }
 
-        _renewing.Add((asker, question));
+        _renewing.Add((requester, question));
     }
 
     private void AnswerRenewals(Func<long, bool> isOver, TimeSpan now)
     {
         for (int i = _renewing.Count - 1; i >= 0; i--)
         {
-            (TAsker asker, LeaseQuestion question) = _renewing[i];
+            (TRequester requester, LeaseQuestion question) = _renewing[i];
             if (isOver(question.Lease))
             {
                 _renewing.RemoveAt(i);
-                Answer(asker, question, now);
+                Answer(requester, question, now);
             }
         }
     }
 
-    private void Answer(TAsker asker, LeaseQuestion question, TimeSpan now)
+    private void Answer(TRequester requester, LeaseQuestion question, TimeSpan now)
     {
         if (_lessor.TryGet(question.Lease, now, out TimeSpan timeToLive, out TimeSpan remaining))
         {
-            Answer(asker, new LeaseAnswer(question.Id, LeaseOutcome.Found, (long)timeToLive.TotalSeconds, remaining));
+            Answer(requester, new LeaseAnswer(question.Id, LeaseOutcome.Found, (long)timeToLive.TotalSeconds, remaining));
         }
         else
         {
-            AnswerNotFound(asker, question);
+            AnswerNotFound(requester, question);
         }
     }
 
-    private void AnswerNotFound(TAsker asker, LeaseQuestion question) =>
-        Answer(asker, new LeaseAnswer(question.Id, LeaseOutcome.NotFound, 0, default));
+    private void AnswerNotFound(TRequester requester, LeaseQuestion question) =>
+        Answer(requester, new LeaseAnswer(question.Id, LeaseOutcome.NotFound, 0, default));
 
-    private void Answer(TAsker asker, LeaseAnswer answer)
+    private void Answer(TRequester requester, LeaseAnswer answer)
     {
-        if (!_answers.TryGetValue(asker, out List<LeaseAnswer>? answers))
+        if (!_answers.TryGetValue(requester, out List<LeaseAnswer>? answers))
         {
-            _answers.Add(asker, answers = []);
+            _answers.Add(requester, answers = []);
         }
 
         answers.Add(answer);

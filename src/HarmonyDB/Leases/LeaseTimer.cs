@@ -53,13 +53,13 @@ internal sealed class LeaseTimer
     /// Its proposal that is not applied yet. There is one at a time, so an applied change is always the one that was
     /// proposed.
     /// </summary>
-    public LeaseProposal UnderWay { get; set; }
+    public LeaseProposal InFlight { get; set; }
 
     /// <summary>
     /// Whether an earlier proposal with an unknown outcome may still revoke it. Until that is known it cannot be
     /// renewed, whatever the outcome of later proposals.
     /// </summary>
-    public bool MayStillEnd { get; set; }
+    public bool MayStillBeRevoked { get; set; }
 }
 
 /// <summary>What a leader proposes about a lease.</summary>

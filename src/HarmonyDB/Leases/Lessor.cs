@@ -104,7 +104,7 @@ internal sealed class Lessor
         }
         else
         {
-            lease.UnderWay = LeaseProposal.None;
+            lease.InFlight = LeaseProposal.None;
             lease.IsCheckpointed = change.Record.Checkpointed != 0;
             if (lease is { NeedsReset: true, IsCheckpointed: true })
             {
@@ -129,7 +129,7 @@ internal sealed class Lessor
         foreach (LeaseTimer lease in _leases.Values)
         {
             // Remaining times are replicated in whole seconds, so a checkpoint would gain nothing for the other leases.
-            if (lease is { UnderWay: LeaseProposal.None, NeedsReset: false } && lease.Expiry > now
+            if (lease is { InFlight: LeaseProposal.None, NeedsReset: false } && lease.Expiry > now
                 && lease.Expiry - now <= lease.TimeToLive - TimeSpan.FromSeconds(1))
             {
                 lease.CheckpointAt = now;
@@ -174,7 +174,7 @@ internal sealed class Lessor
     /// </param>
     public RenewalStatus Renew(long id, TimeSpan now)
     {
-        if (!_leases.TryGetValue(id, out LeaseTimer? lease) || lease.UnderWay == LeaseProposal.Revoke)
+        if (!_leases.TryGetValue(id, out LeaseTimer? lease) || lease.InFlight == LeaseProposal.Revoke)
         {
             // A proposed revocation cannot be withdrawn.
             return RenewalStatus.NotFound;
@@ -184,7 +184,7 @@ internal sealed class Lessor
         lease.CheckpointAt = CheckpointTime(lease, now);
 
         // A checkpoint that is in flight may be applied after this.
-        if (!lease.IsCheckpointed && lease.UnderWay != LeaseProposal.Checkpoint)
+        if (!lease.IsCheckpointed && lease.InFlight != LeaseProposal.Checkpoint)
         {
             return RenewalStatus.Renewed;
         }
@@ -192,7 +192,7 @@ internal sealed class Lessor
         if (!lease.NeedsReset)
         {
             lease.NeedsReset = true;
-            if (lease.UnderWay == LeaseProposal.None)
+            if (lease.InFlight == LeaseProposal.None)
             {
                 _resets.Enqueue(lease);
             }
@@ -255,7 +255,7 @@ internal sealed class Lessor
     /// <summary>Reports the outcome of the last proposal.</summary>
     /// <param name="isTaken">
     /// False if it is certainly not in the log; it is then proposed again after a delay. Otherwise it will be applied,
-    /// or this node will lose leadership. <see cref="PutOffEnds"/> handles revocations that did not take effect.
+    /// or this node will lose leadership. <see cref="PostponeRevokes"/> handles revocations that did not take effect.
     /// </param>
     /// <param name="now">The time.</param>
     public void Settled(bool isTaken, TimeSpan now)
@@ -269,13 +269,13 @@ internal sealed class Lessor
         _retryFrom = isTaken ? TimeSpan.Zero : now + _options.ProposalInterval;
         foreach (LeaseTimer lease in _proposed)
         {
-            if (!isTaken && lease.UnderWay != LeaseProposal.None && _leases.GetValueOrDefault(lease.Id) == lease)
+            if (!isTaken && lease.InFlight != LeaseProposal.None && _leases.GetValueOrDefault(lease.Id) == lease)
             {
-                lease.UnderWay = lease.MayStillEnd ? LeaseProposal.Revoke : LeaseProposal.None;
+                lease.InFlight = lease.MayStillBeRevoked ? LeaseProposal.Revoke : LeaseProposal.None;
 
                 // A checkpoint that reached no log needs no reset.
                 lease.NeedsReset &= lease.IsCheckpointed;
-                if (lease.NeedsReset && !lease.MayStillEnd)
+                if (lease.NeedsReset && !lease.MayStillBeRevoked)
                 {
                     _resets.Enqueue(lease);
                 }
@@ -293,19 +293,19 @@ internal sealed class Lessor
     /// before <see cref="Settled"/>. The proposal's other commands are not affected.
     /// </summary>
     /// <param name="until">When to propose them again.</param>
-    /// <param name="mayStillEnd">
+    /// <param name="mayStillBeRevoked">
     /// Whether the last proposal may still revoke the leases, so that they cannot be renewed. If not, it was applied
     /// and the leases were kept.
     /// </param>
-    public void PutOffEnds(TimeSpan until, bool mayStillEnd)
+    public void PostponeRevokes(TimeSpan until, bool mayStillBeRevoked)
     {
         foreach (LeaseTimer lease in _proposed)
         {
-            if (lease.UnderWay == LeaseProposal.Revoke && _leases.GetValueOrDefault(lease.Id) == lease)
+            if (lease.InFlight == LeaseProposal.Revoke && _leases.GetValueOrDefault(lease.Id) == lease)
             {
-                lease.MayStillEnd = mayStillEnd;
-                lease.UnderWay = mayStillEnd ? LeaseProposal.Revoke : LeaseProposal.None;
-                if (!mayStillEnd && lease.NeedsReset)
+                lease.MayStillBeRevoked = mayStillBeRevoked;
+                lease.InFlight = mayStillBeRevoked ? LeaseProposal.Revoke : LeaseProposal.None;
+                if (!mayStillBeRevoked && lease.NeedsReset)
                 {
                     _resets.Enqueue(lease);
                 }
@@ -319,7 +319,7 @@ internal sealed class Lessor
     {
         while (checkpoints.Leases.Count < _options.CheckpointsMaximum && _resets.TryDequeue(out LeaseTimer? lease))
         {
-            if (lease.NeedsReset && lease.UnderWay == LeaseProposal.None)
+            if (lease.NeedsReset && lease.InFlight == LeaseProposal.None)
             {
                 checkpoints.Leases.Add(
                     new LeaseCheckpoint { Id = lease.Id, GrantedAt = lease.GrantedAt, Remaining = 0 });
@@ -368,7 +368,7 @@ internal sealed class Lessor
 
     private void Begin(LeaseTimer lease, LeaseProposal proposal)
     {
-        lease.UnderWay = proposal;
+        lease.InFlight = proposal;
         _proposed.Add(lease);
         _queue.Move(lease, TimeSpan.MaxValue);
     }

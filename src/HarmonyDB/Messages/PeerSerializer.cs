@@ -86,7 +86,7 @@ public sealed class PeerSerializer : SerializerWithStringManifest
     private static byte[] Encode(object obj) => WireWriter.ToBytes(obj switch
     {
         PeerFrame frame => (IMessage)RaftMessageCodec.ToWire(frame),
-        Hello greeting => ToWire(greeting),
+        Hello hello => ToWire(hello),
         HelloResponse answer => ToWire(answer),
         ForwardedBatch batch => new ForwardedBatchMessage
         {
@@ -132,20 +132,20 @@ public sealed class PeerSerializer : SerializerWithStringManifest
                 $"A peer sent a message of an unknown kind \"{manifest}\"; it may be of a newer version."),
     };
 
-    private static HelloMessage ToWire(Hello greeting) => new()
+    private static HelloMessage ToWire(Hello hello) => new()
     {
-        Name = greeting.Sender.Name,
-        RaftAddress = greeting.Sender.RaftAddress,
-        ClientUrls = { greeting.Sender.ClientUrls },
-        BirthId = ToWire(greeting.Sender.BirthId),
-        ClusterId = greeting.Sender.ClusterId,
-        MemberId = greeting.Sender.MemberId,
-        Listed = { greeting.Listed },
-        ReplacesClusterId = greeting.Sender.Replaces.ClusterId,
-        ReplacesMemberId = greeting.Sender.Replaces.MemberId,
-        SupportedVersion = ClusterVersion.ToWire(greeting.Sender.SupportedVersion),
-        HoldsVersion = greeting.Sender.HoldsVersion,
-        Report = greeting.Report?.ToWire(),
+        Name = hello.Sender.Name,
+        RaftAddress = hello.Sender.RaftAddress,
+        ClientUrls = { hello.Sender.ClientUrls },
+        BirthId = ToWire(hello.Sender.BirthId),
+        ClusterId = hello.Sender.ClusterId,
+        MemberId = hello.Sender.MemberId,
+        Listed = { hello.Listed },
+        ReplacesClusterId = hello.Sender.Replaces.ClusterId,
+        ReplacesMemberId = hello.Sender.Replaces.MemberId,
+        SupportedVersion = ClusterVersion.ToWire(hello.Sender.SupportedVersion),
+        HoldsVersion = hello.Sender.HoldsVersion,
+        Report = hello.Report?.ToWire(),
     };
 
     private static Hello FromWire(HelloMessage wire) => new(

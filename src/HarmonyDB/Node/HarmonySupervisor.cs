@@ -24,7 +24,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
 
     // The cause of the rebuild in progress; otherwise null. It is not a failure of the node: a stop during the rebuild
     // is graceful.
-    private PartFailed? _anewFor;
+    private PartFailed? _rebuildCause;
     private bool _isReopening;
 
     /// <summary>Creates the actor.</summary>
@@ -40,7 +40,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
             {
                 StopWithoutParts();
             }
-            else if (_anewFor is null)
+            else if (_rebuildCause is null)
             {
                 Fail($"{terminated.ActorRef.Path.Name} stopped: {_failure?.Message ?? "without an error"}");
             }
@@ -53,7 +53,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
         });
         Receive<NodeParts>(parts =>
         {
-            (_parts, _anewFor, _isReopening) = (parts, null, false);
+            (_parts, _rebuildCause, _isReopening) = (parts, null, false);
             StartParts();
         });
         Receive<Status.Failure>(failure => GiveUp(failure.Cause.GetBaseException()));
@@ -110,7 +110,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
 
     private void Failed(PartFailed failed)
     {
-        if (_isStopping || _anewFor is not null)
+        if (_isStopping || _rebuildCause is not null)
         {
             return;
         }
@@ -123,7 +123,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
             return;
         }
 
-        _anewFor = failed;
+        _rebuildCause = failed;
         _log.Rebuilding(TextOf(failed));
         _parts.Stopping();
         StopAllParts();
@@ -138,13 +138,13 @@ internal sealed class HarmonySupervisor : ReceiveActor
             return;
         }
 
-        _parts.Rebuild(_anewFor!.Failure).PipeTo(Self);
+        _parts.Rebuild(_rebuildCause!.Failure).PipeTo(Self);
     }
 
     private void GiveUp(Exception failure)
     {
-        string reason = TextOf(_anewFor!);
-        (_anewFor, _failure) = (null, failure);
+        string reason = TextOf(_rebuildCause!);
+        (_rebuildCause, _failure) = (null, failure);
         Fail($"{reason} The store could not be rebuilt: {failure.Message}");
     }
 
@@ -152,7 +152,7 @@ internal sealed class HarmonySupervisor : ReceiveActor
 
     private void Fail(string reason)
     {
-        if (!_isStopping && _anewFor is null)
+        if (!_isStopping && _rebuildCause is null)
         {
             _failed = true;
             _reason = reason;

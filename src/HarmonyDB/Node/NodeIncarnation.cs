@@ -24,7 +24,7 @@ internal sealed class NodeIncarnation
     private readonly CancellationTokenSource _endOfScans;
 
     // Messages for WatchActor until it exists. Also the lock for both.
-    private readonly Queue<object> _untold = new();
+    private readonly Queue<object> _queuedForWatch = new();
     private IActorRef? _watch;
     private NodeFiles? _files;
     private bool _lacksData;
@@ -172,9 +172,9 @@ internal sealed class NodeIncarnation
     /// <summary>The actors are made.</summary>
     public void Started(NodeActors actors)
     {
-        lock (_untold)
+        lock (_queuedForWatch)
         {
-            while (_untold.TryDequeue(out object? message))
+            while (_queuedForWatch.TryDequeue(out object? message))
             {
                 actors.Watch.Tell(message);
             }
@@ -205,9 +205,9 @@ internal sealed class NodeIncarnation
         _ended.Cancel();
         _released.TrySetResult();
         OpenFiles?.StreamSignals.RaiseAll();
-        lock (_untold)
+        lock (_queuedForWatch)
         {
-            _untold.Clear();
+            _queuedForWatch.Clear();
         }
     }
 
@@ -255,7 +255,7 @@ internal sealed class NodeIncarnation
             return;
         }
 
-        lock (_untold)
+        lock (_queuedForWatch)
         {
             if (_watch is not null)
             {
@@ -263,7 +263,7 @@ internal sealed class NodeIncarnation
             }
             else if (!_ended.IsCancellationRequested)
             {
-                _untold.Enqueue(message);
+                _queuedForWatch.Enqueue(message);
             }
         }
     }

@@ -67,9 +67,9 @@ internal sealed partial class Replica
         _effects.Add(InitialMembership.Append(answer));
     }
 
-    private void Answer(Hello greeting)
+    private void Answer(Hello hello)
     {
-        _rejoin?.Heard(greeting.Sender);
+        _rejoin?.Heard(hello.Sender);
         // Send only a committed configuration: an uncommitted member id may be reassigned to another directory.
         if (_node is not null && (Configuration is null || _node.ConfigurationIndex > _node.Commit))
         {
@@ -77,12 +77,12 @@ internal sealed partial class Replica
         }
 
         if (_node is not null
-            && greeting.Sender.IsBlank
-            && Configuration!.Find(greeting.Sender.BirthId) is null
-            && greeting.Sender.SupportedVersion >= Configuration.Version)
+            && hello.Sender.IsBlank
+            && Configuration!.Find(hello.Sender.BirthId) is null
+            && hello.Sender.SupportedVersion >= Configuration.Version)
         {
-            MemberChanges.Bind(greeting.Sender, _node, Configuration);
-            _changes.Replace(greeting.Sender, _node, Configuration, _now);
+            MemberChanges.Bind(hello.Sender, _node, Configuration);
+            _changes.Replace(hello.Sender, _node, Configuration, _now);
             if (_node.ConfigurationIndex > _node.Commit)
             {
                 // The change was just proposed, and must not be sent before it is committed either.
@@ -90,25 +90,25 @@ internal sealed partial class Replica
             }
         }
 
-        var sender = new MemberId(greeting.Sender.MemberId);
-        if (_node is not null && greeting.Sender.ClusterId == _identity.ClusterId
+        var sender = new MemberId(hello.Sender.MemberId);
+        if (_node is not null && hello.Sender.ClusterId == _identity.ClusterId
             && !_node.Configuration.IsMember(sender))
         {
             // Notify it as a removed candidate is notified (R5): one member's notice is enough, and the receiver
             // records it.
             var removed = new MemberRemoved(_node.Id, sender, _node.Term, _node.ConfigurationIndex);
-            Emit(new SendEffect(greeting.Sender.RaftAddress, Frame(removed)));
+            Emit(new SendEffect(hello.Sender.RaftAddress, Frame(removed)));
         }
 
         HelloResponse response = _node is null
-            ? new HelloResponse(_identity, null, Objection(greeting))
-            : Admission.Respond(greeting.Sender, _identity, Configuration!, _node.Role == Role.Leader, OtherLeader());
-        Emit(new SendEffect(greeting.Sender.RaftAddress, response with
+            ? new HelloResponse(_identity, null, Objection(hello))
+            : Admission.Respond(hello.Sender, _identity, Configuration!, _node.Role == Role.Leader, OtherLeader());
+        Emit(new SendEffect(hello.Sender.RaftAddress, response with
         {
             ConfigurationIndex = _node?.ConfigurationIndex ?? default,
             Settings = _settings.Own,
-            GreetedBirthId = greeting.Sender.BirthId,
-            GreetedMemberId = greeting.Sender.MemberId,
+            GreetedBirthId = hello.Sender.BirthId,
+            GreetedMemberId = hello.Sender.MemberId,
         }));
     }
 

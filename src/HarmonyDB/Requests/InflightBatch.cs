@@ -11,17 +11,17 @@ namespace HarmonyDB.Requests;
 /// </param>
 /// <param name="ProposerBatchId">Its number there.</param>
 /// <param name="Deadline">The latest deadline of its commands.</param>
-/// <param name="HandedTo">The leader that it was sent to.</param>
+/// <param name="SentTo">The leader that it was sent to.</param>
 /// <param name="Bytes">Its size in memory.</param>
-/// <param name="HandedOverAt">When that was.</param>
+/// <param name="SentAt">When that was.</param>
 internal sealed record InflightBatch(
     IReadOnlyList<PendingCommand> Commands,
     IActorRef? Proposer,
     ulong ProposerBatchId,
     TimeSpan Deadline,
-    LeaderKnown HandedTo,
+    LeaderKnown SentTo,
     long Bytes,
-    TimeSpan HandedOverAt)
+    TimeSpan SentAt)
 {
     /// <summary>The next deadline of its commands.</summary>
     public TimeSpan NextDeadline { get; set; } = NextAfter(Commands, TimeSpan.MinValue);

@@ -61,8 +61,8 @@ internal static class NodeActivities
             }
             else
             {
-                activity.SetTag("harmonydb.queue.duration", (batch.HandedOverAt - command.ArrivedAt).TotalSeconds);
-                activity.SetTag("harmonydb.leader.duration", (now - batch.HandedOverAt).TotalSeconds);
+                activity.SetTag("harmonydb.queue.duration", (batch.SentAt - command.ArrivedAt).TotalSeconds);
+                activity.SetTag("harmonydb.leader.duration", (now - batch.SentAt).TotalSeconds);
             }
         }
     }

@@ -35,13 +35,13 @@ internal sealed record PendingCommand(Command Command, int CommandBytes, IActorR
     public Activity? Activity { get; init; }
 
     /// <summary>How often it was sent to a leader that may have accepted it.</summary>
-    public int HandedOver { get; set; }
+    public int SendCount { get; set; }
 
     /// <summary>
     /// Whether it gets a batch of its own, because a leader rejected its batch for an invalid command, which may be
     /// this one.
     /// </summary>
-    public bool TravelsAlone { get; set; }
+    public bool NeedsOwnBatch { get; set; }
 
     /// <summary>Whether it is complete. It may be in flight more than once, and the first response counts.</summary>
     public bool IsDone { get; set; }

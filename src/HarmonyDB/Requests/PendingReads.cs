@@ -11,7 +11,7 @@ namespace HarmonyDB.Requests;
 /// </summary>
 internal sealed class PendingReads
 {
-    private const int QuestionsMaximum = 1024;
+    private const int MaxRounds = 1024;
 
     private readonly int _requestsMaximum;
     private readonly TimeSpan _retryAfter;
@@ -57,7 +57,7 @@ internal sealed class PendingReads
             return false;
         }
 
-        if (_asked.Count == QuestionsMaximum)
+        if (_asked.Count == MaxRounds)
         {
             _asked.Dequeue();
         }

@@ -97,7 +97,7 @@ internal sealed class PendingWrites
         {
             int size = command.Bytes + CommandOverheadBytes;
             if (commands.Count > 0
-                && (bytes + size > _limits.BatchBytesMaximum || command.TravelsAlone || commands[0].TravelsAlone))
+                && (bytes + size > _limits.BatchBytesMaximum || command.NeedsOwnBatch || commands[0].NeedsOwnBatch))
             {
                 break;
             }
@@ -122,7 +122,7 @@ internal sealed class PendingWrites
         if (!leader.IsSelf && commands.Exists(c => c.IsSafeToRepeat))
         {
             // A message between nodes can get lost; one to this node's own RaftActor cannot.
-            inflight.RepeatAt = now + (_limits.RepeatAfter * (1 << Math.Min(commands.Max(c => c.HandedOver) - 1, 6)));
+            inflight.RepeatAt = now + (_limits.RepeatAfter * (1 << Math.Min(commands.Max(c => c.SendCount) - 1, 6)));
         }
 
         batchId = Track(inflight);
@@ -168,7 +168,7 @@ internal sealed class PendingWrites
     {
         ulong[] lost =
         [
-            .. _inflight.Where(b => b.Value.Proposer is null && !b.Value.HandedTo.IsSelf && b.Value.HandedTo != leader)
+            .. _inflight.Where(b => b.Value.Proposer is null && !b.Value.SentTo.IsSelf && b.Value.SentTo != leader)
                 .Select(b => b.Key),
         ];
         foreach (ulong batchId in lost)
@@ -176,10 +176,10 @@ internal sealed class PendingWrites
             Complete(batchId, BatchOutcome.Unknown, []);
         }
 
-        if (_inflight.Values.Any(b => b.Proposer is null && b.HandedTo != leader))
+        if (_inflight.Values.Any(b => b.Proposer is null && b.SentTo != leader))
         {
             // This node may not have rejected yet the batches that it got as the previous leader.
-            _order.ComeBack();
+            _order.MarkReturned();
         }
     }
 
@@ -196,7 +196,7 @@ internal sealed class PendingWrites
 
         foreach (PendingCommand command in _waiting.Concat(_waitingForSession).ToArray())
         {
-            if (command.HandedOver > 0 || command.IsRegistration)
+            if (command.SendCount > 0 || command.IsRegistration)
             {
                 Fail(command, WriteOutcomes.Unknown());
             }
@@ -245,7 +245,7 @@ internal sealed class PendingWrites
     {
         foreach (PendingCommand command in _waiting.Concat(_waitingForSession))
         {
-            Fail(command, command.HandedOver == 0
+            Fail(command, command.SendCount == 0
                 ? new NodeStoppedException("The node is stopping. Nothing was written.")
                 : WriteOutcomes.Unknown());
         }
@@ -276,7 +276,7 @@ internal sealed class PendingWrites
         else if (outcome == BatchOutcome.NotTaken
             || (batch.Commands.Count > 1 && batch.Commands.Any(c => MayPassAlone(c, outcome))))
         {
-            _order.ComeBack();
+            _order.MarkReturned();
             if (outcome == BatchOutcome.NotTaken && _inflight.ContainsKey(batch.After))
             {
                 // The preceding batch may be lost, and all writes now wait for it. A batch that did reach the leader
@@ -284,18 +284,18 @@ internal sealed class PendingWrites
                 foreach (InflightBatch silent in _inflight.Values.Where(b => b.RepeatAt < TimeSpan.MaxValue))
                 {
                     silent.RepeatAt = TimeSpan.FromTicks(
-                        Math.Min(silent.RepeatAt.Ticks, (silent.HandedOverAt + (_limits.RepeatAfter / 4)).Ticks));
+                        Math.Min(silent.RepeatAt.Ticks, (silent.SentAt + (_limits.RepeatAfter / 4)).Ticks));
                 }
             }
 
             // Nothing happened, so requeue the commands. An invalid one must not fail the others.
             foreach (PendingCommand command in batch.Commands)
             {
-                command.HandedOver--;
-                command.TravelsAlone |= MayPassAlone(command, outcome);
+                command.SendCount--;
+                command.NeedsOwnBatch |= MayPassAlone(command, outcome);
             }
 
-            PutBack(batch.Commands.Where(c => !batch.IsRepeated || !c.IsSafeToRepeat));
+            Requeue(batch.Commands.Where(c => !batch.IsRepeated || !c.IsSafeToRepeat));
         }
         else if (outcome == BatchOutcome.Applied && results.Count == batch.Commands.Count)
         {
@@ -321,7 +321,7 @@ internal sealed class PendingWrites
 
         // The batch's other commands keep all of it in memory.
         Uncount(batch, again.Length, again.Length == batch.Commands.Count ? batch.CountedBytes : 0);
-        PutBack(again);
+        Requeue(again);
     }
 
     // Also handles a response with the wrong number of results, none of which can be trusted.
@@ -331,8 +331,8 @@ internal sealed class PendingWrites
         bool repeats = mayRepeat && !isRefused;
         if (repeats && !batch.IsRepeated)
         {
-            _order.ComeBack();
-            PutBack(batch.Commands.Where(c => c.IsSafeToRepeat));
+            _order.MarkReturned();
+            Requeue(batch.Commands.Where(c => c.IsSafeToRepeat));
         }
 
         foreach (PendingCommand command in batch.Commands)
@@ -340,7 +340,7 @@ internal sealed class PendingWrites
             if (isRefused)
             {
                 // This attempt had no effect. An earlier attempt may still have been applied.
-                command.HandedOver--;
+                command.SendCount--;
             }
 
             // A command that was resent is decided by its new batch.
@@ -348,7 +348,7 @@ internal sealed class PendingWrites
             {
                 Fail(
                     command,
-                    command.HandedOver > 0 ? WriteOutcomes.Unknown() : WriteOutcomes.Failure(outcome, command.Command));
+                    command.SendCount > 0 ? WriteOutcomes.Unknown() : WriteOutcomes.Failure(outcome, command.Command));
             }
         }
     }
@@ -375,14 +375,14 @@ internal sealed class PendingWrites
                     _session.Become(0);
                 }
 
-                if (command.HandedOver > 1)
+                if (command.SendCount > 1)
                 {
                     Fail(command, WriteOutcomes.Expired());
                 }
                 else
                 {
                     // It was in the log once and was rejected there, so another session may retry it.
-                    (command.Command.Session, command.HandedOver) = (null, 0);
+                    (command.Command.Session, command.SendCount) = (null, 0);
                     (again ??= []).Add(command);
                 }
             }
@@ -392,7 +392,7 @@ internal sealed class PendingWrites
             }
         }
 
-        PutBack(again ?? []);
+        Requeue(again ?? []);
     }
 
     // The first command that can be sent. Session commands wait in another list while there is no session.
@@ -424,7 +424,7 @@ internal sealed class PendingWrites
 
     private void Number(PendingCommand command)
     {
-        command.HandedOver++;
+        command.SendCount++;
         if (command.UsesSession && command.Command.Session is null)
         {
             command.Command.Session = new SessionRequest
@@ -469,7 +469,7 @@ internal sealed class PendingWrites
         }
     }
 
-    private void PutBack(IEnumerable<PendingCommand> commands)
+    private void Requeue(IEnumerable<PendingCommand> commands)
     {
         PendingCommand[] unanswered = [.. commands.Where(c => !c.IsDone)];
         _waitingBytes += unanswered.Sum(c => (long)c.Bytes);
@@ -504,7 +504,7 @@ internal sealed class PendingWrites
             {
                 _waitingBytes -= command.Bytes;
                 waiting.Remove(node);
-                Fail(command, command.HandedOver > 0
+                Fail(command, command.SendCount > 0
                     ? WriteOutcomes.Unknown()
                     : new RequestTimeoutException(
                         "No leader accepted the write before its deadline. Nothing was written."));

@@ -10,25 +10,25 @@ namespace HarmonyDB.Requests;
 /// </summary>
 internal sealed class ProposalOrder
 {
-    private readonly SortedSet<ulong> _underWay = [];
-    private bool _cameBack;
+    private readonly SortedSet<ulong> _inFlight = [];
+    private bool _hasReturned;
 
     /// <summary>The newest batch that is in flight; 0 for none.</summary>
-    public ulong Newest => _underWay.Max;
+    public ulong Newest => _inFlight.Max;
 
     /// <summary>Whether no batch may be sent now.</summary>
-    public bool MustWait => _cameBack && _underWay.Count > 0;
+    public bool MustWait => _hasReturned && _inFlight.Count > 0;
 
     /// <summary>Records a sent batch that is certain to end soon, even if it is lost.</summary>
     public void Begin(ulong batchId)
     {
-        _cameBack = false;
-        _underWay.Add(batchId);
+        _hasReturned = false;
+        _inFlight.Add(batchId);
     }
 
     /// <summary>A batch got its response, or its commands are resent without one.</summary>
-    public void End(ulong batchId) => _underWay.Remove(batchId);
+    public void End(ulong batchId) => _inFlight.Remove(batchId);
 
     /// <summary>Commands must be resent ahead of some that may be in flight.</summary>
-    public void ComeBack() => _cameBack = true;
+    public void MarkReturned() => _hasReturned = true;
 }

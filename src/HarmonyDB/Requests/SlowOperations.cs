@@ -16,7 +16,7 @@ internal sealed class SlowOperations
 
     private readonly NodeLog _log;
     private readonly TimeSpan _threshold;
-    private Action<int>? _tellSlowest;
+    private Action<int>? _logSlowest;
     private TimeSpan _slowest;
     private int _count;
     private TimeSpan _nextLineAt;
@@ -31,7 +31,7 @@ internal sealed class SlowOperations
     }
 
     /// <summary>Whether a line is pending for a later <see cref="Tick"/>.</summary>
-    public bool IsPending => _tellSlowest is not null;
+    public bool IsPending => _logSlowest is not null;
 
     /// <summary>A batch of writes was applied.</summary>
     /// <param name="batch">The batch.</param>
@@ -42,7 +42,7 @@ internal sealed class SlowOperations
     /// <param name="now">The time.</param>
     public void Applied(InflightBatch batch, IReadOnlyList<CommandResult> results, BatchTimes? times, TimeSpan now)
     {
-        TimeSpan arrivedAt = batch.Commands.Count > 0 ? batch.Commands[0].ArrivedAt : batch.HandedOverAt;
+        TimeSpan arrivedAt = batch.Commands.Count > 0 ? batch.Commands[0].ArrivedAt : batch.SentAt;
         if (now - arrivedAt >= _threshold)
         {
             Add(now - arrivedAt, Describe(batch, results, times, arrivedAt, now), now);
@@ -70,7 +70,7 @@ internal sealed class SlowOperations
         TimeSpan took = now - command.ArrivedAt;
         if (took >= _threshold)
         {
-            int handedOver = command.HandedOver;
+            int handedOver = command.SendCount;
             Add(
                 took,
                 others => _log.SlowFailedWrite(
@@ -95,10 +95,10 @@ internal sealed class SlowOperations
     /// <summary>Writes the pending line if it is due.</summary>
     public void Tick(TimeSpan now)
     {
-        if (_tellSlowest is { } tell && now >= _nextLineAt)
+        if (_logSlowest is { } tell && now >= _nextLineAt)
         {
             tell(_count - 1);
-            (_tellSlowest, _slowest, _count, _nextLineAt) = (null, default, 0, now + Interval);
+            (_logSlowest, _slowest, _count, _nextLineAt) = (null, default, 0, now + Interval);
         }
     }
 
@@ -108,7 +108,7 @@ internal sealed class SlowOperations
         _count++;
         if (took > _slowest)
         {
-            (_tellSlowest, _slowest) = (tell, took);
+            (_logSlowest, _slowest) = (tell, took);
         }
 
         Tick(now);
@@ -133,7 +133,7 @@ internal sealed class SlowOperations
         double total = (now - arrivedAt).TotalMilliseconds;
         if (times is not { } known)
         {
-            double queue = (batch.HandedOverAt - arrivedAt).TotalMilliseconds;
+            double queue = (batch.SentAt - arrivedAt).TotalMilliseconds;
             return others => _log.SlowForwardedWrite(
                 operation, total, queue, total - queue, keyBytes, bytes, revision, results.Count, others);
         }

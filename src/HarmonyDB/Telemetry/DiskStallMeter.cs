@@ -15,7 +15,7 @@ internal sealed class DiskStallMeter : IDisposable
     private readonly TimeSpan _threshold;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
-    private string? _underWay;
+    private string? _running;
     private long _began;
     private long _stepBegan;
     private bool _isTimed;
@@ -31,7 +31,7 @@ internal sealed class DiskStallMeter : IDisposable
         _part = part;
         _threshold = threshold;
         _time = time;
-        _timer = time.CreateTimer(_ => TellThatItLasts(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = time.CreateTimer(_ => LogOngoingStall(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Times an operation that may stall.</summary>
@@ -45,7 +45,7 @@ internal sealed class DiskStallMeter : IDisposable
     /// <summary>Pauses the timed operation to leave the disk to others. The pause is not counted.</summary>
     public void Rest(TimeSpan duration)
     {
-        string? what = _underWay;
+        string? what = _running;
         long rested = _time.GetTimestamp();
         EndStep(rested);
         Watch(null, _began);
@@ -94,7 +94,7 @@ internal sealed class DiskStallMeter : IDisposable
     {
         lock (_gate)
         {
-            (_underWay, _began) = (what, began);
+            (_running, _began) = (what, began);
             if (what is not null && !_isTimed)
             {
                 // One timer serves all operations that start before it fires. Setting it for each flush would wake the
@@ -105,13 +105,13 @@ internal sealed class DiskStallMeter : IDisposable
         }
     }
 
-    private void TellThatItLasts()
+    private void LogOngoingStall()
     {
         lock (_gate)
         {
             // The operation that it was set for may have ended.
             _isTimed = false;
-            if (_underWay is null)
+            if (_running is null)
             {
                 return;
             }
@@ -125,7 +125,7 @@ internal sealed class DiskStallMeter : IDisposable
             }
 
             _log.DiskStalls(
-                _underWay, _threshold.TotalSeconds, _part == DiskPart.Log ? "Nothing is acknowledged meanwhile." :
+                _running, _threshold.TotalSeconds, _part == DiskPart.Log ? "Nothing is acknowledged meanwhile." :
                     "The log is not compacted meanwhile.");
         }
     }

@@ -98,12 +98,12 @@ internal sealed class WatchHub
     {
         foreach (var watcher in _joined)
         {
-            if (watcher.ProgressNotify && !watcher.WasTold && HasBegun(watcher))
+            if (watcher.ProgressNotify && !watcher.WasNotified && HasBegun(watcher))
             {
                 watcher.Tell(WatchNoticeKind.Progress, Revision);
             }
 
-            watcher.WasTold = false;
+            watcher.WasNotified = false;
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class WatchHub
 
         var before = Revision;
         Revision = Gather(snapshot, state.Revision);
-        HandOut(before);
+        Deliver(before);
         foreach (var watcher in _early.Where(HasBegun).ToArray())
         {
             RequestProgress(watcher);
@@ -238,7 +238,7 @@ internal sealed class WatchHub
         watcher.LostFrom = revision;
     }
 
-    private void HandOut(long before)
+    private void Deliver(long before)
     {
         foreach (var watcher in _touched)
         {
@@ -249,12 +249,12 @@ internal sealed class WatchHub
                 MakeRoom(watcher.Budget, before);
             }
 
-            if (gathered.Count > 0 && watcher.IsJoined && !watcher.TryTell(gathered, watcher.GatheredBytes, upTo))
+            if (gathered.Count > 0 && watcher.IsJoined && !watcher.TryPush(gathered, watcher.GatheredBytes, upTo))
             {
                 watcher.LostFrom = gathered[0].Revision;
             }
 
-            watcher.WasTold = true;
+            watcher.WasNotified = true;
             watcher.Gathered = null;
             watcher.GatheredBytes = 0;
 
@@ -281,7 +281,7 @@ internal sealed class WatchHub
             .Select(unread => unread.Watcher));
         while (budget.IsNearlyFull && _unread.TryDequeue(out var watcher))
         {
-            if (watcher.TakeBack(before) is { } revision)
+            if (watcher.Evict(before) is { } revision)
             {
                 Lose(watcher, revision);
             }

@@ -41,5 +41,5 @@ internal sealed record WatchLimits
     /// Whether a waiting reader resumes inside the hub's call instead of on the thread pool. Only for hosts that run
     /// everything on one thread, in a fixed order.
     /// </summary>
-    public bool ReadersGoOnInline { get; init; }
+    public bool ResumesReadersInline { get; init; }
 }

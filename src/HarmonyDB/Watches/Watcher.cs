@@ -57,7 +57,7 @@ internal sealed class Watcher
         _signal = Channel.CreateBounded<bool>(new BoundedChannelOptions(1)
         {
             FullMode = BoundedChannelFullMode.DropWrite,
-            AllowSynchronousContinuations = limits.ReadersGoOnInline,
+            AllowSynchronousContinuations = limits.ResumesReadersInline,
         });
     }
 
@@ -80,7 +80,7 @@ internal sealed class Watcher
     public bool IsProgressWanted { get; set; }
 
     /// <summary>Hub only: whether it received anything since the last round of progress notices.</summary>
-    public bool WasTold { get; set; }
+    public bool WasNotified { get; set; }
 
     /// <summary>The last revision of the oldest unread batch of events; null if there is none.</summary>
     public long? UnreadRevision
@@ -113,7 +113,7 @@ internal sealed class Watcher
 
     /// <summary>Puts events into the buffer.</summary>
     /// <returns>False if the buffer is full or closed.</returns>
-    public bool TryTell(IReadOnlyList<WatchEvent> events, long bytes, long revision)
+    public bool TryPush(IReadOnlyList<WatchEvent> events, long bytes, long revision)
     {
         lock (_gate)
         {
@@ -159,7 +159,7 @@ internal sealed class Watcher
 
     /// <summary>Evicts all unread events and later notices, if the oldest are not newer than a revision.</summary>
     /// <returns>The revision from which the watcher must read the history; null if nothing was evicted.</returns>
-    public long? TakeBack(long upTo)
+    public long? Evict(long upTo)
     {
         lock (_gate)
         {

@@ -13,7 +13,7 @@ internal sealed class WatchRecord(string name, KeyRange range, long startRevisio
     private readonly List<WatchDelivery> _deliveries = [];
     private long _next = startRevision;
     private long _connectedAfter;
-    private long _toldAt;
+    private long _reportedAt;
 
     /// <summary>Its name.</summary>
     public string Name { get; } = name;
@@ -56,7 +56,7 @@ internal sealed class WatchRecord(string name, KeyRange range, long startRevisio
     {
         Connections++;
         _connectedAfter = revision;
-        _toldAt = 0;
+        _reportedAt = 0;
         if (StartRevision == 0)
         {
             StartRevision = revision + 1;
@@ -67,7 +67,7 @@ internal sealed class WatchRecord(string name, KeyRange range, long startRevisio
     /// <summary>It was told that what it wants next is compacted, and ends.</summary>
     /// <param name="oldest">The oldest revision that is left.</param>
     /// <param name="now">When.</param>
-    public void Lose(long oldest, long now) => Lost = (now, _toldAt, oldest);
+    public void Lose(long oldest, long now) => Lost = (now, _reportedAt, oldest);
 
     /// <summary>A response came.</summary>
     public void Add(long revision, bool isProgress, IReadOnlyList<KeyEvent> events, long now = 0)
@@ -76,7 +76,7 @@ internal sealed class WatchRecord(string name, KeyRange range, long startRevisio
         var last = isProgress ? revision : events[^1].Revision;
 
         // The past comes in parts, and may be compacted between two of them.
-        _toldAt = last > _connectedAfter ? now : 0;
+        _reportedAt = last > _connectedAfter ? now : 0;
         Interlocked.Exchange(ref _next, Math.Max(_next, last + 1));
     }
 }

@@ -151,7 +151,7 @@ public sealed class FreelistTests
         var freed = new PageBitmap();
         foreach (ulong pin in (ulong[])[99, 60, 30, 0])
         {
-            retired.RemoveBornAfter(pin, page => Assert.True(freed.Add(page)));
+            retired.RemoveWrittenAfter(pin, page => Assert.True(freed.Add(page)));
             for (ulong page = 0; page < Pages; page++)
             {
                 Assert.Equal(BirthOf(page) > pin, freed.Contains(page));

@@ -10,7 +10,7 @@ public sealed class PendingLeaseRequestsTests
     [Fact]
     public void Expire_WithoutALeader_KeepsNothingOfWhatWasGivenUp()
     {
-        var questions = new PendingLeaseRequests(questionsMaximum: 10, retryAfter: TimeSpan.FromSeconds(1));
+        var questions = new PendingLeaseRequests(maxRequests: 10, retryAfter: TimeSpan.FromSeconds(1));
         questions.Add(ActorRefs.Nobody, 1, renews: true, TimeSpan.FromSeconds(100));
         for (int second = 1; second <= 50; second++)
         {

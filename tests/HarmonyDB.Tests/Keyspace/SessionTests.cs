@@ -234,10 +234,10 @@ public sealed class SessionTests : IDisposable
 
         var record = Assert.Single(Sessions()).Record;
         Assert.InRange(record.AnswerBytes, 1, KeyspaceLayout.SessionAnswerBytesMax);
-        Assert.InRange(record.LetGoThrough, 10UL, 20UL);
+        Assert.InRange(record.EvictedThrough, 10UL, 20UL);
         Assert.Equal(
             CommandRefusal.SessionExpired,
-            _keyspace.Apply(Request(session, record.LetGoThrough, Put("a", "1"))).Refusal);
+            _keyspace.Apply(Request(session, record.EvictedThrough, Put("a", "1"))).Refusal);
         Assert.Equal(32, _keyspace.Apply(Request(session, 30, Put("a", "1"))).Revision);
         Assert.Equal(32, _keyspace.StateMachine.Revision);
         AssertHash();

@@ -200,7 +200,7 @@ public sealed class LessorTests
         Grant(7, 10, At(0));
         Grant(8, 200, At(0));
         Assert.Equal(7, Assert.Single(_lessor.TakeProposal(At(10))!.Commands).LeaseRevoke.Id);
-        _lessor.PutOffEnds(At(100), mayStillEnd: false);
+        _lessor.PostponeRevokes(At(100), mayStillBeRevoked: false);
         _lessor.Settled(true, At(10));
 
         Assert.Null(_lessor.TakeProposal(At(59)));
@@ -215,7 +215,7 @@ public sealed class LessorTests
         Promote();
         Grant(7, 10, At(0));
         Assert.NotNull(_lessor.TakeProposal(At(10)));
-        _lessor.PutOffEnds(At(20), mayStillEnd: true);
+        _lessor.PostponeRevokes(At(20), mayStillBeRevoked: true);
         _lessor.Settled(true, At(15));
         Assert.Equal(RenewalStatus.NotFound, _lessor.Renew(7, At(16)));
 
@@ -226,7 +226,7 @@ public sealed class LessorTests
 
         // The third was applied, so the first was before it, and the lease was kept.
         Assert.Equal(7, Assert.Single(_lessor.TakeProposal(At(21))!.Commands).LeaseRevoke.Id);
-        _lessor.PutOffEnds(At(30), mayStillEnd: false);
+        _lessor.PostponeRevokes(At(30), mayStillBeRevoked: false);
         _lessor.Settled(true, At(21));
         Assert.Equal(RenewalStatus.Renewed, _lessor.Renew(7, At(22)));
     }

@@ -27,7 +27,7 @@ internal sealed class WatchFixture : IDisposable
         // With the test runner's context nothing would go on inline.
         _context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
-        _limits = (limits ?? new WatchLimits()) with { ReadersGoOnInline = true };
+        _limits = (limits ?? new WatchLimits()) with { ResumesReadersInline = true };
         Keyspace = new KeyspaceFixture(seed);
         _applier = new EntryApplier(Keyspace.StateMachine, () => _unread.Keep(Keyspace.Store.BeginRead()));
         Hub = new WatchHub(_limits);

@@ -449,7 +449,7 @@ public sealed class WatchHubTests
             watcher.Tell(WatchNoticeKind.Progress, revision);
         }
 
-        Assert.True(watcher.TryTell([], 10, 1001));
+        Assert.True(watcher.TryPush([], 10, 1001));
         watcher.Tell(WatchNoticeKind.Progress, 1001);
         watcher.Tell(WatchNoticeKind.Progress, 1002);
         var told = new List<(WatchNoticeKind, long)>();

@@ -45,7 +45,7 @@ internal sealed class WatchStream : IDisposable
     private Exception? _failure;
 
     // The watch that keeps the turn between its fragments.
-    private RunningWatch? _speaker;
+    private RunningWatch? _turnHolder;
 
     public WatchStream(
         Db.IHarmonyDb database,
@@ -257,8 +257,8 @@ internal sealed class WatchStream : IDisposable
             while (await next)
             {
                 await (responses.Current.IsFragment && !watch.Request.Fragment
-                    ? TellWholeAsync(watch, responses)
-                    : TellAsync(watch, responses.Current));
+                    ? SendWholeAsync(watch, responses)
+                    : SendResponsesAsync(watch, responses.Current));
                 next = responses.MoveNextAsync();
             }
         }
@@ -267,12 +267,12 @@ internal sealed class WatchStream : IDisposable
             // The caller cancelled the watch, or the stream is ending.
             if (!_end.IsCancellationRequested)
             {
-                await TellCanceledAsync(watch);
+                await SendCanceledAsync(watch);
             }
         }
         catch (Db.AuthException denied)
         {
-            await TellDeniedAsync(watch, denied.Reason);
+            await SendDeniedAsync(watch, denied.Reason);
         }
         catch (Db.CompactedRevisionException lost)
         {
@@ -285,7 +285,7 @@ internal sealed class WatchStream : IDisposable
                 }
             }
 
-            await TellCanceledAsync(watch, lost.OldestRevision);
+            await SendCanceledAsync(watch, lost.OldestRevision);
         }
         catch (Exception exception)
         {
@@ -403,12 +403,12 @@ internal sealed class WatchStream : IDisposable
     /// <param name="restart">For a large response: called with the size of each piece before it is written.</param>
     private async ValueTask SendAsync(WatchResponse response, RunningWatch? watch = null, Action<long>? restart = null)
     {
-        if (watch is null || watch != _speaker)
+        if (watch is null || watch != _turnHolder)
         {
             await _turn.WaitAsync(_end.Token);
         }
 
-        _speaker = response.Fragment ? watch : null;
+        _turnHolder = response.Fragment ? watch : null;
         if (watch is not null && response.Events.Count > 0 && !response.Fragment)
         {
             watch.Revision = watch.EventRevision = response.Events[^1].Kv.ModRevision;
@@ -431,9 +431,9 @@ internal sealed class WatchStream : IDisposable
     /// <summary>For a watch that ends between its fragments.</summary>
     private void EndTurn(RunningWatch watch)
     {
-        if (watch == _speaker)
+        if (watch == _turnHolder)
         {
-            _speaker = null;
+            _turnHolder = null;
             _turn.Release();
         }
     }
@@ -459,7 +459,7 @@ internal sealed class WatchStream : IDisposable
     /// Call it while the watch may still have the turn: only this response makes etcd's clients drop the fragments they
     /// hold.
     /// </summary>
-    private Task TellCanceledAsync(RunningWatch watch, long compactRevision = 0) => TryAsync(async () =>
+    private Task SendCanceledAsync(RunningWatch watch, long compactRevision = 0) => TryAsync(async () =>
     {
         var header = (await _database.StatusAsync(_end.Token)).Header.ToWire();
         await SendAsync(
@@ -474,7 +474,7 @@ internal sealed class WatchStream : IDisposable
     });
 
     // A watch that was never created is rejected as in etcd. The stream and its other watches continue.
-    private Task TellDeniedAsync(RunningWatch watch, Db.AuthRefusal reason) => TryAsync(async () =>
+    private Task SendDeniedAsync(RunningWatch watch, Db.AuthRefusal reason) => TryAsync(async () =>
     {
         var isCreated = watch.Answered.Task.IsCompleted;
         var response = new WatchResponse
@@ -488,7 +488,7 @@ internal sealed class WatchStream : IDisposable
         await SendAsync(response, watch);
     });
 
-    private async ValueTask TellAsync(RunningWatch watch, Db.WatchResponse response)
+    private async ValueTask SendResponsesAsync(RunningWatch watch, Db.WatchResponse response)
     {
         if (response.IsCreated)
         {
@@ -498,7 +498,7 @@ internal sealed class WatchStream : IDisposable
         }
         else if (response.IsProgress)
         {
-            await TellProgressAsync(watch, response.Header);
+            await SendProgressAsync(watch, response.Header);
         }
         else
         {
@@ -510,12 +510,12 @@ internal sealed class WatchStream : IDisposable
             };
             wire.Events.AddRange(response.Events.Select(EtcdConversions.ToWire));
             await (wire.CalculateSize() > WatchPieces.PieceBytes
-                ? TellLargeAsync(watch, wire)
+                ? SendLargeAsync(watch, wire)
                 : SendAsync(wire, watch));
         }
     }
 
-    private ValueTask TellLargeAsync(RunningWatch watch, WatchResponse response) =>
+    private ValueTask SendLargeAsync(RunningWatch watch, WatchResponse response) =>
         _large.CountAsync(response, _caller, isCopied: !_stream.SendsPieces, () =>
             UnlessCutOff(() => SendAsync(response, watch, _ => _caller.Take())));
 
@@ -524,18 +524,18 @@ internal sealed class WatchStream : IDisposable
         _caller.IsCutOff ? throw new GrpcStatusException(EtcdErrors.WatchWithoutRoom) : wait();
 
     /// <summary>Sends a fragmented revision whole, to a caller that does not accept fragments.</summary>
-    private async ValueTask TellWholeAsync(RunningWatch watch, IAsyncEnumerator<Db.WatchResponse> parts)
+    private async ValueTask SendWholeAsync(RunningWatch watch, IAsyncEnumerator<Db.WatchResponse> parts)
     {
         var first = new WatchResponse { Events = { parts.Current.Events.Select(EtcdConversions.ToWire) } };
         await _large.CountAsync(first, _caller, isCopied: false, () =>
             UnlessCutOff(() => _wholes.EnterAsync(_turn, watch.Cancellation.Token)));
-        _speaker = watch;
+        _turnHolder = watch;
         await _wholes.SendAsync(
             watch.Id, parts, (whole, restart) => SendAsync(whole, watch, restart + (_ => _caller.Take())),
             _stream.Abort);
     }
 
-    private async ValueTask TellProgressAsync(RunningWatch watch, Db.ResponseHeader header)
+    private async ValueTask SendProgressAsync(RunningWatch watch, Db.ResponseHeader header)
     {
         ResponseHeader? ofAll = null;
         bool isAwaited;

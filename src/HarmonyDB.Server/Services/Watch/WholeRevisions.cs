@@ -13,7 +13,7 @@ internal sealed class WholeRevisions
     /// <summary>The maximum number at a time.</summary>
     public const int Max = 16;
 
-    private readonly SemaphoreSlim _places = new(Max);
+    private readonly SemaphoreSlim _slots = new(Max);
     private readonly TimeSpan _sendTimeout;
 
     /// <param name="sendTimeout">
@@ -31,16 +31,16 @@ internal sealed class WholeRevisions
     public async ValueTask EnterAsync(SemaphoreSlim turn, CancellationToken cancellationToken)
     {
         await turn.WaitAsync(cancellationToken);
-        while (!_places.Wait(0, CancellationToken.None))
+        while (!_slots.Wait(0, CancellationToken.None))
         {
             turn.Release();
-            await _places.WaitAsync(cancellationToken);
+            await _slots.WaitAsync(cancellationToken);
             if (turn.Wait(0, CancellationToken.None))
             {
                 return;
             }
 
-            _places.Release();
+            _slots.Release();
             await turn.WaitAsync(cancellationToken);
         }
     }
@@ -84,7 +84,7 @@ internal sealed class WholeRevisions
         }
         finally
         {
-            _places.Release();
+            _slots.Release();
         }
     }
 }

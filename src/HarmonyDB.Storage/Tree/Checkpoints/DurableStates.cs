@@ -12,7 +12,7 @@ internal sealed class DurableStates
     private int _newestSlot;
     private SpaceMap _map;
     private bool _isOtherUnreadable;
-    private bool _isOtherTakenBack;
+    private bool _isOtherRolledBack;
 
     /// <summary>
     /// Whether the newest meta page and the pages it lists may be only in the page cache, because no flush of them is
@@ -28,7 +28,7 @@ internal sealed class DurableStates
         _newestSlot = metas.NewestSlot;
         _map = map;
         _isOtherUnreadable = metas.IsOtherUnreadable;
-        _isOtherTakenBack = metas.DiscardedTxId != 0;
+        _isOtherRolledBack = metas.DiscardedTxId != 0;
         _isNewestUnflushed = !metas.IsFlushed;
         Newest = metas.Newest;
         Older = metas.Older;
@@ -123,7 +123,7 @@ internal sealed class DurableStates
     /// </summary>
     internal void Confirm()
     {
-        if (Newest.Listed.Count > 0 || _isOtherUnreadable || _isOtherTakenBack)
+        if (Newest.Listed.Count > 0 || _isOtherUnreadable || _isOtherRolledBack)
         {
             Repeat();
         }
@@ -165,7 +165,7 @@ internal sealed class DurableStates
         MetaPage confirmed = Newest with { Listed = [] };
         WriteMeta(confirmed, 1 - _newestSlot);
         _file.Flush();
-        _isOtherTakenBack = false;
+        _isOtherRolledBack = false;
         lock (_stateLock)
         {
             Older = Newest;

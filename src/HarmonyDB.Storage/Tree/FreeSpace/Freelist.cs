@@ -294,7 +294,7 @@ internal sealed partial class Freelist
             _used.AddWord(pages.Word, pages.Bits);
         }
 
-        _pending.TakeBack(txId);
+        _pending.RollBack(txId);
     }
 
     /// <summary>The pages of the newest committed state that are in memory only.</summary>

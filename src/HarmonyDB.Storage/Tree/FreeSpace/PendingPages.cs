@@ -33,7 +33,7 @@ internal sealed class PendingPages(Action<ulong> release)
             ulong barrier = NewestBelow(pins, group.UnlinkedBy);
             if (barrier != group.Barrier)
             {
-                FreeBornAfter(group, barrier);
+                FreeWrittenAfter(group, barrier);
             }
 
             if (group.Pages.PageCount == 0)
@@ -65,7 +65,7 @@ internal sealed class PendingPages(Action<ulong> release)
         _groups.Where(group => group.Barrier == txId).Sum(static group => group.Pages.PageCount);
 
     /// <summary>Rolls back a transaction's unlinks.</summary>
-    internal void TakeBack(ulong txId)
+    internal void RollBack(ulong txId)
     {
         foreach (PendingGroup group in _groups.FindAll(group => group.UnlinkedBy == txId))
         {
@@ -95,11 +95,11 @@ internal sealed class PendingPages(Action<ulong> release)
         return 0;
     }
 
-    private void FreeBornAfter(PendingGroup group, ulong barrier)
+    private void FreeWrittenAfter(PendingGroup group, ulong barrier)
     {
         Count -= group.Pages.PageCount;
         group.Barrier = barrier;
-        group.Pages.RemoveBornAfter(barrier, release);
+        group.Pages.RemoveWrittenAfter(barrier, release);
         Count += group.Pages.PageCount;
     }
 

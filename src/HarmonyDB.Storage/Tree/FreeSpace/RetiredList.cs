@@ -79,7 +79,7 @@ internal sealed class RetiredList
     /// <summary>Removes the pages that were written after a state.</summary>
     /// <param name="txId">The state.</param>
     /// <param name="release">Called with each of them.</param>
-    internal void RemoveBornAfter(ulong txId, Action<ulong> release)
+    internal void RemoveWrittenAfter(ulong txId, Action<ulong> release)
     {
         Span<RetiredPages> entries = CollectionsMarshal.AsSpan(_entries);
         int kept = 0;

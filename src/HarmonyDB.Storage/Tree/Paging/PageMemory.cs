@@ -20,7 +20,7 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
     private const int TakenTogetherMaximum = 64;
 
     /// <summary>How much is returned to the OS at once, while the writer waits.</summary>
-    private const int GivenBackMaximum = 1024;
+    private const int MaxReturnedAtOnce = 1024;
 
     /// <summary>The spare memory for future pages, as a divisor of the limit on unwritten pages.</summary>
     private const int SparePart = 4;
@@ -126,7 +126,7 @@ internal sealed unsafe class PageMemory(int pageSizeBytes) : IDisposable
             long surplus = Math.Min(_free.Count - spare, _pageCount - _returned.Count - maximum - spare);
             if (surplus > 0 && !_keepsAll)
             {
-                GiveBack((int)Math.Min(surplus, GivenBackMaximum));
+                GiveBack((int)Math.Min(surplus, MaxReturnedAtOnce));
             }
         }
     }

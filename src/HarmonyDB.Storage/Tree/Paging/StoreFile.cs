@@ -20,9 +20,9 @@ internal sealed class StoreFile : IDisposable
     private const int GrowthPart = 32;
 
     /// <summary>Writeback starts after this many bytes that will not change again.</summary>
-    private const long LastingBytesMaximum = 1 << 20;
+    private const long MaxStableBytes = 1 << 20;
 
-    private const long LastingBytesMinimum = 64 << 10;
+    private const long MinStableBytes = 64 << 10;
 
     /// <summary>The device writes this much in a few milliseconds.</summary>
     private const int SteadyBytes = 1 << 20;
@@ -45,8 +45,8 @@ internal sealed class StoreFile : IDisposable
     private readonly List<Mapping> _retired = [];
     private Mapping _mapping;
     private ulong _pageCapacity;
-    private long _lastingFrom;
-    private long _lastingTo;
+    private long _stableFrom;
+    private long _stableTo;
     private int _unreadablePages;
 
     internal StoreFile(IDiskFile file, int pageSizeBytes, long maximumBytes = long.MaxValue, bool isReadOnly = false)
@@ -89,23 +89,23 @@ internal sealed class StoreFile : IDisposable
     /// </summary>
     internal void WriteLasting(long offset, ReadOnlySpan<byte> source)
     {
-        if (offset < _lastingTo || offset > _lastingTo + LastingBytesMaximum)
+        if (offset < _stableTo || offset > _stableTo + MaxStableBytes)
         {
             // The write is not contiguous with the last, and the pages in between may change again. A few pages are
             // left to the checkpoint, since they may be reused before it.
-            if (_lastingTo - _lastingFrom >= LastingBytesMinimum)
+            if (_stableTo - _stableFrom >= MinStableBytes)
             {
-                StartWritingLasting();
+                StartStableWriteback();
             }
 
-            _lastingFrom = _lastingTo = offset;
+            _stableFrom = _stableTo = offset;
         }
 
         Write(offset, source);
-        _lastingTo = offset + source.Length;
-        if (_lastingTo - _lastingFrom >= LastingBytesMaximum)
+        _stableTo = offset + source.Length;
+        if (_stableTo - _stableFrom >= MaxStableBytes)
         {
-            StartWritingLasting();
+            StartStableWriteback();
         }
     }
 
@@ -130,7 +130,7 @@ internal sealed class StoreFile : IDisposable
 
         for (unreadable = first; unreadable < first + count; unreadable++)
         {
-            if (!TryFetchPatiently(mapping, unreadable))
+            if (!TryFetchWithRetries(mapping, unreadable))
             {
                 return false;
             }
@@ -382,15 +382,15 @@ internal sealed class StoreFile : IDisposable
         }
     }
 
-    private void StartWritingLasting()
+    private void StartStableWriteback()
     {
-        _file.StartWriting(_lastingFrom, _lastingTo - _lastingFrom);
-        _lastingFrom = _lastingTo;
+        _file.StartWriting(_stableFrom, _stableTo - _stableFrom);
+        _stableFrom = _stableTo;
     }
 
     // A transient failure is not corruption. But a device may have lost many pages, so after a few permanent failures
     // the rest are accepted without retries.
-    private bool TryFetchPatiently(Mapping mapping, ulong pageId)
+    private bool TryFetchWithRetries(Mapping mapping, ulong pageId)
     {
         if (Volatile.Read(ref _unreadablePages) < UnreadablePagesAwaited)
         {

@@ -11,7 +11,7 @@ internal sealed class RecoveryProgress
     private readonly Action<string> _tell;
     private readonly TimeProvider _time;
     private readonly long _startedAt;
-    private long _toldAt;
+    private long _reportedAt;
 
     /// <summary>Starts measuring now.</summary>
     /// <param name="tell">Takes the lines.</param>
@@ -21,15 +21,15 @@ internal sealed class RecoveryProgress
         _tell = tell;
         _time = time;
         _startedAt = time.GetTimestamp();
-        _toldAt = _startedAt;
+        _reportedAt = _startedAt;
     }
 
     /// <summary>This much of the log was read and verified.</summary>
     public void Report(long doneBytes, long totalBytes)
     {
-        if (_time.GetElapsedTime(_toldAt) >= Interval)
+        if (_time.GetElapsedTime(_reportedAt) >= Interval)
         {
-            _toldAt = _time.GetTimestamp();
+            _reportedAt = _time.GetTimestamp();
             _tell($"Verifying the log: {100 * doneBytes / Math.Max(1, totalBytes)} % of {totalBytes >> 20} MiB.");
         }
     }
@@ -48,9 +48,9 @@ internal sealed class RecoveryProgress
                 _tell($"Applied entries {first} to {last} of the log to the store in {elapsed.TotalSeconds:F1} s.");
             }
         }
-        else if (_time.GetElapsedTime(_toldAt) >= Interval)
+        else if (_time.GetElapsedTime(_reportedAt) >= Interval)
         {
-            _toldAt = _time.GetTimestamp();
+            _reportedAt = _time.GetTimestamp();
             _tell(
                 $"Applying the log to the store: entry {applied} of {last}, "
                 + $"{100 * (applied - first + 1) / (last - first + 1)} %.");

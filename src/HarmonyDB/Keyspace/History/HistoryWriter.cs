@@ -153,14 +153,14 @@ internal sealed class HistoryWriter
             }
 
             var value = cursor.Value;
-            bytes += value.Length + LetGo(EventRecord.Read(at, value));
+            bytes += value.Length + SweepEvent(EventRecord.Read(at, value));
         }
 
         Swept = end;
     }
 
     // Returns how much it had to read of the latest version, in bytes.
-    private int LetGo(EventRecord @event)
+    private int SweepEvent(EventRecord @event)
     {
         // The event is in pages that change below.
         Span<byte> key = stackalloc byte[@event.Key.Length];

@@ -9,18 +9,18 @@ namespace HarmonyDB.Keyspace;
 /// </summary>
 /// <param name="LastUsed">Index of a log entry: sessions have no clock.</param>
 /// <param name="HighestSequence">0 before the first request.</param>
-/// <param name="LetGoThrough">
+/// <param name="EvictedThrough">
 /// The results up to this sequence are evicted, so a retry of such a request is rejected.
 /// </param>
 /// <param name="AnswerBytes">The size of its cached results.</param>
 internal readonly record struct SessionRecord(
-    ulong LastUsed, ulong HighestSequence, ulong LetGoThrough, long AnswerBytes)
+    ulong LastUsed, ulong HighestSequence, ulong EvictedThrough, long AnswerBytes)
 {
     /// <summary>Length of the stored form.</summary>
     public const int Bytes = 4 * sizeof(long);
 
     private const int HighestOffset = sizeof(long);
-    private const int LetGoOffset = 2 * sizeof(long);
+    private const int EvictedOffset = 2 * sizeof(long);
     private const int AnswerBytesOffset = 3 * sizeof(long);
 
     /// <summary>Reads a stored record.</summary>
@@ -35,7 +35,7 @@ internal readonly record struct SessionRecord(
         var record = new SessionRecord(
             BinaryPrimitives.ReadUInt64LittleEndian(stored),
             BinaryPrimitives.ReadUInt64LittleEndian(stored[HighestOffset..]),
-            BinaryPrimitives.ReadUInt64LittleEndian(stored[LetGoOffset..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(stored[EvictedOffset..]),
             BinaryPrimitives.ReadInt64LittleEndian(stored[AnswerBytesOffset..]));
         return record.AnswerBytes >= 0
             ? record
@@ -48,7 +48,7 @@ internal readonly record struct SessionRecord(
     {
         BinaryPrimitives.WriteUInt64LittleEndian(destination, LastUsed);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[HighestOffset..], HighestSequence);
-        BinaryPrimitives.WriteUInt64LittleEndian(destination[LetGoOffset..], LetGoThrough);
+        BinaryPrimitives.WriteUInt64LittleEndian(destination[EvictedOffset..], EvictedThrough);
         BinaryPrimitives.WriteInt64LittleEndian(destination[AnswerBytesOffset..], AnswerBytes);
     }
 }

@@ -47,7 +47,7 @@ internal sealed class SessionWriter
         EndEntry(index);
         if (Sessions.Count >= KeyspaceLayout.SessionsMax)
         {
-            Remove(LeastLatelyUsed());
+            Remove(LeastRecentlyUsed());
         }
 
         // An entry has at most 2^16 commands.
@@ -95,8 +95,8 @@ internal sealed class SessionWriter
 
         var record = session.Record;
         session.Record =
-            record with { LastUsed = index, LetGoThrough = Math.Max(record.LetGoThrough, request.AnsweredThrough) };
-        if (request.Sequence <= session.Record.LetGoThrough)
+            record with { LastUsed = index, EvictedThrough = Math.Max(record.EvictedThrough, request.AnsweredThrough) };
+        if (request.Sequence <= session.Record.EvictedThrough)
         {
             return Expired();
         }
@@ -144,7 +144,7 @@ internal sealed class SessionWriter
             {
                 session.UsedIn = 0;
                 WriteRun(session);
-                LetGo(session);
+                EvictResults(session);
                 Write(session, isNew: false);
             }
 
@@ -213,7 +213,7 @@ internal sealed class SessionWriter
     }
 
     // Runs are evicted whole, oldest first.
-    private void LetGo(Session session)
+    private void EvictResults(Session session)
     {
         if (session.Record.AnswerBytes == 0)
         {
@@ -229,7 +229,7 @@ internal sealed class SessionWriter
         {
             var last = SequenceOf(cursor.Key) + CachedResults.CountOf(cursor.Value) - 1;
             var record = session.Record;
-            if (last > record.LetGoThrough && record.AnswerBytes <= KeyspaceLayout.SessionAnswerBytesMax)
+            if (last > record.EvictedThrough && record.AnswerBytes <= KeyspaceLayout.SessionAnswerBytesMax)
             {
                 break;
             }
@@ -237,7 +237,7 @@ internal sealed class SessionWriter
             session.Record = record with
             {
                 AnswerBytes = record.AnswerBytes - RunOverheadBytes - cursor.Value.Length,
-                LetGoThrough = Math.Max(record.LetGoThrough, last),
+                EvictedThrough = Math.Max(record.EvictedThrough, last),
             };
             _hash.Remove(cursor.Key, cursor.Value, KeyspaceLayout.SessionAnswersHashPart);
             cursor.Key.CopyTo(key);
@@ -260,7 +260,7 @@ internal sealed class SessionWriter
         _hash.Add(key, stored, KeyspaceLayout.SessionsHashPart);
     }
 
-    private ulong LeastLatelyUsed()
+    private ulong LeastRecentlyUsed()
     {
         (ulong LastUsed, ulong Id) least = (ulong.MaxValue, 0);
         using var cursor = Sessions.OpenCursor();

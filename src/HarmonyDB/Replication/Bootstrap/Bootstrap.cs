@@ -21,7 +21,7 @@ internal sealed class Bootstrap
     private readonly bool _joins;
     private readonly Dictionary<string, NodeIdentity> _blank = [];
     private readonly ProbeResponses _responses = new();
-    private TimeSpan _nextGreeting;
+    private TimeSpan _nextHelloAt;
 
     /// <summary>Creates the bootstrap state of one node.</summary>
     /// <param name="members">The configured list; birth, cluster and member ids in it are ignored.</param>
@@ -47,12 +47,12 @@ internal sealed class Bootstrap
     /// </summary>
     public IEnumerable<SendEffect> Due(NodeIdentity self, ClusterConfiguration? configuration, TimeSpan now)
     {
-        if (now < _nextGreeting)
+        if (now < _nextHelloAt)
         {
             yield break;
         }
 
-        _nextGreeting = now + _interval;
+        _nextHelloAt = now + _interval;
         foreach ((string name, string address) in Others(self, configuration))
         {
             if (self.IsBlank || !_responses.HasResponded(name))
@@ -70,7 +70,7 @@ internal sealed class Bootstrap
 
     /// <summary>When the next Hello message is due; the maximum time if there is no peer left to probe.</summary>
     public TimeSpan NextDue(NodeIdentity self, ClusterConfiguration? configuration) =>
-        self.IsBlank || AnyIsSilent(self, configuration) ? _nextGreeting : TimeSpan.MaxValue;
+        self.IsBlank || AnyIsSilent(self, configuration) ? _nextHelloAt : TimeSpan.MaxValue;
 
     /// <summary>The directory has joined a cluster. Discards the rejections that it got while uninitialized.</summary>
     public void Joined() => _responses.ForgetRejections();
@@ -82,7 +82,7 @@ internal sealed class Bootstrap
     public void LeaderLost(TimeSpan now)
     {
         _responses.ForgetResponses();
-        _nextGreeting = now + _interval;
+        _nextHelloAt = now + _interval;
     }
 
     /// <summary>The founders, if this node is listed first and all others said that they are uninitialized.</summary>

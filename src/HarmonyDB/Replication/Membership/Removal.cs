@@ -10,7 +10,7 @@ namespace HarmonyDB.Replication;
 internal sealed class Removal
 {
     private readonly Action<ReplicaEffect> _emit;
-    private bool _wasTold;
+    private bool _wasNotified;
     private string? _retirement;
 
     /// <summary>Starts with no known removal.</summary>
@@ -24,10 +24,10 @@ internal sealed class Removal
     public bool IsKnown { get; private set; }
 
     /// <summary>Notes a removal that the core reports.</summary>
-    public void Take(Ready ready) => _wasTold |= ready.WasRemoved;
+    public void Take(Ready ready) => _wasNotified |= ready.WasRemoved;
 
     /// <summary>Notes a removal that another member's committed configuration shows.</summary>
-    public void Notified() => _wasTold = true;
+    public void Notified() => _wasNotified = true;
 
     /// <summary>The data directory is of no use for another reason, and is recorded as removed too.</summary>
     public void Retire(NodeIdentity self, string reason)
@@ -50,7 +50,7 @@ internal sealed class Removal
     {
         bool isInTheLog = node.ConfigurationIndex <= node.Commit && !node.Configuration.IsJoint
             && configuration?.WasRemoved(new MemberId(self.MemberId)) == true;
-        if (!IsKnown && (_wasTold || isInTheLog))
+        if (!IsKnown && (_wasNotified || isInTheLog))
         {
             IsKnown = true;
             _emit(new SaveIdentityEffect(self, IsRemoved: true));
