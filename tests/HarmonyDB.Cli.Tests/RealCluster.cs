@@ -49,7 +49,8 @@ public sealed class RealCluster : IAsyncLifetime
     public async Task StartNodeAsync(int node)
     {
         var members = Enumerable.Range(0, 3).Select(
-            i => $$"""{ name = n{{i + 1}}, raft-address = "127.0.0.1:{{_ports[3 + i]}}", client-urls = ["http://{{Endpoint(i)}}"] }""");
+            i => $$"""{ name = n{{i + 1}}, raft-address = "127.0.0.1:{{_ports[3 + i]}}", """
+                + $$"""client-urls = ["http://{{Endpoint(i)}}"] }""");
         Nodes[node] = await HarmonyNode.StartAsync(HarmonyConfig.Parse($$"""
             akka { loglevel = OFF, stdout-loglevel = OFF }
             harmony {

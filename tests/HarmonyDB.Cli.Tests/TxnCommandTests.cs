@@ -74,7 +74,10 @@ public sealed class TxnCommandTests
         await run.RunAsync("txn", "-w", "json");
         const string Header = """{"cluster_id":"1","member_id":"161","revision":"1","raft_term":"3"}""";
         const string Nested = """{"cluster_id":"0","member_id":"0","revision":"1","raft_term":"0"}""";
-        Assert.Equal($$$"""{"header":{{{Header}}},"succeeded":false,"responses":[{"response_delete_range":{"header":{{{Nested}}},"deleted":"2"}}]}""" + "\n", run.Output);
+        Assert.Equal(
+            $$$"""{"header":{{{Header}}},"succeeded":false"""
+                + $$$""","responses":[{"response_delete_range":{"header":{{{Nested}}},"deleted":"2"}}]}""" + "\n",
+            run.Output);
     }
 
     [Fact]

@@ -23,7 +23,11 @@ internal static class RemoteSystem
           remote {
             retry-gate-closed-for = 200ms
             dot-netty.tcp { hostname = "127.0.0.1", port = {{port}}, batching.enabled = off }
-            default-remote-dispatcher { type = Dispatcher, executor = "HarmonyDB.Dispatch.PinnedThreadExecutorConfigurator, HarmonyDB" }
+            default-remote-dispatcher {
+              type = Dispatcher
+              executor = "HarmonyDB.Dispatch.PinnedThreadExecutorConfigurator
+              HarmonyDB"
+            }
             transport-failure-detector {
               implementation-class = "HarmonyDB.Dispatch.RunningTimeFailureDetector, HarmonyDB"
               heartbeat-interval = 1s

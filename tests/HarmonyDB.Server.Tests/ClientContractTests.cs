@@ -32,7 +32,9 @@ public abstract partial class ClientContractTests : IAsyncLifetime
             harmony {
               name = n1
               data-dir = "{{Path.Combine(_folder, "data")}}"
-              cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{ports[0]}}", client-urls = ["http://127.0.0.1:{{ports[1]}}"] }]
+              cluster.members = [
+                { name = n1, raft-address = "127.0.0.1:{{ports[0]}}", client-urls = ["http://127.0.0.1:{{ports[1]}}"] }
+              ]
               log.segment-bytes = 4MiB, limits.request-timeout = 30s
             }
             akka { loglevel = WARNING, stdout-loglevel = OFF }
@@ -65,7 +67,9 @@ public abstract partial class ClientContractTests : IAsyncLifetime
         var put = await Database.PutAsync(Bytes("fruit"), Bytes("apple"));
         await Database.PutAsync(Bytes("other"), Bytes("x"));
         var seen = await Database.ReadAsync(Bytes("fruit"), 7, static (entry, state) =>
-            $"{Encoding.UTF8.GetString(entry.Key)} {entry.Exists} {Encoding.UTF8.GetString(entry.Value)} {entry.Version} {entry.ModRevision - entry.CreateRevision} {entry.Revision - entry.ModRevision} {state}");
+            $"{Encoding.UTF8.GetString(entry.Key)} {entry.Exists} {Encoding.UTF8.GetString(entry.Value)} "
+            + $"{entry.Version} {entry.ModRevision - entry.CreateRevision} "
+            + $"{entry.Revision - entry.ModRevision} {state}");
         Assert.Equal("fruit True apple 1 0 1 7", seen);
         Assert.Equal(
             (false, put.Header.Revision + 1),

@@ -30,8 +30,16 @@ public sealed class EtcdMetricsTests : IAsyncLifetime
               name = scraped{{i}}
               data-dir = "{{_directory}}/{{i}}"
               cluster.members = [
-                { name = scraped0, raft-address = "127.0.0.1:{{ports[0]}}", client-urls = ["http://127.0.0.1:{{ports[1]}}"] }
-                { name = scraped1, raft-address = "127.0.0.1:{{ports[2]}}", client-urls = ["http://127.0.0.1:{{ports[3]}}"] }
+                {
+                  name = scraped0
+                  raft-address = "127.0.0.1:{{ports[0]}}"
+                  client-urls = ["http://127.0.0.1:{{ports[1]}}"]
+                }
+                {
+                  name = scraped1
+                  raft-address = "127.0.0.1:{{ports[2]}}"
+                  client-urls = ["http://127.0.0.1:{{ports[3]}}"]
+                }
               ]
               log.segment-bytes = 4MiB, limits.request-timeout = 60s, store.checkpoint-interval = 1s
 

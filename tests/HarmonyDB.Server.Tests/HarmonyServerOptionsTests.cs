@@ -17,7 +17,15 @@ public sealed class HarmonyServerOptionsTests : IDisposable
     public async Task From_ANode_HasWhatItsSettingsSay()
     {
         var options = await OptionsOfAsync("""
-            server { listen = "127.0.0.1:4711", max-connections = 11, max-streams-per-connection = 12, max-streams = 13, max-unpaced-calls = 14, max-answer-bytes = 3MiB, insecure = on }
+            server {
+              listen = "127.0.0.1:4711"
+              max-connections = 11
+              max-streams-per-connection = 12
+              max-streams = 13
+              max-unpaced-calls = 14
+              max-answer-bytes = 3MiB
+              insecure = on
+            }
             server.max-watches = 16
             limits { max-request-bytes = 1MiB, max-pending-requests = 15 }
             """);

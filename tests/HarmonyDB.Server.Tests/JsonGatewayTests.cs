@@ -44,7 +44,8 @@ public sealed class JsonGatewayTests : ServerFixture
             $$"""{"header":{{Header}}}""",
             await OkAsync(prefix + "/kv/put", """{"key":"Zm9v","value":"YmFy","lease":"5"}"""));
         Assert.Equal(
-            $$"""{"header":{{Header}},"kvs":[{"key":"Zm9v","create_revision":"2","mod_revision":"2","version":"1","value":"YmFy","lease":"5"}],"count":"1"}""",
+            $$"""{"header":{{Header}},"kvs":["""
+            + """{"key":"Zm9v","create_revision":"2","mod_revision":"2","version":"1","value":"YmFy","lease":"5"}],"count":"1"}""",
             await OkAsync(prefix + "/kv/range", """{"key":"Zm9v"}"""));
         Assert.Equal($$"""{"header":{{Header}}}""", await OkAsync(prefix + "/kv/range", """{"key":"bm90"}"""));
     }
@@ -54,7 +55,8 @@ public sealed class JsonGatewayTests : ServerFixture
     {
         await OkAsync(
             "/v3/kv/range",
-            """ {"key":"YQ==","rangeEnd":"Yg==","limit":3,"revision":"2","sort_order":"DESCEND","sort_target":3,"keys_only":true,"nonsense":{"a":[1]}} """);
+            """ {"key":"YQ==","rangeEnd":"Yg==","limit":3"""
+            + ""","revision":"2","sort_order":"DESCEND","sort_target":3,"keys_only":true,"nonsense":{"a":[1]}} """);
         var asked = Database.LastRange!;
         Assert.Equal(("a", "b", 3L, 2L), (
             Encoding.UTF8.GetString(asked.Key.Span), Encoding.UTF8.GetString(asked.RangeEnd.Span), asked.Limit,
@@ -91,7 +93,8 @@ public sealed class JsonGatewayTests : ServerFixture
             """);
         Assert.Equal(
             """{"header":{"cluster_id":"193","member_id":"7","revision":"1","raft_term":"3"},"succeeded":true,"""
-            + "\"responses\":[{\"response_put\":{\"header\":{\"revision\":\"1\"}}},{\"response_delete_range\":{\"header\":{\"revision\":\"1\"},\"deleted\":\"2\"}}]}",
+            + "\"responses\":[{\"response_put\":{\"header\":{\"revision\":\"1\"}}},"
+            + "{\"response_delete_range\":{\"header\":{\"revision\":\"1\"},\"deleted\":\"2\"}}]}",
             answer);
         Assert.Equal(TxnCompareResult.NotEqual, Assert.Single(Database.LastTxn!.Compares).Result);
         Assert.IsType<PutRequest>(Assert.Single(Database.LastTxn.Success));
@@ -254,7 +257,8 @@ public sealed class JsonGatewayTests : ServerFixture
             """{"header":{"cluster_id":"193","member_id":"7","revision":"1","raft_term":"3"},"ID":"9","TTL":"60"}""",
             await OkAsync("/v3/lease/grant", """{"TTL":"60","ID":"9"}"""));
         Assert.Equal(
-            """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"1","raft_term":"3"},"ID":"9","TTL":"60"}}""" + "\n",
+            """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"1","raft_term":"3"}"""
+            + ""","ID":"9","TTL":"60"}}""" + "\n",
             await OkAsync("/v3/lease/keepalive", """{"ID":"9"}"""));
         Assert.Contains(
             "\"leases\":[{\"ID\":\"9\"}]", await OkAsync("/v3/lease/leases", "{}"), StringComparison.Ordinal);
@@ -294,14 +298,17 @@ public sealed class JsonGatewayTests : ServerFixture
         using var response = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         using var lines = new StreamReader(await response.Content.ReadAsStreamAsync());
         Assert.Equal(
-            """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"5","raft_term":"3"},"created":true}}""",
+            """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"5","raft_term":"3"}"""
+            + ""","created":true}}""",
             await lines.ReadLineAsync());
         gate.SetResult();
         Assert.Equal(
-            """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"5","raft_term":"3"},"events":[{"type":"DELETE","kv":{"key":"YQ==","mod_revision":"5"}}]}}""",
+            """{"result":{"header":{"cluster_id":"193","member_id":"7","revision":"5","raft_term":"3"}"""
+            + ""","events":[{"type":"DELETE","kv":{"key":"YQ==","mod_revision":"5"}}]}}""",
             await lines.ReadLineAsync());
         Assert.Equal(
-            """{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: server stopped","http_status":"Service Unavailable"}}""",
+            """{"error":{"grpc_code":14,"http_code":503"""
+            + ""","message":"etcdserver: server stopped","http_status":"Service Unavailable"}}""",
             await lines.ReadLineAsync());
         Assert.Null(await lines.ReadLineAsync());
 

@@ -501,7 +501,13 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
                 harmony {
                   name = n1
                   data-dir = "{{Path.Combine(_folder, "data")}}"
-                  cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{ports[0]}}", client-urls = ["http://127.0.0.1:{{ports[1]}}"] }]
+                  cluster.members = [
+                    {
+                      name = n1
+                      raft-address = "127.0.0.1:{{ports[0]}}"
+                      client-urls = ["http://127.0.0.1:{{ports[1]}}"]
+                    }
+                  ]
                   log.segment-bytes = 4MiB, limits.request-timeout = 30s
                   server.max-answer-bytes = 3MiB, watch.max-total-bytes = 1MiB
                 }

@@ -29,7 +29,9 @@ public sealed class LockAndElectionTests : IAsyncLifetime
             harmony {
               name = n1
               data-dir = "{{Path.Combine(_folder, "data")}}"
-              cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{ports[0]}}", client-urls = ["http://127.0.0.1:{{ports[1]}}"] }]
+              cluster.members = [
+                { name = n1, raft-address = "127.0.0.1:{{ports[0]}}", client-urls = ["http://127.0.0.1:{{ports[1]}}"] }
+              ]
               log.segment-bytes = 4MiB, limits.request-timeout = 30s
             }
             akka { loglevel = WARNING, stdout-loglevel = OFF }

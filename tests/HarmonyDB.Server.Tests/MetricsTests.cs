@@ -22,7 +22,13 @@ public sealed class MetricsTests : IDisposable
             harmony {
               name = metered
               data-dir = "{{Path.Combine(_folder, "data")}}"
-              cluster.members = [{ name = metered, raft-address = "127.0.0.1:{{ports[0]}}", client-urls = ["http://127.0.0.1:{{ports[1]}}"] }]
+              cluster.members = [
+                {
+                  name = metered
+                  raft-address = "127.0.0.1:{{ports[0]}}"
+                  client-urls = ["http://127.0.0.1:{{ports[1]}}"]
+                }
+              ]
               log.segment-bytes = 4MiB, limits.request-timeout = 30s
             }
             akka { loglevel = WARNING, stdout-loglevel = OFF }

@@ -23,7 +23,13 @@ public sealed class NodeLoggingTests : IDisposable
             harmony {
               name = logged
               data-dir = "{{Path.Combine(_folder, "data")}}"
-              cluster.members = [{ name = logged, raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}", client-urls = ["http://127.0.0.1:2379"] }]
+              cluster.members = [
+                {
+                  name = logged
+                  raft-address = "127.0.0.1:{{FreePorts.Take(1)[0]}}"
+                  client-urls = ["http://127.0.0.1:2379"]
+                }
+              ]
               log.segment-bytes = 4MiB
             }
             akka { loglevel = OFF, stdout-loglevel = OFF }

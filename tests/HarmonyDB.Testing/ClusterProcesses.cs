@@ -193,7 +193,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
         var dataFolder = _options.DataFolder?.Invoke(name) ?? Path.Combine(folder, "data");
         var configurationFile = Path.Combine(folder, "node.conf");
         var members = (_options.MembersFromAkkaCluster ? [position] : listed).Select(
-            i => $$"""    { name = n{{i + 1}}, raft-address = "{{RaftAddress(i)}}", client-urls = ["http://{{ClientHost(i)}}:{{_ports[(2 * i) + 1]}}"] }""");
+            i => $$"""    { name = n{{i + 1}}, raft-address = "{{RaftAddress(i)}}", """
+                + $$"""client-urls = ["http://{{ClientHost(i)}}:{{_ports[(2 * i) + 1]}}"] }""");
         Directory.CreateDirectory(folder);
         File.WriteAllText(configurationFile, $$"""
             harmony {

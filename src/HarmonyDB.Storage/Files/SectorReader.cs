@@ -46,7 +46,8 @@ internal static class SectorReader
         while (count < destination.Length)
         {
             var wanted = Math.Min(destination.Length - count, BlockBytes - (int)((offset + count) % BlockBytes));
-            if (!TryReadWithRetries(file, offset + count, destination.Slice(count, wanted), out var read, out var error))
+            if (!TryReadWithRetries(
+                file, offset + count, destination.Slice(count, wanted), out var read, out var error))
             {
                 unreadableAt = offset + count;
                 if (!IsDeviceReading(file, unreadableAt))

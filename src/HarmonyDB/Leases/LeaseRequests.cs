@@ -181,7 +181,8 @@ internal sealed class LeaseRequests<TRequester>
     {
         if (_lessor.TryGet(question.Lease, now, out TimeSpan timeToLive, out TimeSpan remaining))
         {
-            Answer(requester, new LeaseAnswer(question.Id, LeaseOutcome.Found, (long)timeToLive.TotalSeconds, remaining));
+            Answer(
+                requester, new LeaseAnswer(question.Id, LeaseOutcome.Found, (long)timeToLive.TotalSeconds, remaining));
         }
         else
         {

@@ -9,7 +9,11 @@ internal sealed class LeasesRun(NetworkNamespaces network, ApplicationCluster cl
 {
     // The defaults, scaled down. The lease still expires before the resolver decides.
     private const string Settings = """
-        akka.coordination.lease.harmony { heartbeat-timeout = 3s, heartbeat-interval = 300ms, lease-operation-timeout = 4s }
+        akka.coordination.lease.harmony {
+          heartbeat-timeout = 3s
+          heartbeat-interval = 300ms
+          lease-operation-timeout = 4s
+        }
         akka.cluster {
           down-removal-margin = 1ms
           split-brain-resolver { stable-after = 4s, down-all-when-unstable = off }

@@ -97,7 +97,8 @@ internal static class BitFlipsProgram
 
             try
             {
-                return $"{target.Name}-{target.Try(damage.Bytes, damage.Start, damage.End).ToString().ToLowerInvariant()}";
+                return $"{target.Name}-"
+                    + $"{target.Try(damage.Bytes, damage.Start, damage.End).ToString().ToLowerInvariant()}";
             }
             catch (Exception exception)
             {

@@ -62,7 +62,8 @@ internal static class LeaderStallProgram
 
                     Console.WriteLine(string.Create(
                         CultureInfo.InvariantCulture,
-                        $"  {leader.Name} stalled for {stall.TotalSeconds,2:F0} s: {(failover is { } after ? $"another led after {after.TotalSeconds:F2} s" : "it leads on")}, "
+                        $"  {leader.Name} stalled for {stall.TotalSeconds,2:F0} s: "
+                        + $"{(failover is { } after ? $"another led after {after.TotalSeconds:F2} s" : "it leads on")}, "
                         + $"{history.AcknowledgedCount} acknowledged"));
                 }
             }

@@ -9,7 +9,8 @@ public sealed class StraceLineParserTests
     public void Parse_Write_HasPathDataAndTimes()
     {
         var call = StraceLineParser.Parse(
-            "1795334828.415348 pwrite64(6</tmp/a b/1.log>, \"token-1 \\0\\1\\377\\\"\\n9\\0019\", 16, 0) = 16 <0.000026>")!;
+            "1795334828.415348 pwrite64(6</tmp/a b/1.log>, \"token-1 \\0\\1\\377\\\"\\n9\\0019\", 16, 0) "
+            + "= 16 <0.000026>")!;
         Assert.Equal((1795334828415348, 1795334828415374), (call.StartMicroseconds, call.EndMicroseconds));
         Assert.Equal(("pwrite64", "/tmp/a b/1.log", 16L), (call.Name, call.Descriptor, call.Result));
         Assert.Equal([.. "token-1 "u8, 0, 1, 0xff, (byte)'"', (byte)'\n', (byte)'9', 1, (byte)'9'], call.Data);
@@ -21,7 +22,8 @@ public sealed class StraceLineParserTests
         var call = StraceLineParser.Parse(
             "1795334828.416244 sendmsg(5<TCP:[127.0.0.1:54389->127.0.0.1:41692]>, {msg_name=NULL, msg_namelen=0, "
             + "msg_iov=[{iov_base=\"ab\", iov_len=2}, "
-            + "{iov_base=\") = c\", iov_len=5}], msg_iovlen=2, msg_controllen=0, msg_flags=0}, MSG_NOSIGNAL) = 7 <0.000071>")!;
+            + "{iov_base=\") = c\", iov_len=5}], msg_iovlen=2, msg_controllen=0, "
+            + "msg_flags=0}, MSG_NOSIGNAL) = 7 <0.000071>")!;
         Assert.Equal("TCP:[127.0.0.1:54389->127.0.0.1:41692]", call.Descriptor);
         Assert.Equal("ab) = c", Encoding.ASCII.GetString(call.Data));
     }

@@ -135,7 +135,8 @@ internal sealed class FaultInjector(
             network!.Heal();
         }
 
-        return $"cut: {cut.Name}{(leader is not null && cut.Lonely.Contains(ClusterProcesses.PositionOf(leader)) ? " (with the leader)" : "")}{killed}";
+        return $"cut: {cut.Name}"
+            + $"{(leader is not null && cut.Lonely.Contains(ClusterProcesses.PositionOf(leader)) ? " (with the leader)" : "")}{killed}";
     }
 
     private async Task<string> MoveLeaderAsync(

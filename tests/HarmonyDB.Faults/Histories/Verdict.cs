@@ -107,9 +107,11 @@ internal sealed class Verdict(RevisionHistory history, CallHistory calls)
                 .Select(r => $"REVISION {r}: {string.Join(", ", history.At(r))}"))
             .Concat(calls.Calls.Select(c => $"CALL {c}"))
             .Concat(leases.Select(
-                l => $"LEASE {l.Id}: {l.TimeToLive.TotalSeconds} s, renewed {l.Renewed}, let go {l.LetGo}, gone {l.Gone}, revoked {l.WasRevoked}"))
+                l => $"LEASE {l.Id}: {l.TimeToLive.TotalSeconds} s, renewed {l.Renewed}, "
+                    + $"let go {l.LetGo}, gone {l.Gone}, revoked {l.WasRevoked}"))
             .Concat(watches.SelectMany(w => w.Deliveries.Select(d =>
-                $"WATCH {w.Name} of {w.Range} from {w.StartRevision}, connection {d.Connection}: at {d.Revision}{(d.IsProgress ? " progress" : "")} {string.Join(", ", d.Events)}"))))
+                $"WATCH {w.Name} of {w.Range} from {w.StartRevision}, connection {d.Connection}: "
+                + $"at {d.Revision}{(d.IsProgress ? " progress" : "")} {string.Join(", ", d.Events)}"))))
         {
             file.WriteLine(line);
         }

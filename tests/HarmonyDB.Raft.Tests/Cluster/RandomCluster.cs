@@ -238,7 +238,8 @@ internal sealed class RandomCluster
                 voters.Add(learner);
             }
         }
-        var text = $"{string.Join(' ', voters.Select(voter => voter.Value))}|{string.Join(' ', learners.Select(learner => learner.Value))}";
+        var text = $"{string.Join(' ', voters.Select(voter => voter.Value))}|"
+            + $"{string.Join(' ', learners.Select(learner => learner.Value))}";
         var wasRefusedEarlier = leader.Node.Configuration.IsJoint
             || leader.Node.ConfigurationIndex > leader.Node.Commit;
         var result = leader.Node.ProposeConfiguration(TextConfigurationCodec.Encode(text));
@@ -466,7 +467,8 @@ internal sealed class RandomCluster
             }
         }
         var states = _cluster.Nodes.Values.Select(node =>
-            $"{node.Id} {node.Node.Role} term={node.Node.Term} commit={node.Node.Commit} last={node.Node.LastIndex} {node.Node.Configuration}");
+            $"{node.Id} {node.Node.Role} term={node.Node.Term} commit={node.Node.Commit} "
+            + $"last={node.Node.LastIndex} {node.Node.Configuration}");
         Assert.Fail($"The cluster did not recover after the faults stopped: {string.Join("; ", states)}.");
     }
 

@@ -39,7 +39,10 @@ internal static class NodeSettings
         harmony {
           name = {{NameOf(number)}}
           data-dir = "/simulated/{{NameOf(number)}}"
-          cluster.members = [{ name = {{NameOf(number)}}, raft-address = "{{AddressOf(number)}}" }, { name = other, raft-address = "127.0.0.1:3999" }]
+          cluster.members = [
+            { name = {{NameOf(number)}}, raft-address = "{{AddressOf(number)}}" }
+            { name = other, raft-address = "127.0.0.1:3999" }
+          ]
           limits.max-request-bytes = 4KiB
           raft.max-append-bytes = 4KiB
           log.segment-bytes = 128KiB

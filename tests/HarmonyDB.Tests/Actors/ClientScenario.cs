@@ -50,7 +50,10 @@ public abstract class ClientScenario : TestKit
           data-dir = "/unused"
           limits { {{limits}} }
           {{more}}
-          cluster.members = [{ name = n1, raft-address = "127.0.0.1:4053" }, { name = n2, raft-address = "127.0.0.1:4063" }]
+          cluster.members = [
+            { name = n1, raft-address = "127.0.0.1:4053" }
+            { name = n2, raft-address = "127.0.0.1:4063" }
+          ]
         }
         """));
 

@@ -335,7 +335,9 @@ public sealed class HarmonySettingsTests
     public void S19_From_Tls_NeedsNoInsecureBeyondLoopback()
     {
         ServerSettings settings = TestSettings.Read("""
-            harmony.cluster.members = [{ name = n1, raft-address = "127.0.0.1:4053", client-urls = ["https://10.0.0.1:2379"] }]
+            harmony.cluster.members = [
+              { name = n1, raft-address = "127.0.0.1:4053", client-urls = ["https://10.0.0.1:2379"] }
+            ]
             harmony.server.tls { cert-file = n1.pem, key-file = n1.key, trusted-ca-file = ca.pem }
             """).Server;
         Assert.Equal("10.0.0.1", settings.Listen!.Host);
@@ -356,7 +358,9 @@ public sealed class HarmonySettingsTests
     public void S19_From_TlsThatIsHalfSaid_IsAProblem(string tls, string scheme, string problem) => Assert.StartsWith(
         problem,
         TestSettings.Problem($$"""
-            harmony.cluster.members = [{ name = n1, raft-address = "127.0.0.1:4053", client-urls = ["{{scheme}}://127.0.0.1:2379"] }]
+            harmony.cluster.members = [
+              { name = n1, raft-address = "127.0.0.1:4053", client-urls = ["{{scheme}}://127.0.0.1:2379"] }
+            ]
             harmony.server.tls { {{tls}} }
             """),
         StringComparison.Ordinal);

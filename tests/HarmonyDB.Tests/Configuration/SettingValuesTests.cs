@@ -84,6 +84,8 @@ public sealed class SettingValuesTests
     public void ClientUrls_OneString_IsAListOfOne() => Assert.Equal(
         ["http://127.0.0.1:2379"],
         TestSettings.Read("""
-            harmony.cluster.members = [{ name = n1, raft-address = "127.0.0.1:1", client-urls = "http://127.0.0.1:2379" }]
+            harmony.cluster.members = [
+              { name = n1, raft-address = "127.0.0.1:1", client-urls = "http://127.0.0.1:2379" }
+            ]
             """).Self.ClientUrls);
 }

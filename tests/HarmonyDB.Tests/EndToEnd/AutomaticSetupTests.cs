@@ -85,7 +85,10 @@ public sealed class AutomaticSetupTests : IAsyncLifetime, IDisposable
         ActorSystem Node(int index, string role) => Create($$"""
             common { cluster.expected-members = 1, limits.request-timeout = 50s }
             harmony = ${common} { data-dir = "{{_folder.File($"{index}")}}" }
-            harmony.databases.archive = ${common} { data-dir = "{{_folder.File($"archive-{index}")}}", cluster.role = archive }
+            harmony.databases.archive = ${common} {
+              data-dir = "{{_folder.File($"archive-{index}")}}"
+              cluster.role = archive
+            }
             akka {
               actor.provider = cluster
               remote.dot-netty.tcp { hostname = 127.0.0.1, port = {{ports[index]}} }

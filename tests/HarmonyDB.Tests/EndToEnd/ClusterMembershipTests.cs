@@ -240,7 +240,11 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         Assert.Contains(
             "must be odd", TestSettings.Problem("harmony.cluster.expected-members = 4"), StringComparison.Ordinal);
         var settings = HarmonySettings.From(ConfigurationFactory.ParseString("""
-            harmony { name = n1, data-dir = "/simulated/n1", cluster.members = [{ name = n1, raft-address = "LocalHost:4053" }] }
+            harmony {
+              name = n1
+              data-dir = "/simulated/n1"
+              cluster.members = [{ name = n1, raft-address = "LocalHost:4053" }]
+            }
             """ + "\n" + On));
         Assert.Equal(("localhost:4053", "localhost:4053"), (settings.Self.Name, settings.Self.RaftAddress));
     }

@@ -266,7 +266,10 @@ public sealed class MaintenanceTests : IAsyncLifetime
             harmony {
               name = {{name}}
               data-dir = "{{_folder.File(name)}}"
-              cluster { birth-probe-interval = 50ms, members = [{ name = {{name}}, raft-address = "{{Address(name)}}" }] }
+              cluster {
+                birth-probe-interval = 50ms
+                members = [{ name = {{name}}, raft-address = "{{Address(name)}}" }]
+              }
               log.segment-bytes = 4MiB
               limits.request-timeout = 30s
             }

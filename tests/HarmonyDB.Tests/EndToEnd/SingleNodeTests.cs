@@ -252,8 +252,14 @@ public sealed class SingleNodeTests : IAsyncLifetime
     {
         int port = FreePorts.Take(1)[0];
         IHarmonyDb database = HarmonyDb.Get(System($$"""
-            akka { actor.provider = remote, remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}}, maximum-frame-size = 4MiB } }
-            harmony.cluster.members = [{ name = n1, raft-address = "127.0.0.1:{{port}}" }, { name = n2, raft-address = "127.0.0.1:2" }]
+            akka {
+              actor.provider = remote
+              remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}}, maximum-frame-size = 4MiB }
+            }
+            harmony.cluster.members = [
+              { name = n1, raft-address = "127.0.0.1:{{port}}" }
+              { name = n2, raft-address = "127.0.0.1:2" }
+            ]
             """)).WithTimeout(TimeSpan.FromMilliseconds(200));
         var read = new RangeRequest(Bytes("a")) { Serializable = true };
         TxnCompare compare = TxnCompare.Version(Bytes("a"), TxnCompareResult.Equal, 0);
@@ -319,7 +325,10 @@ public sealed class SingleNodeTests : IAsyncLifetime
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0, maximum-frame-size = 1600KiB }
             harmony.limits.max-request-bytes = 1537KiB
-            harmony.cluster.members = [{ name = n1, raft-address = "127.0.0.1:1" }, { name = n2, raft-address = "127.0.0.1:2" }]
+            harmony.cluster.members = [
+              { name = n1, raft-address = "127.0.0.1:1" }
+              { name = n2, raft-address = "127.0.0.1:2" }
+            ]
             """)));
         Assert.Contains(
             "akka.remote.dot-netty.tcp.maximum-frame-size is 1638400 bytes",

@@ -149,9 +149,11 @@ internal static class HistoryAssert
             expected.More == actual.More, $"seed {seed}: expected more to be {expected.More}, got {actual.More}");
         Assert.Equal(
             expected.KeyValues.Select(
-                k => $"{Convert.ToHexString(k.Key.Span)} {k.CreateRevision} {k.ModRevision} {k.Version} {k.Lease} {k.Value.ToBase64()}"),
+                k => $"{Convert.ToHexString(k.Key.Span)} {k.CreateRevision} {k.ModRevision} {k.Version} "
+                    + $"{k.Lease} {k.Value.ToBase64()}"),
             actual.KeyValues.Select(
-                k => $"{Convert.ToHexString(k.Key.Span)} {k.CreateRevision} {k.ModRevision} {k.Version} {k.Lease} {Convert.ToBase64String(k.Value.Span)}"));
+                k => $"{Convert.ToHexString(k.Key.Span)} {k.CreateRevision} {k.ModRevision} {k.Version} "
+                    + $"{k.Lease} {Convert.ToBase64String(k.Value.Span)}"));
     }
 
     /// <summary>Every byte of the history.</summary>

@@ -217,5 +217,6 @@ public sealed class HistoryTests : IDisposable
     private string At(long revision) => string.Join(
         ' ',
         _keyspace.Range(new RangeRequest(new byte[] { 0 }, new byte[] { 0 }) { Revision = revision }).KeyValues
-            .Select(k => $"{System.Text.Encoding.UTF8.GetString(k.Key.Span)}={System.Text.Encoding.UTF8.GetString(k.Value.Span)}"));
+            .Select(k => $"{System.Text.Encoding.UTF8.GetString(k.Key.Span)}="
+                + $"{System.Text.Encoding.UTF8.GetString(k.Value.Span)}"));
 }

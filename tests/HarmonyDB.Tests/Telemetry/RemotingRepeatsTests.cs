@@ -7,7 +7,8 @@ namespace HarmonyDB.Tests.Telemetry;
 public sealed class RemotingRepeatsTests
 {
     private const string Writer =
-        "akka.tcp://harmony@127.0.0.1:4053/system/endpointManager/reliableEndpointWriter-akka.tcp%3A%2F%2Fharmony%40127.0.0.1%3A4063-";
+        "akka.tcp://harmony@127.0.0.1:4053/system/endpointManager/"
+        + "reliableEndpointWriter-akka.tcp%3A%2F%2Fharmony%40127.0.0.1%3A4063-";
 
     private readonly RemotingRepeats _repeats = new();
     private TimeSpan _now;

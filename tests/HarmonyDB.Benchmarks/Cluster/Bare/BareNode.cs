@@ -33,7 +33,11 @@ internal static class BareNode
     public static async Task<int> RunAsync(int member, IReadOnlyList<int> ports, string folder)
     {
         var system = HarmonyConfig.CreateActorSystem(ConfigurationFactory.ParseString($$"""
-            harmony { name = bare, data-dir = unused, cluster.members = [{ name = bare, raft-address = "127.0.0.1:{{ports[1 + member]}}" }] }
+            harmony {
+              name = bare
+              data-dir = unused
+              cluster.members = [{ name = bare, raft-address = "127.0.0.1:{{ports[1 + member]}}" }]
+            }
             {{NodeDispatchers.Definitions}}
             """));
         using var log = new BareLog(Path.Combine(folder, $"{member}.data"));
