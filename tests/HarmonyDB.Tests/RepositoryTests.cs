@@ -17,6 +17,14 @@ public sealed partial class RepositoryTests
     public void Code_OfSourceAndTests_IsFinished() => Assert.DoesNotContain(
         Files("src").Concat(Files("tests")), f => Unfinished().IsMatch(f.Text));
 
+    // dotnet format does not check the width.
+    [Fact]
+    public void Lines_OfCode_HaveAtMost120Columns() => Assert.Empty(
+        from file in Files("src").Concat(Files("tests")).Concat(Files("samples"))
+        from line in file.Text.ReplaceLineEndings("\n").Split('\n').Index()
+        where line.Item.Length > 120
+        select $"{file.Path}:{line.Index + 1}");
+
     // Such a test would pass without having run. It must be a SkippableFact and throw SkipException.
     [Fact]
     public void Tests_ThatCannotRunHere_DoNotReturnEarly() => Assert.Empty(

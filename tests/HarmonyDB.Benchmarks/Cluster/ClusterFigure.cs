@@ -42,6 +42,23 @@ internal sealed record ClusterFigure(string Name, string Verb, string Meaning, d
     /// <summary>The limit as text.</summary>
     public string LimitText => string.Create(CultureInfo.InvariantCulture, $"{(IsCeiling ? "<=" : ">=")} {Limit}");
 
+    /// <summary>Whether a part of <c>--only</c> names a figure, or its beginning up to a hyphen.</summary>
+    /// <remarks>The first word of the figure's name may be left out.</remarks>
+    public static bool Selects(string part, string figure) =>
+        $"{figure}-".StartsWith($"{part}-", StringComparison.Ordinal)
+        || $"{figure.Split('-', 2)[^1]}-".StartsWith($"{part}-", StringComparison.Ordinal);
+
+    /// <summary>Checks that each part of <c>--only</c> selects a figure.</summary>
+    /// <exception cref="FormatException">One does not.</exception>
+    public static void CheckSelection(string[] only, ClusterFigure[] figures)
+    {
+        if (only.FirstOrDefault(part => !figures.Any(figure => Selects(part, figure.Name))) is { } unknown)
+        {
+            throw new FormatException(
+                $"'--only {unknown}': the figures are {string.Join(", ", figures.Select(figure => figure.Name))}.");
+        }
+    }
+
     /// <summary>Whether a value satisfies the limit.</summary>
     public bool IsReached(double value) => IsCeiling ? value <= Limit : value >= Limit;
 

@@ -34,12 +34,7 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(bool check)
     {
-        if (only.FirstOrDefault(part => !All.Any(figure => Selects(part, figure.Name))) is { } unknown)
-        {
-            throw new FormatException(
-                $"'--only {unknown}': the figures are {string.Join(", ", All.Select(figure => figure.Name))}.");
-        }
-
+        ClusterFigure.CheckSelection(only, All);
         if (All.Take(3).Any(figure => Wants(figure.Name)))
         {
             await CompareWithPeersAsync();
@@ -64,9 +59,7 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
         return ClusterFigure.Report(_figures, check, All);
     }
 
-    private static bool Selects(string part, string figure) => figure == part || figure == $"{Verb}-{part}";
-
-    private bool Wants(string figure) => only.Length == 0 || only.Any(part => Selects(part, figure));
+    private bool Wants(string figure) => only.Length == 0 || only.Any(part => ClusterFigure.Selects(part, figure));
 
     private Task CompareWithPeersAsync() => WithServersAsync(1, async remote =>
     {

@@ -45,12 +45,7 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(bool check)
     {
-        if (only.FirstOrDefault(part => !All.Any(figure => Selects(part, figure.Name))) is { } unknown)
-        {
-            throw new FormatException(
-                $"'--only {unknown}': the figures are {string.Join(", ", All.Select(figure => figure.Name))}.");
-        }
-
+        ClusterFigure.CheckSelection(only, All);
         bool hasPeer = arguments.Text("--peer", "postgres") switch
         {
             "postgres" => Wants("journal-replicated", "journal-recovery", "journal-1n"),
@@ -72,11 +67,6 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         return check && missed.Length > 0 ? 1 : 0;
     }
 
-    // A figure's name, or its beginning up to a hyphen; "journal-" may be left out.
-    private static bool Selects(string part, string figure) =>
-        $"{figure}-".StartsWith($"{part}-", StringComparison.Ordinal)
-        || $"{figure}-".StartsWith($"journal-{part}-", StringComparison.Ordinal);
-
     // Spreads a load evenly over the hosts, beginning with another one in each round, and adds up their rates.
     private static async Task<double> SpreadAsync(LoadHost[] hosts, int round, Func<Func<int, int>, string> line)
     {
@@ -86,8 +76,8 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
     }
 
     private bool Wants(params string[] groups) => All.Any(figure =>
-        groups.Any(group => Selects(group, figure.Name))
-        && (only.Length == 0 || only.Any(part => Selects(part, figure.Name))));
+        groups.Any(group => ClusterFigure.Selects(group, figure.Name))
+        && (only.Length == 0 || only.Any(part => ClusterFigure.Selects(part, figure.Name))));
 
     private Load Rate(int actors, string? tag = null) => (hosts, round) =>
         SpreadAsync(hosts, round, share => $"rate {share(actors)} {_milliseconds} {tag}".TrimEnd());

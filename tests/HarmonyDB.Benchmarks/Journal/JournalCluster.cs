@@ -1,4 +1,3 @@
-using HarmonyDB.Benchmarks.Projections;
 using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Journal;

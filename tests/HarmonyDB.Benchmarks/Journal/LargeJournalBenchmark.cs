@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using HarmonyDB.Benchmarks.Cluster;
-using HarmonyDB.Benchmarks.Projections;
 using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Journal;

@@ -35,12 +35,7 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(bool check)
     {
-        if (only.FirstOrDefault(part => !All.Any(figure => Selects(part, figure.Name))) is { } unknown)
-        {
-            throw new FormatException(
-                $"'--only {unknown}': the figures are {string.Join(", ", All.Select(figure => figure.Name))}.");
-        }
-
+        ClusterFigure.CheckSelection(only, All);
         bool hasPeer = arguments.Text("--peer", "marten") switch
         {
             "marten" => true,
@@ -53,17 +48,8 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
         await WithClusterAsync(3, Wants("p99-ms"), MeasureLatencyAsync);
         await WithClusterAsync(3, Wants("takeover-s", "takeover-graceful-s"), MeasureTakeoversAsync);
         await WithClusterAsync(3, Wants("idle-entries"), MeasureIdleAsync);
-
-        _figures.Print(Console.Out);
-        ClusterFigure[] missed = [.. All.Where(f => _figures.Find(f.Name) is { } value && !f.IsReached(value))];
-        Array.ForEach(missed, f => Console.WriteLine($"missed: {f.Name} must be {f.LimitText}: {f.Meaning}"));
-        return check && missed.Length > 0 ? 1 : 0;
+        return ClusterFigure.Report(_figures, check, All);
     }
-
-    // A figure's name, or its beginning up to a hyphen; the prefix may be left out.
-    private static bool Selects(string part, string figure) =>
-        $"{figure}-".StartsWith($"{part}-", StringComparison.Ordinal)
-        || $"{figure}-".StartsWith($"{Prefix}{part}-", StringComparison.Ordinal);
 
     // Marten needs other versions of this solution's packages, so it is a program of its own. Returns its path.
     private static string BuildMarten()
@@ -109,7 +95,7 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
     }
 
     private bool Wants(params string[] figures) =>
-        only.Length == 0 || only.Any(part => figures.Any(figure => Selects(part, Prefix + figure)));
+        only.Length == 0 || only.Any(part => figures.Any(figure => ClusterFigure.Selects(part, Prefix + figure)));
 
     private void Add(string figure, double value, string unit)
     {
