@@ -28,7 +28,10 @@ using HarmonyDB.Cli.Playground;
 
 namespace HarmonyDB.Cli;
 
-/// <summary>Builds the command tree, runs the chosen command, and turns failures into two lines on the error stream and an exit code.</summary>
+/// <summary>
+/// Builds the command tree, runs the chosen command, and turns failures into two lines on the error stream and an exit
+/// code.
+/// </summary>
 internal sealed class HarmonyCommandLine
 {
     // Without response files: a key or value that begins with @ is meant as it stands.
@@ -210,7 +213,9 @@ internal sealed class HarmonyCommandLine
         }
 
         // An option that is not known is taken for an argument where one has its place.
-        var mistyped = result.Tokens.FirstOrDefault(token => token.Type == TokenType.Argument && token.Value.StartsWith("--", StringComparison.Ordinal))?.Value ?? result.UnmatchedTokens[0];
+        var mistyped = result.Tokens.FirstOrDefault(token =>
+                token.Type == TokenType.Argument && token.Value.StartsWith("--", StringComparison.Ordinal))?.Value
+            ?? result.UnmatchedTokens[0];
         var command = result.CommandResult.Command;
         var options = OptionsOf(command).Where(option => !option.Hidden);
         var names = command.Subcommands.Select(known => known.Name).Concat(options.Select(option => option.Name));

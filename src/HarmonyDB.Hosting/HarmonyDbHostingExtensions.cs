@@ -78,7 +78,8 @@ public static class HarmonyDbHostingExtensions
         return services.AddAkka(actorSystemName, (akka, _) => builder(akka));
     }
 
-    /// <inheritdoc cref="AddAkka(IServiceCollection, string, Func{AkkaConfigurationBuilder, AkkaConfigurationBuilder})"/>
+    /// <inheritdoc
+    /// cref="AddAkka(IServiceCollection, string, Func{AkkaConfigurationBuilder, AkkaConfigurationBuilder})"/>
     public static IServiceCollection AddAkka(
         this IServiceCollection services,
         string actorSystemName,

@@ -83,14 +83,17 @@ try
 {
     var arguments = new Arguments(
         [.. args.Where(argument => argument is not (Check or CheckAllocation))],
-        "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib", "--entries", "--peer",
+        "--seconds", "--value-bytes", "--keys", "--rounds", "--only", "--dir", "--open-mib", "--file", "--mib",
+        "--entries", "--peer",
         "--watchers", "--in-flight", "--readers", "--times", "--of", "--member", "--ports", "--events",
         "--scale-events", "--streams", "--cgroup", "--join");
-    string[] only = arguments.Text("--only", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    string[] only = arguments.Text("--only", "")
+        .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     switch (arguments.Verb)
     {
         case "cluster":
-            return await ClusterScorecard.RunAsync(only, arguments.Options.Where(option => option.Key != "--only"), args.Contains(Check));
+            return await ClusterScorecard.RunAsync(
+                only, arguments.Options.Where(option => option.Key != "--only"), args.Contains(Check));
         case RequestsBenchmark.Verb:
             StopInGoodOrder();
             return await RequestsBenchmark.RunAsync(
@@ -114,7 +117,8 @@ try
             return await new BuildsBenchmark(
                 new StandardLoads(arguments.Number("--value-bytes", 256, 0, 1 << 20), only),
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 2, 1, 3600)),
-                arguments.Number("--rounds", 15, 1, 1_000)).RunAsync(arguments.Text("--of", "").Split(',', StringSplitOptions.RemoveEmptyEntries), stopping.Token);
+                arguments.Number("--rounds", 15, 1, 1_000)).RunAsync(
+                    arguments.Text("--of", "").Split(',', StringSplitOptions.RemoveEmptyEntries), stopping.Token);
         case "watch-fanout":
             return await WatchFanout.RunAsync(
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 5, 1, 3600)),
@@ -149,7 +153,8 @@ try
                 args.Contains(Check),
                 stopping.Token);
         case "bulk-elections":
-            return await BulkElections.RunAsync(arguments.Number("--mib", 5 << 10, 64, 1 << 20), args.Contains(Check), stopping.Token);
+            return await BulkElections.RunAsync(
+                arguments.Number("--mib", 5 << 10, 64, 1 << 20), args.Contains(Check), stopping.Token);
         case CollectionsBenchmark.Verb:
             StopInGoodOrder();
             return await new CollectionsBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
@@ -200,9 +205,12 @@ try
                 args.Contains(Check));
         case BareNode.Verb:
             return await BareNode.RunAsync(
-                arguments.Number("--member", 0, 0, 2), [.. arguments.Text("--ports", "").Split(',').Select(int.Parse)], arguments.Text("--dir", Path.GetTempPath()));
+                arguments.Number("--member", 0, 0, 2),
+                [.. arguments.Text("--ports", "").Split(',').Select(int.Parse)],
+                arguments.Text("--dir", Path.GetTempPath()));
         case KilledWriter.Verb:
-            return KilledWriter.Write(arguments.Text("--file", ""), (long)arguments.Number("--mib", 1024, 1, 1 << 20) << 20);
+            return KilledWriter.Write(
+                arguments.Text("--file", ""), (long)arguments.Number("--mib", 1024, 1, 1 << 20) << 20);
         default:
             throw new FormatException($"'{arguments.Verb}' is no verb.");
     }
@@ -213,7 +221,8 @@ catch (FormatException exception)
     Console.Error.WriteLine(Usage);
     return 2;
 }
-catch (Exception exception) when (exception is TimeoutException or InvalidOperationException or OperationCanceledException)
+catch (Exception exception)
+    when (exception is TimeoutException or InvalidOperationException or OperationCanceledException)
 {
     Console.Error.WriteLine($"FAILED: {exception.Message}");
     return 1;

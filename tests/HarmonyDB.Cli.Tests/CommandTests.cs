@@ -154,9 +154,10 @@ public sealed class CommandTests
 
         Assert.Equal(
             """
-            {"header":{"cluster_id":"1","member_id":"161","revision":"2","raft_term":"3"},"kvs":[{"key":"YQ==","value":"AP8=","create_revision":"2","mod_revision":"2","version":"1","lease":"0"}],"more":false,"count":"1"}
-
-            """.ReplaceLineEndings("\n"),
+            {"header":{"cluster_id":"1","member_id":"161","revision":"2","raft_term":"3"},
+            "kvs":[{"key":"YQ==","value":"AP8=","create_revision":"2","mod_revision":"2","version":"1","lease":"0"}],
+            "more":false,"count":"1"}
+            """.ReplaceLineEndings("") + "\n",
             run.Output);
     }
 

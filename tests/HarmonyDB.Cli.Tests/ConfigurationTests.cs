@@ -56,7 +56,8 @@ public sealed class ConfigurationTests : IDisposable
     public async Task S16_Start_WrongSettings_TellsEveryProblemAndExitsWith2()
     {
         var file = Path.Combine(_folder, "node.conf");
-        await File.WriteAllTextAsync(file, "harmony { name = n9, raft.heartbeat-interval = 1h, store.page-syze = 4KiB }");
+        await File.WriteAllTextAsync(
+            file, "harmony { name = n9, raft.heartbeat-interval = 1h, store.page-syze = 4KiB }");
         var run = new CommandRun();
         await run.RunAsync("start", "--config", file, "--set", "harmony.limits.max-batch-commands=-1");
 

@@ -147,7 +147,9 @@ public sealed partial class JournalTests
             harmony {
               name = r
               data-dir = "{{data.Replace('\\', '/')}}"
-              cluster.members = [{ name = r, raft-address = "{{address}}", client-urls = ["http://127.0.0.1:{{FreePorts.Take(1)[0]}}"] }]
+              cluster.members = [
+                { name = r, raft-address = "{{address}}", client-urls = ["http://127.0.0.1:{{FreePorts.Take(1)[0]}}"] }
+              ]
               log.segment-bytes = 16MiB
             }
             """));

@@ -43,7 +43,9 @@ public sealed class StoreCommandTests : IDisposable
         Assert.Equal(ExitCode.Success, run.ExitCode);
         using var json = JsonDocument.Parse(run.Output);
         Assert.Equal("42", json.RootElement.GetProperty("mark").GetString());
-        Assert.Equal(["1", "0", "2000"], json.RootElement.GetProperty("trees").EnumerateArray().Select(tree => tree.GetProperty("entries").GetString()));
+        Assert.Equal(["1", "0", "2000"], json.RootElement.GetProperty("trees")
+            .EnumerateArray()
+            .Select(tree => tree.GetProperty("entries").GetString()));
         Assert.Contains("users", (await RunAsync("store", "stat", _file)).Output, StringComparison.Ordinal);
     }
 
@@ -93,7 +95,9 @@ public sealed class StoreCommandTests : IDisposable
     {
         var text = Path.Combine(_folder, "s.txt");
         var copy = Path.Combine(_folder, "copy.hdb");
-        Assert.Equal("2,001 records of 3 trees written to " + text + "\n", (await RunAsync("store", "dump", _file, "-o", text)).Output);
+        Assert.Equal(
+            "2,001 records of 3 trees written to " + text + "\n",
+            (await RunAsync("store", "dump", _file, "-o", text)).Output);
         var piped = await RunAsync("store", "dump", _file);
         Assert.Equal(await File.ReadAllBytesAsync(text), piped.Bytes.ToArray());
 
@@ -127,7 +131,8 @@ public sealed class StoreCommandTests : IDisposable
         }
 
         await File.WriteAllBytesAsync(_file, file);
-        Assert.Equal(ExitCode.Failed, (await RunAsync("store", "dump", _file, "-o", Path.Combine(_folder, "s.txt"))).ExitCode);
+        Assert.Equal(
+            ExitCode.Failed, (await RunAsync("store", "dump", _file, "-o", Path.Combine(_folder, "s.txt"))).ExitCode);
         Assert.Equal(["s.hdb", "s.hdb.lock"], Directory.GetFiles(_folder).Select(Path.GetFileName).Order());
     }
 
@@ -158,7 +163,8 @@ public sealed class StoreCommandTests : IDisposable
         Assert.Equal(ExitCode.Success, (await RunAsync("store", "check", _file)).ExitCode);
         using (Store.Open(_file, new StoreOptions { Disk = new SystemDisk() }))
         {
-            Assert.Contains("in use", (await RunAsync("store", "compact", _file, "--in-place")).Error, StringComparison.Ordinal);
+            Assert.Contains(
+                "in use", (await RunAsync("store", "compact", _file, "--in-place")).Error, StringComparison.Ordinal);
         }
     }
 
@@ -170,9 +176,12 @@ public sealed class StoreCommandTests : IDisposable
         Assert.Equal(ExitCode.Success, (await RunAsync("store", "compact", _file, "-o", small)).ExitCode);
         Assert.Equal(file, await File.ReadAllBytesAsync(_file));
         Assert.InRange(new FileInfo(small).Length, 1, file.Length - 4096);
-        Assert.Equal((await RunAsync("store", "dump", _file)).Bytes.ToArray(), (await RunAsync("store", "dump", small)).Bytes.ToArray());
+        Assert.Equal(
+            (await RunAsync("store", "dump", _file)).Bytes.ToArray(),
+            (await RunAsync("store", "dump", small)).Bytes.ToArray());
         Assert.Equal(ExitCode.Usage, (await RunAsync("store", "compact", _file, "-o", small)).ExitCode);
-        Assert.Equal(ExitCode.Usage, (await RunAsync("store", "compact", _file, "-o", small + "2", "--in-place")).ExitCode);
+        Assert.Equal(
+            ExitCode.Usage, (await RunAsync("store", "compact", _file, "-o", small + "2", "--in-place")).ExitCode);
     }
 
     [Fact]
@@ -188,10 +197,13 @@ public sealed class StoreCommandTests : IDisposable
             Assert.Equal(42, Number(json, "mark"));
         }
 
-        Assert.Equal(await File.ReadAllBytesAsync(backup), (await RunAsync("store", "backup", _file, "-")).Bytes.ToArray());
+        Assert.Equal(
+            await File.ReadAllBytesAsync(backup), (await RunAsync("store", "backup", _file, "-")).Bytes.ToArray());
         Assert.Equal(ExitCode.Usage, (await RunAsync("store", "backup", _file, backup)).ExitCode);
         Assert.Equal(ExitCode.Success, (await RunAsync("store", "restore", restored, backup)).ExitCode);
-        Assert.Equal((await RunAsync("store", "dump", _file)).Bytes.ToArray(), (await RunAsync("store", "dump", restored)).Bytes.ToArray());
+        Assert.Equal(
+            (await RunAsync("store", "dump", _file)).Bytes.ToArray(),
+            (await RunAsync("store", "dump", restored)).Bytes.ToArray());
         Assert.Equal(ExitCode.Success, (await RunAsync("store", "check", restored)).ExitCode);
         Assert.Equal(ExitCode.Usage, (await RunAsync("store", "restore", restored, backup)).ExitCode);
         Assert.Equal(
@@ -202,7 +214,8 @@ public sealed class StoreCommandTests : IDisposable
     [SkippableTheory]
     [InlineData("dump")]
     [InlineData("backup", "-")]
-    public async Task DumpAndBackup_NobodyReadsTheOutputAnyMore_FailAsOtherProgramsDo(string command, params string[] target)
+    public async Task DumpAndBackup_NobodyReadsTheOutputAnyMore_FailAsOtherProgramsDo(
+        string command, params string[] target)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -213,9 +226,14 @@ public sealed class StoreCommandTests : IDisposable
         pipe.DisposeLocalCopyOfClientHandle();
 
         // .NET's stream takes bytes for which there is no reader, as this one does.
-        var run = new CommandRun { ByteOutput = new StandardOutputStream(Stream.Null, (int)pipe.SafePipeHandle.DangerousGetHandle()) };
+        var run = new CommandRun
+        {
+            ByteOutput = new StandardOutputStream(Stream.Null, (int)pipe.SafePipeHandle.DangerousGetHandle()),
+        };
         await run.RunAsync(["store", command, _file, .. target]);
-        Assert.Equal((ExitCode.OutputClosed, "error: the output was closed before all of it was written\n"), (run.ExitCode, run.Error));
+        Assert.Equal(
+            (ExitCode.OutputClosed, "error: the output was closed before all of it was written\n"),
+            (run.ExitCode, run.Error));
     }
 
     [Fact]
@@ -232,7 +250,8 @@ public sealed class StoreCommandTests : IDisposable
         var run = await RunAsync("store", "restore", restored, backup);
 
         Assert.Equal((ExitCode.Success, ""), (run.ExitCode, run.Error));
-        Assert.Equal((await RunAsync("store", "dump", _file)).Output, (await RunAsync("store", "dump", restored)).Output);
+        Assert.Equal(
+            (await RunAsync("store", "dump", _file)).Output, (await RunAsync("store", "dump", restored)).Output);
     }
 
     [Fact]
@@ -264,10 +283,15 @@ public sealed class StoreCommandTests : IDisposable
     public async Task Get_KeysAndTrees_AreTextOrHex()
     {
         Assert.Equal("name 7\n", (await RunAsync("store", "get", _file, "users", "user00007")).Output);
-        Assert.StartsWith("0000", (await RunAsync("store", "get", _file, "00ff", "010203", "--hex")).Output, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "0000",
+            (await RunAsync("store", "get", _file, "00ff", "010203", "--hex")).Output,
+            StringComparison.Ordinal);
         Assert.Equal(ExitCode.NotFound, (await RunAsync("store", "get", _file, "users", "nobody")).ExitCode);
         Assert.Equal(ExitCode.NotFound, (await RunAsync("store", "get", _file, "nothing", "nobody")).ExitCode);
-        Assert.Equal(ExitCode.Usage, (await RunAsync("store", "get", _file, "users", "--endpoints", "http://a:1", "x")).ExitCode);
+        Assert.Equal(
+            ExitCode.Usage,
+            (await RunAsync("store", "get", _file, "users", "--endpoints", "http://a:1", "x")).ExitCode);
     }
 
     [Fact]
@@ -275,9 +299,11 @@ public sealed class StoreCommandTests : IDisposable
     {
         var run = await RunAsync("store", "pages", _file, "-w", "json");
         using var json = JsonDocument.Parse(run.Output);
-        var kinds = json.RootElement.GetProperty("pages").EnumerateArray().Select(page => page.GetProperty("kind").GetString()).ToHashSet();
+        var kinds = json.RootElement.GetProperty("pages").EnumerateArray()
+            .Select(page => page.GetProperty("kind").GetString()).ToHashSet();
         Assert.Superset(new HashSet<string?> { "meta", "branch", "leaf", "large value" }, kinds);
-        Assert.Contains("HARMONY", (await RunAsync("store", "pages", _file, "--page", "0")).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "HARMONY", (await RunAsync("store", "pages", _file, "--page", "0")).Output, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Usage, (await RunAsync("store", "pages", _file, "--page", "99999")).ExitCode);
     }
 

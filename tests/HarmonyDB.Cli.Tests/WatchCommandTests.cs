@@ -18,7 +18,10 @@ public sealed class WatchCommandTests
         Assert.EndsWith("compacted; the oldest revision to watch from is 40\n", run.Error, StringComparison.Ordinal);
         Assert.Equal("PUT\ta1\tone\nDELETE\ta2\n", run.Output);
         var request = Assert.Single(client.WatchRequests);
-        Assert.Equal((5L, "a", "b"), (request.StartRevision, Encoding.UTF8.GetString(request.Key.Span), Encoding.UTF8.GetString(request.RangeEnd.Span)));
+        Assert.Equal((5L, "a", "b"), (
+            request.StartRevision,
+            Encoding.UTF8.GetString(request.Key.Span),
+            Encoding.UTF8.GetString(request.RangeEnd.Span)));
     }
 
     [Fact]
@@ -27,9 +30,11 @@ public sealed class WatchCommandTests
         var run = await CommandRun.OfAsync(Client(), "watch", "a1", "-w", "json");
         Assert.Equal(
             """
-            {"header":{"cluster_id":"1","member_id":"2","revision":"6","raft_term":"3"},"events":[{"type":"PUT","kv":{"key":"YTE=","value":"b25l","create_revision":"6","mod_revision":"6","version":"1","lease":"0"}},{"type":"DELETE","kv":{"key":"YTI=","value":"","create_revision":"0","mod_revision":"6","version":"0","lease":"0"}}]}
-
-            """.ReplaceLineEndings("\n"),
+            {"header":{"cluster_id":"1","member_id":"2","revision":"6","raft_term":"3"},"events":[{"type":"PUT",
+            "kv":{"key":"YTE=","value":"b25l","create_revision":"6","mod_revision":"6","version":"1","lease":"0"}},
+            {"type":"DELETE",
+            "kv":{"key":"YTI=","value":"","create_revision":"0","mod_revision":"6","version":"0","lease":"0"}}]}
+            """.ReplaceLineEndings("") + "\n",
             run.Output);
     }
 

@@ -4,7 +4,9 @@ using Permission = HarmonyDB.Server.Etcd.Permission;
 
 namespace HarmonyDB.Collections.Tests;
 
-/// <summary>The collections on a member, on a node without data and over gRPC; with auth, and across a restore.</summary>
+/// <summary>
+/// The collections on a member, on a node without data and over gRPC; with auth, and across a restore.
+/// </summary>
 public sealed class RouteTests : IDisposable
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);

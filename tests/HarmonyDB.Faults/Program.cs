@@ -29,7 +29,7 @@ using HarmonyDB.Testing;
 const string Usage = """
     usage: HarmonyDB.Faults VERB [OPTION VALUE] ...
 
-      kill-leader   kills the leader repeatedly while clients write; no acknowledged write may be lost
+      kill-leader   kills the leader repeatedly under load; no acknowledged write may be lost
                     --rounds N (10)  --nodes N (3)  --writers N (8)  --seed N (random)
       kills         kills one, two or all members under load; no write may be lost and no read be stale
                     --kills N (100)  --seed N (random)
@@ -58,11 +58,12 @@ const string Usage = """
                     --minutes N (10)  --writers N (64)
       unreadable-sectors
                     makes part of a store unreadable; the rest must be read and salvaged (needs root)
-      membership    members join, vote, lead, leave and are replaced while clients write; no acknowledged write may be lost
+      membership    members join, vote, lead, leave and are replaced under load; no acknowledged write may be lost
                     --rounds N (10)  --writers N (8)
       dataless      a node without data works on while the leader is killed or stopped; no caller may see an error
                     --rounds N (50)
-      journal       sharded actors and a projection under kills, pauses and partitions; no event lost, repeated or skipped
+      journal       sharded actors and a projection under kills, pauses and partitions; no event may be lost,
+                    repeated or skipped
                     --rounds N (30)  --seed N (random)
       collections   random transactions over all types, and a queue whose consumers' clocks are an hour apart, under
                     kills, pauses and partitions; then without each kind of guard, which its checker must notice
@@ -72,7 +73,8 @@ const string Usage = """
                     --rounds N (35)  --seed N (random)
       large-entries deletes, revokes and compacts all keys at once under 512 MiB, with a kill in each (needs prlimit)
                     --count N (5000000) keys
-      clock-steps   wall clocks step back and forward during an outage; a leader must emerge within 5 s (needs root and cc)
+      clock-steps   wall clocks step back and forward during an outage; a leader must emerge within 5 s
+                    (needs root and cc)
                     --rounds N (4)
       leases        partitions, pauses and kills in an Akka.Cluster; never two holders of a lease or two singletons,
                     and exactly one side survives (needs root and iproute2)
@@ -97,7 +99,8 @@ const string Usage = """
       disk-full      a full disk at every write and allocation; reads must continue, and writes resume with space
                      --count N (2) scripts of each kind  --seed N (1)  --jobs N (processors)  --history N  --prefix N
       io-errors      every call of scripted work fails in turn with EIO, ENOSPC, EDQUOT, EROFS, EINTR or a short count
-                     --count N (4) scripts of each kind  --seed N (1)  --jobs N (processors)  --history N  --prefix N  --image N
+                     --count N (4) scripts of each kind  --seed N (1)  --jobs N (processors)  --history N  --prefix N
+                     --image N
     """;
 
 using var stopping = new CancellationTokenSource();
@@ -118,7 +121,8 @@ try
     var arguments = new Arguments(
         args,
         "--splits", "--tasks", "--min-pool-threads", "--settings",
-        "--rounds", "--nodes", "--members", "--writers", "--writes", "--seed", "--minutes", "--kills", "--pauses", "--longest", "--cuts", "--file-system", "--folder",
+        "--rounds", "--nodes", "--members", "--writers", "--writes", "--seed", "--minutes", "--kills", "--pauses",
+        "--longest", "--cuts", "--file-system", "--folder",
         "--case", "--indexes", "--count", "--jobs", "--history", "--prefix", "--image", "--release");
     var seed = arguments.Number("--seed", Random.Shared.Next(), 0, int.MaxValue);
     switch (arguments.Verb)
@@ -134,23 +138,31 @@ try
             return await KillsProgram.RunAsync(arguments.Number("--kills", 100, 1, 100_000), seed, stopping.Token);
         case "pauses":
             return await PausesProgram.RunAsync(
-                arguments.Number("--pauses", 50, 1, 10_000), arguments.Number("--longest", 30, 1, 300), seed, stopping.Token);
+                arguments.Number("--pauses", 50, 1, 10_000), arguments.Number("--longest", 30, 1, 300), seed,
+                stopping.Token);
         case "partitions":
             return await PartitionsProgram.RunAsync(
-                arguments.Number("--rounds", 10, 1, 10_000), arguments.Number("--nodes", 3, 3, 7), arguments.Text("--members", "listed"), seed, stopping.Token);
+                arguments.Number("--rounds", 10, 1, 10_000), arguments.Number("--nodes", 3, 3, 7),
+                arguments.Text("--members", "listed"), seed, stopping.Token);
         case "histories":
             return await HistoriesProgram.RunAsync(
-                TimeSpan.FromMinutes(arguments.Number("--minutes", 10, 1, 600)), arguments.Number("--nodes", 3, 3, 5), seed, stopping.Token);
+                TimeSpan.FromMinutes(arguments.Number("--minutes", 10, 1, 600)), arguments.Number("--nodes", 3, 3, 5),
+                seed, stopping.Token);
         case "power-cuts":
             return await PowerCutsProgram.RunAsync(
-                arguments.Number("--cuts", 100, 1, 100_000), arguments.Text("--file-system", "xfs"), seed, stopping.Token);
+                arguments.Number("--cuts", 100, 1, 100_000), arguments.Text("--file-system", "xfs"), seed,
+                stopping.Token);
         case "injected-errors":
-            return await InjectedErrorsProgram.RunAsync(arguments.Number("--rounds", 5, 1, 1_000), seed, stopping.Token);
+            return await InjectedErrorsProgram.RunAsync(
+                arguments.Number("--rounds", 5, 1, 1_000), seed, stopping.Token);
         case "disk-stall":
             return await DiskStallProgram.RunAsync(
-                TimeSpan.FromMinutes(arguments.Number("--minutes", 10, 1, 600)), arguments.Number("--writers", 64, 1, 1_000), stopping.Token);
+                TimeSpan.FromMinutes(arguments.Number("--minutes", 10, 1, 600)),
+                arguments.Number("--writers", 64, 1, 1_000),
+                stopping.Token);
         case "membership":
-            return await MembershipProgram.RunAsync(arguments.Number("--rounds", 10, 1, 100), arguments.Number("--writers", 8, 1, 1_000), stopping.Token);
+            return await MembershipProgram.RunAsync(
+                arguments.Number("--rounds", 10, 1, 100), arguments.Number("--writers", 8, 1, 1_000), stopping.Token);
         case "dataless":
             return await DatalessRun.RunAsync(arguments.Number("--rounds", 50, 1, 10_000), stopping.Token);
         case "journal":
@@ -200,15 +212,22 @@ try
         case SystemCallsProgram.ScriptVerb:
             return DiskScript.RunAlone(arguments.Text("--folder", Environment.CurrentDirectory));
         case PlatformCases.Verb:
-            return PlatformCases.Run(arguments.Text("--case", ""), arguments.Text("--folder", Environment.CurrentDirectory));
+            return PlatformCases.Run(
+                arguments.Text("--case", ""), arguments.Text("--folder", Environment.CurrentDirectory));
         case "script-errors":
             return ScriptErrorsProgram.Run(
-                arguments.Number("--indexes", 100_000, 1, 100_000), arguments.Number("--jobs", Environment.ProcessorCount, 1, 64), stopping.Token);
+                arguments.Number("--indexes", 100_000, 1, 100_000),
+                arguments.Number("--jobs", Environment.ProcessorCount, 1, 64),
+                stopping.Token);
         case "leader-stall":
-            return await LeaderStallProgram.RunAsync(arguments.Number("--rounds", 3, 1, 1_000), arguments.Number("--longest", 30, 5, 300), seed, stopping.Token);
+            return await LeaderStallProgram.RunAsync(
+                arguments.Number("--rounds", 3, 1, 1_000), arguments.Number("--longest", 30, 5, 300), seed,
+                stopping.Token);
         case "flush-order":
             return await FlushOrderProgram.RunAsync(
-                arguments.Number("--writers", 64, 1, 10_000), arguments.Number("--writes", 2_000, 1, 1_000_000), stopping.Token);
+                arguments.Number("--writers", 64, 1, 10_000),
+                arguments.Number("--writes", 2_000, 1, 1_000_000),
+                stopping.Token);
         case "crash-images":
             return CrashImagesProgram.Run(CrashOptions.Parse(arguments, 1_000_000), stopping.Token);
         case "crash-recovery":
@@ -217,11 +236,15 @@ try
             return BitFlipsProgram.Run(CrashOptions.Parse(arguments, 2_000_000), stopping.Token);
         case "disk-full":
             var fullScripts = CrashOptions.Parse(arguments, 2);
-            Console.WriteLine($"disk-full: {fullScripts.Count} scripts each of {DiskFullRun.Steps} steps for log, store and folder, seed {fullScripts.Seed}");
+            Console.WriteLine(
+                $"disk-full: {fullScripts.Count} scripts each of {DiskFullRun.Steps} steps for log, store and folder, "
+                + $"seed {fullScripts.Seed}");
             return new DiskFullRun(fullScripts).Run(stopping.Token);
         case "io-errors":
             var errorScripts = CrashOptions.Parse(arguments, 4);
-            Console.WriteLine($"io-errors: {errorScripts.Count} scripts each of {IoErrorsRun.Steps} steps for log, store and folder, seed {errorScripts.Seed}");
+            Console.WriteLine(
+                $"io-errors: {errorScripts.Count} scripts each of {IoErrorsRun.Steps} steps for log, store and folder, "
+                + $"seed {errorScripts.Seed}");
             return new IoErrorsRun(errorScripts).Run(stopping.Token);
         default:
             throw new FormatException($"'{arguments.Verb}' is no verb.");
@@ -233,7 +256,8 @@ catch (FormatException exception)
     Console.Error.WriteLine(Usage);
     return 2;
 }
-catch (Exception exception) when (exception is TimeoutException or InvalidOperationException or OperationCanceledException)
+catch (Exception exception)
+    when (exception is TimeoutException or InvalidOperationException or OperationCanceledException)
 {
     Console.Error.WriteLine($"FAILED: {exception.Message}");
     return 1;

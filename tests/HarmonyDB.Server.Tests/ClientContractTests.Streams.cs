@@ -82,7 +82,8 @@ public abstract partial class ClientContractTests
     {
         await Database.RaiseAlarmAsync(new Alarm((await Database.StatusAsync()).Header.MemberId, AlarmKind.NoSpace));
 
-        var failure = await Assert.ThrowsAsync<DiskSpaceException>(() => Database.Streams().AppendAsync(Append("a", 1)));
+        var failure = await Assert.ThrowsAsync<DiskSpaceException>(
+            () => Database.Streams().AppendAsync(Append("a", 1)));
 
         Assert.Equal((true, false), (failure.IsTransient, failure.MayHaveHappened));
     }

@@ -31,7 +31,11 @@ public sealed class HarmonyServerTests : ServerFixture
     {
         foreach (var version in (Version[])[HttpVersion.Version11, HttpVersion.Version20])
         {
-            using var request = new HttpRequestMessage(HttpMethod.Get, "/version") { Version = version, VersionPolicy = HttpVersionPolicy.RequestVersionExact };
+            using var request = new HttpRequestMessage(HttpMethod.Get, "/version")
+            {
+                Version = version,
+                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            };
             using var response = await Http.SendAsync(request);
             Assert.Equal((HttpStatusCode.OK, version), (response.StatusCode, response.Version));
             Assert.Equal(
@@ -83,10 +87,13 @@ public sealed class HarmonyServerTests : ServerFixture
             await GetAsync("/readyz?verbose"));
 
         // No leader: this node can only read by itself.
-        Database.Wait = token => Database.LastRange!.Serializable ? Task.CompletedTask : Task.Delay(Timeout.Infinite, token);
+        Database.Wait = token =>
+            Database.LastRange!.Serializable ? Task.CompletedTask : Task.Delay(Timeout.Infinite, token);
         Assert.Equal("200 ok\n", await GetAsync("/livez"));
         Assert.Equal("200 ok\n", await GetAsync("/readyz/serializable_read"));
-        Assert.Equal("503 [-]linearizable_read failed: no linearizable read within 100 ms\n", await GetAsync("/readyz/linearizable_read"));
+        Assert.Equal(
+            "503 [-]linearizable_read failed: no linearizable read within 100 ms\n",
+            await GetAsync("/readyz/linearizable_read"));
 
         // The state of another member is wrong, then that of this one.
         Database.Alarms.Add(new(8, HarmonyDB.Client.AlarmKind.Corrupt));
@@ -134,7 +141,8 @@ public sealed class HarmonyServerTests : ServerFixture
 
         using var slowHeaders = await ConnectAsync();
         await slowHeaders.SendAsync("GET /version HTTP/1.1\r\nHost:"u8.ToArray());
-        Assert.StartsWith("HTTP/1.1 408", Encoding.ASCII.GetString(await ReadToEndAsync(slowHeaders)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "HTTP/1.1 408", Encoding.ASCII.GetString(await ReadToEndAsync(slowHeaders)), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -146,7 +154,8 @@ public sealed class HarmonyServerTests : ServerFixture
         await UntilAsync(() => Database.Requests == Options.MaxPendingRequests);
 
         var refused = await Assert.ThrowsAsync<EtcdException>(ReadAsync);
-        Assert.Equal((GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests"), (refused.StatusCode, refused.Detail));
+        Assert.Equal(
+            (GrpcStatusCode.ResourceExhausted, "etcdserver: too many requests"), (refused.StatusCode, refused.Detail));
         gate.SetResult();
         await Task.WhenAll(held);
         await ReadAsync();
@@ -166,7 +175,8 @@ public sealed class HarmonyServerTests : ServerFixture
         await running.WaitAsync(Patience);
         await stopping.WaitAsync(Patience);
 
-        await using var successor = await HarmonyServer.StartAsync(Database, new HarmonyServerOptions { Port = Server.Endpoint.Port });
+        await using var successor = await HarmonyServer.StartAsync(
+            Database, new HarmonyServerOptions { Port = Server.Endpoint.Port });
         Assert.Equal(Server.Endpoint, successor.Endpoint);
     }
 
@@ -181,7 +191,12 @@ public sealed class HarmonyServerTests : ServerFixture
         };
         await using var server = await HarmonyServer.StartAsync(
             Database, new HarmonyServerOptions { Port = 0, StopTimeout = TimeSpan.FromMilliseconds(100) });
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
+        using var client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [server.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
         var hanging = client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") });
         await UntilAsync(() => Database.Requests == 1);
         await server.StopAsync().WaitAsync(Patience);
@@ -203,8 +218,8 @@ public sealed class HarmonyServerTests : ServerFixture
     public async Task Start_AddressOfAnotherMachine_NamesAddressAndRemedy()
     {
         // A documentation address (RFC 5737): no machine has it.
-        var refused = await Assert.ThrowsAsync<ListenException>(
-            () => HarmonyServer.StartAsync(Database, new HarmonyServerOptions { Host = "192.0.2.1", Port = 0, Insecure = true }));
+        var refused = await Assert.ThrowsAsync<ListenException>(() => HarmonyServer.StartAsync(
+            Database, new HarmonyServerOptions { Host = "192.0.2.1", Port = 0, Insecure = true }));
         Assert.Contains("192.0.2.1:0", refused.Message, StringComparison.Ordinal);
         Assert.Contains("this machine has no such address", refused.Message, StringComparison.Ordinal);
     }
@@ -216,7 +231,8 @@ public sealed class HarmonyServerTests : ServerFixture
     [InlineData("192.0.2.1")]
     public async Task S19_NotLoopbackWithoutInsecure_IsRefusedWithTheRemedy(string host)
     {
-        var refused = await Assert.ThrowsAsync<ListenException>(() => HarmonyServer.StartAsync(Database, new HarmonyServerOptions { Host = host, Port = 0 }));
+        var refused = await Assert.ThrowsAsync<ListenException>(
+            () => HarmonyServer.StartAsync(Database, new HarmonyServerOptions { Host = host, Port = 0 }));
         Assert.Contains("harmony.server.insecure", refused.Message, StringComparison.Ordinal);
     }
 
@@ -235,20 +251,24 @@ public sealed class HarmonyServerTests : ServerFixture
         // Until the answer is acknowledged, the connection's timer is the one to send it again.
         const string SendsAgain = "01", KeepsAlive = "02";
         string[] timer = [];
-        await UntilAsync(() => (timer = Timer(Server.Endpoint.Port, ((IPEndPoint)socket.LocalEndPoint!).Port))[0] != SendsAgain);
+        await UntilAsync(
+            () => (timer = Timer(Server.Endpoint.Port, ((IPEndPoint)socket.LocalEndPoint!).Port))[0] != SendsAgain);
         Assert.Equal(KeepsAlive, timer[0]);
         Assert.InRange(Convert.ToInt32(timer[1], fromBase: 16), 0, 30 * TicksPerSecond);
 
         // Of a connection in the system's table: which timer runs, and how many ticks it has left.
         static string[] Timer(int port, int peerPort) => File.ReadLines("/proc/net/tcp")
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-            .Single(columns => columns[1].EndsWith($":{port:X4}", StringComparison.Ordinal) && columns[2].EndsWith($":{peerPort:X4}", StringComparison.Ordinal))[5].Split(':');
+            .Single(columns => columns[1].EndsWith($":{port:X4}", StringComparison.Ordinal)
+                && columns[2].EndsWith($":{peerPort:X4}", StringComparison.Ordinal))[5]
+            .Split(':');
     }
 
     [Fact]
     public async Task Start_EveryAddressWithInsecure_IsServed()
     {
-        await using var server = await HarmonyServer.StartAsync(Database, new HarmonyServerOptions { Host = "*", Port = 0, Insecure = true });
+        await using var server = await HarmonyServer.StartAsync(
+            Database, new HarmonyServerOptions { Host = "*", Port = 0, Insecure = true });
         using var response = await Http.GetAsync($"http://127.0.0.1:{server.Endpoint.Port}/version");
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
     }
@@ -257,8 +277,14 @@ public sealed class HarmonyServerTests : ServerFixture
     public async Task Log_RequestsServed_IsSilentAndOfAFaultItTells()
     {
         using var log = new RecordingLoggerFactory();
-        await using var server = await HarmonyServer.StartAsync(Database, new HarmonyServerOptions { Port = 0, LoggerFactory = log });
-        using var client = new EtcdClient(new EtcdClientOptions { Endpoints = [server.Endpoint.ToString()], RequestTimeout = Patience, ConnectTimeout = Patience });
+        await using var server = await HarmonyServer.StartAsync(
+            Database, new HarmonyServerOptions { Port = 0, LoggerFactory = log });
+        using var client = new EtcdClient(new EtcdClientOptions
+        {
+            Endpoints = [server.Endpoint.ToString()],
+            RequestTimeout = Patience,
+            ConnectTimeout = Patience,
+        });
         var request = new RangeRequest { Key = ByteString.CopyFromUtf8("a") };
         await client.RangeAsync(request);
         using (var response = await Http.GetAsync(new Uri(server.Url, "/version")))
@@ -280,9 +306,14 @@ public sealed class HarmonyServerTests : ServerFixture
     {
         HarmonyServerOptions[] absurd =
         [
-            new() { Host = " " }, new() { Port = -1 }, new() { Port = 65536 }, new() { MaxRequestBytes = 0 }, new() { MaxRequestBytes = int.MaxValue },
-            new() { MaxPendingRequests = -1 }, new() { MaxConnections = 0 }, new() { MaxStreamsPerConnection = int.MinValue },
-            new() { RequestHeadersTimeout = TimeSpan.Zero }, new() { HealthTimeout = TimeSpan.FromDays(1) }, new() { StopTimeout = TimeSpan.FromTicks(-1) },
+            new() { Host = " " }, new() { Port = -1 }, new() { Port = 65536 }, new() { MaxRequestBytes = 0 },
+            new() { MaxRequestBytes = int.MaxValue },
+            new() { MaxPendingRequests = -1 },
+            new() { MaxConnections = 0 },
+            new() { MaxStreamsPerConnection = int.MinValue },
+            new() { RequestHeadersTimeout = TimeSpan.Zero },
+            new() { HealthTimeout = TimeSpan.FromDays(1) },
+            new() { StopTimeout = TimeSpan.FromTicks(-1) },
         ];
         foreach (var options in absurd)
         {
@@ -304,5 +335,6 @@ public sealed class HarmonyServerTests : ServerFixture
         }
     }
 
-    private Task<RangeResponse> ReadAsync() => Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") });
+    private Task<RangeResponse> ReadAsync() =>
+        Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") });
 }

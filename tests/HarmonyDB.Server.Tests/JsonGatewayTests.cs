@@ -45,7 +45,8 @@ public sealed class JsonGatewayTests : ServerFixture
             await OkAsync(prefix + "/kv/put", """{"key":"Zm9v","value":"YmFy","lease":"5"}"""));
         Assert.Equal(
             $$"""{"header":{{Header}},"kvs":["""
-            + """{"key":"Zm9v","create_revision":"2","mod_revision":"2","version":"1","value":"YmFy","lease":"5"}],"count":"1"}""",
+            + """{"key":"Zm9v","create_revision":"2","mod_revision":"2","version":"1","value":"YmFy","lease":"5"}"""
+            + """],"count":"1"}""",
             await OkAsync(prefix + "/kv/range", """{"key":"Zm9v"}"""));
         Assert.Equal($$"""{"header":{{Header}}}""", await OkAsync(prefix + "/kv/range", """{"key":"bm90"}"""));
     }
@@ -236,8 +237,9 @@ public sealed class JsonGatewayTests : ServerFixture
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         var text = await response.Content.ReadAsStringAsync();
         Assert.Contains("""
-            "version":"3.5.30","dbSize":"8192","leader":"7","raftIndex":"12","raftTerm":"3","raftAppliedIndex":"10","dbSizeInUse":"4096"
-            """, text, StringComparison.Ordinal);
+            "version":"3.5.30","dbSize":"8192","leader":"7","raftIndex":"12","raftTerm":"3",
+            "raftAppliedIndex":"10","dbSizeInUse":"4096"
+            """.ReplaceLineEndings(""), text, StringComparison.Ordinal);
         Assert.Contains("\"isLearner\":true", await OkAsync("/v3/cluster/member/list", ""), StringComparison.Ordinal);
     }
 

@@ -229,7 +229,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
           cluster {
             roles = [harmony]
             downing-provider-class = ""
-            seed-nodes = [{{string.Join(", ", Enumerable.Range(0, _options.Nodes).Select(i => $"\"akka.tcp://harmony@{RaftAddress(i)}\""))}}]
+            seed-nodes = [{{string.Join(", ", Enumerable.Range(0, _options.Nodes)
+                .Select(i => $"\"akka.tcp://harmony@{RaftAddress(i)}\""))}}]
             seed-node-timeout = 1s
             retry-unsuccessful-join-after = 1s
           }

@@ -34,7 +34,9 @@ public sealed class NetworkNamespaces : IDisposable
     // second deletion may find nothing.
     private const string RemoveScript = """
         for n in $(ip netns list | cut -d' ' -f1 | grep "^$0"); do ip netns del "$n"; done
-        for l in $(ip -o link | cut -d: -f2 | tr -d ' ' | cut -d@ -f1 | grep "^$0"); do ip link del "$l" 2>/dev/null; done
+        for l in $(ip -o link | cut -d: -f2 | tr -d ' ' | cut -d@ -f1 | grep "^$0"); do
+          ip link del "$l" 2>/dev/null
+        done
         exit 0
         """;
 

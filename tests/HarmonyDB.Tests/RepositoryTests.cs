@@ -10,8 +10,10 @@ public sealed partial class RepositoryTests
     internal static readonly string Root = FindRoot();
 
     [Fact]
-    public void Projects_OfTheProduct_SayWhatTheyAreFor() => Assert.All(
-        Directory.GetDirectories(Path.Combine(Root, "src"), "HarmonyDB*"), folder => Assert.True(File.Exists(Path.Combine(folder, "DESIGN.md")), folder));
+    public void Projects_OfTheProduct_SayWhatTheyAreFor() =>
+        Assert.All(
+            Directory.GetDirectories(Path.Combine(Root, "src"), "HarmonyDB*"),
+            folder => Assert.True(File.Exists(Path.Combine(folder, "DESIGN.md")), folder));
 
     [Fact]
     public void Code_OfSourceAndTests_IsFinished() => Assert.DoesNotContain(
@@ -41,7 +43,8 @@ public sealed partial class RepositoryTests
     private static IEnumerable<(string Path, string Text)> Files(string folder) =>
         from path in Directory.EnumerateFiles(Path.Combine(Root, folder), "*.cs", SearchOption.AllDirectories)
         let relative = Path.GetRelativePath(Root, path).Replace('\\', '/')
-        where !relative.Split('/').Any(part => part is "obj" or "bin") && !relative.EndsWith("/RepositoryTests.cs", StringComparison.Ordinal)
+        where !relative.Split('/').Any(part => part is "obj" or "bin")
+            && !relative.EndsWith("/RepositoryTests.cs", StringComparison.Ordinal)
         select (relative, File.ReadAllText(path));
 
     private static string FindRoot()
@@ -52,6 +55,8 @@ public sealed partial class RepositoryTests
             folder = Path.GetDirectoryName(folder);
         }
 
-        return folder ?? throw new InvalidOperationException($"{AppContext.BaseDirectory} is not in the repository: no folder above it has HarmonyDB.sln.");
+        return folder
+            ?? throw new InvalidOperationException(
+                $"{AppContext.BaseDirectory} is not in the repository: no folder above it has HarmonyDB.sln.");
     }
 }

@@ -7,7 +7,9 @@ internal interface IFencedStreams : IEventStreams
     Task<(StreamVersion Version, ulong ClusterId)> GetVersionAndClusterAsync(
         string stream, CancellationToken cancellationToken);
 
-    /// <summary>The newest matching snapshot, and the cluster that has served it: 0 if the member does not say.</summary>
+    /// <summary>
+    /// The newest matching snapshot, and the cluster that has served it: 0 if the member does not say.
+    /// </summary>
     Task<(StreamSnapshot? Snapshot, ulong ClusterId)> LoadSnapshotAndClusterAsync(
         string stream, SnapshotCriteria criteria, CancellationToken cancellationToken);
 

@@ -6,7 +6,8 @@ namespace HarmonyDB.Server.Client;
 public sealed class EtcdException : Exception
 {
     /// <summary>Creates the exception.</summary>
-    internal EtcdException(GrpcStatusCode statusCode, string detail, Uri endpoint, bool mayHaveHappened, Exception? innerException = null)
+    internal EtcdException(
+        GrpcStatusCode statusCode, string detail, Uri endpoint, bool mayHaveHappened, Exception? innerException = null)
         : base($"{endpoint.Authority}: {detail} ({statusCode})", innerException)
     {
         StatusCode = statusCode;
@@ -15,7 +16,10 @@ public sealed class EtcdException : Exception
         MayHaveHappened = mayHaveHappened;
     }
 
-    /// <summary>The status of the call, as the node gave it, or as the client concluded from a failed connection or a passed deadline.</summary>
+    /// <summary>
+    /// The status of the call, as the node gave it, or as the client concluded from a failed connection or a passed
+    /// deadline.
+    /// </summary>
     public GrpcStatusCode StatusCode { get; }
 
     /// <summary>The node's own words.</summary>
@@ -30,7 +34,12 @@ public sealed class EtcdException : Exception
     /// <inheritdoc cref="HarmonyDB.Client.HarmonyException.IsTransient"/>
     public bool IsTransient => StatusCode != GrpcStatusCode.Cancelled && RemoteFailures.Of(this).IsTransient;
 
-    /// <summary>Whether the node said that it knows no leader, or makes its store anew. Another does better, or it does itself in a moment.</summary>
-    internal bool IsWithoutLeader => StatusCode == GrpcStatusCode.Unavailable && (Detail == EtcdErrors.NoLeader.Message || Detail == EtcdErrors.WatchInterrupted.Message);
+    /// <summary>
+    /// Whether the node said that it knows no leader, or makes its store anew. Another does better, or it does itself
+    /// in a moment.
+    /// </summary>
+    internal bool IsWithoutLeader =>
+        StatusCode == GrpcStatusCode.Unavailable
+        && (Detail == EtcdErrors.NoLeader.Message || Detail == EtcdErrors.WatchInterrupted.Message);
 
 }

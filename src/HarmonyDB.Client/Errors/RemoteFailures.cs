@@ -3,7 +3,9 @@ using HarmonyDB.Server.Grpc;
 
 namespace HarmonyDB.Server.Client;
 
-/// <summary>From what a node said of a failed call to the exception that it had: the way of <see cref="EtcdErrors"/> back.</summary>
+/// <summary>
+/// From what a node said of a failed call to the exception that it had: the way of <see cref="EtcdErrors"/> back.
+/// </summary>
 internal static class RemoteFailures
 {
     private static readonly Dictionary<string, Func<string, Exception, HarmonyException>> ByText = Texts();
@@ -13,7 +15,8 @@ internal static class RemoteFailures
     {
         if (failure.MayHaveHappened)
         {
-            return new OutcomeUnknownException($"The write may or may not have happened: {failure.Message}. Read to find out.", failure);
+            return new OutcomeUnknownException(
+                $"The write may or may not have happened: {failure.Message}. Read to find out.", failure);
         }
 
         if (ByText.TryGetValue(failure.Detail, out var create))
@@ -23,7 +26,8 @@ internal static class RemoteFailures
 
         return failure.StatusCode switch
         {
-            GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Cancelled => new RequestTimeoutException(failure.Message, failure),
+            GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded or GrpcStatusCode.Cancelled =>
+                new RequestTimeoutException(failure.Message, failure),
             GrpcStatusCode.FailedPrecondition
                 when failure.Detail.StartsWith(EtcdErrors.ClusterVersionPrefix, StringComparison.Ordinal) =>
                 new ClusterVersionException(failure.Detail[EtcdErrors.ClusterVersionPrefix.Length..]),
@@ -42,7 +46,9 @@ internal static class RemoteFailures
 
     /// <summary>For work on a node's own store. Of anything else etcd says the same when there is no quorum.</summary>
     public static HarmonyException OfOwnStore(EtcdException failure) =>
-        !failure.MayHaveHappened && failure.Detail == EtcdErrors.TimedOut.Message ? new NodeTimeoutException(failure.Message, failure) : Of(failure);
+        !failure.MayHaveHappened && failure.Detail == EtcdErrors.TimedOut.Message
+            ? new NodeTimeoutException(failure.Message, failure)
+            : Of(failure);
 
     /// <summary>For a watch that a node does not take, or ends.</summary>
     public static HarmonyException OfCancelledWatch(string reason) =>
@@ -66,7 +72,8 @@ internal static class RemoteFailures
         };
 
         // The texts of Malformed and KeyTooLarge vary, and Busy has that of too many requests.
-        foreach (var reason in Enum.GetValues<InvalidRequestReason>().Where(r => r is not InvalidRequestReason.Malformed and not InvalidRequestReason.KeyTooLarge))
+        foreach (var reason in Enum.GetValues<InvalidRequestReason>()
+            .Where(r => r is not InvalidRequestReason.Malformed and not InvalidRequestReason.KeyTooLarge))
         {
             var status = EtcdErrors.ToStatus(new InvalidRequestException(reason, ""))!.Value;
             texts.TryAdd(status.Message, (message, cause) => new InvalidRequestException(reason, message, cause));

@@ -9,7 +9,8 @@ using HarmonyDB.Server.Grpc;
 namespace HarmonyDB.Server.Client;
 
 /// <summary>
-/// A small client of the etcd v3 API over HTTP/2, in clear text or with TLS: as much as the command line and tests need. It works against any server of that API.
+/// A small client of the etcd v3 API over HTTP/2, in clear text or with TLS: as much as the command line and tests
+/// need. It works against any server of that API.
 /// </summary>
 /// <remarks>
 /// Thread-safe; keep one for the life of the program. A call goes to the node that responded last, and fails over to
@@ -32,7 +33,10 @@ public sealed partial class EtcdClient : IDisposable
     private readonly StrongBox<int> _current;
 
     /// <summary>Creates a client. Connections are made when the first call needs them.</summary>
-    /// <exception cref="ArgumentException">An endpoint does not parse, an option is out of its range, or a file of <see cref="EtcdClientOptions.Tls"/> cannot be used.</exception>
+    /// <exception cref="ArgumentException">
+    /// An endpoint does not parse, an option is out of its range, or a file of <see cref="EtcdClientOptions.Tls"/>
+    /// cannot be used.
+    /// </exception>
     public EtcdClient(EtcdClientOptions options)
         : this(options, handler: null)
     {
@@ -75,7 +79,10 @@ public sealed partial class EtcdClient : IDisposable
     /// <summary>The deadline of each call.</summary>
     internal TimeSpan RequestTimeout => _timeout;
 
-    /// <summary>A client over the same connections that gives each call another deadline, but for those that take as long as they take. Nothing to dispose.</summary>
+    /// <summary>
+    /// A client over the same connections that gives each call another deadline, but for those that take as long as
+    /// they take. Nothing to dispose.
+    /// </summary>
     /// <param name="timeout">How long a call may take in all: over 0, at most a day.</param>
     public EtcdClient WithTimeout(TimeSpan timeout)
     {
@@ -106,24 +113,28 @@ public sealed partial class EtcdClient : IDisposable
     /// <exception cref="EtcdException">
     /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether the delete may have taken effect.
     /// </exception>
-    public Task<DeleteRangeResponse> DeleteRangeAsync(DeleteRangeRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdMethods.DeleteRange, request, DeleteRangeResponse.Parser, cancellationToken);
+    public Task<DeleteRangeResponse> DeleteRangeAsync(
+        DeleteRangeRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.DeleteRange, request, DeleteRangeResponse.Parser, cancellationToken);
 
     /// <summary>Creates a lease. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="PutAsync" path="/exception"/>
-    public Task<LeaseGrantResponse> LeaseGrantAsync(LeaseGrantRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdMethods.LeaseGrant, request, LeaseGrantResponse.Parser, cancellationToken);
+    public Task<LeaseGrantResponse> LeaseGrantAsync(
+        LeaseGrantRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.LeaseGrant, request, LeaseGrantResponse.Parser, cancellationToken);
 
     /// <summary>Ends a lease, and deletes its keys. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="PutAsync" path="/exception"/>
-    public Task<LeaseRevokeResponse> LeaseRevokeAsync(LeaseRevokeRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdMethods.LeaseRevoke, request, LeaseRevokeResponse.Parser, cancellationToken);
+    public Task<LeaseRevokeResponse> LeaseRevokeAsync(
+        LeaseRevokeRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.LeaseRevoke, request, LeaseRevokeResponse.Parser, cancellationToken);
 
     /// <summary>
     /// Renews a lease once; the TTL is 0 if it does not exist. Renewal is idempotent, so it always fails over.
     /// </summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
-    public Task<LeaseKeepAliveResponse> LeaseKeepAliveAsync(LeaseKeepAliveRequest request, CancellationToken cancellationToken = default)
+    public Task<LeaseKeepAliveResponse> LeaseKeepAliveAsync(
+        LeaseKeepAliveRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         return OnAnyNodeAsync(async (endpoint, deadline) =>
@@ -147,7 +158,8 @@ public sealed partial class EtcdClient : IDisposable
 
     /// <summary>Gets the remaining TTL and the keys of a lease; the TTL is -1 if it does not exist.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
-    public Task<LeaseTimeToLiveResponse> LeaseTimeToLiveAsync(LeaseTimeToLiveRequest request, CancellationToken cancellationToken = default)
+    public Task<LeaseTimeToLiveResponse> LeaseTimeToLiveAsync(
+        LeaseTimeToLiveRequest request, CancellationToken cancellationToken = default)
         => CallAsync(
             EtcdMethods.LeaseTimeToLive,
             request,
@@ -158,7 +170,8 @@ public sealed partial class EtcdClient : IDisposable
 
     /// <summary>All leases.</summary>
     /// <inheritdoc cref="RangeAsync" path="/exception"/>
-    public Task<LeaseLeasesResponse> LeaseLeasesAsync(LeaseLeasesRequest request, CancellationToken cancellationToken = default)
+    public Task<LeaseLeasesResponse> LeaseLeasesAsync(
+        LeaseLeasesRequest request, CancellationToken cancellationToken = default)
         => CallAsync(
             EtcdMethods.LeaseLeases,
             request,
@@ -178,7 +191,8 @@ public sealed partial class EtcdClient : IDisposable
         ArgumentNullException.ThrowIfNull(request);
 
         // As in etcd, reads that all do without a quorum do so together, too.
-        var isLocal = request.Success.Count + request.Failure.Count > 0 && request.Success.Concat(request.Failure).All(o => o.RequestRange is { Serializable: true });
+        var isLocal = request.Success.Count + request.Failure.Count > 0
+            && request.Success.Concat(request.Failure).All(o => o.RequestRange is { Serializable: true });
         return CallAsync(
             EtcdMethods.Txn,
             request,
@@ -192,8 +206,9 @@ public sealed partial class EtcdClient : IDisposable
     /// <exception cref="EtcdException">
     /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether it may have taken effect.
     /// </exception>
-    public Task<CompactionResponse> CompactAsync(CompactionRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdMethods.Compact, request, CompactionResponse.Parser, cancellationToken);
+    public Task<CompactionResponse> CompactAsync(
+        CompactionRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.Compact, request, CompactionResponse.Parser, cancellationToken);
 
     /// <summary>
     /// Watches a key or a range. If its node is lost, it resumes on another after the last delivered revision, so each
@@ -202,18 +217,22 @@ public sealed partial class EtcdClient : IDisposable
     /// <param name="request">What to watch.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>
-    /// First that the watch is created; then events, those of one revision together; and how far the watch is, if asked for. It ends by itself only after a response that says
-    /// it is canceled: <see cref="WatchResponse.CompactRevision"/> is the oldest revision to watch from then, or <see cref="WatchResponse.CancelReason"/> says why.
+    /// First that the watch is created; then events, those of one revision together; and how far the watch is, if asked
+    /// for. It ends by itself only after a response that says it is canceled:
+    /// <see cref="WatchResponse.CompactRevision"/> is the oldest revision to watch from then, or
+    /// <see cref="WatchResponse.CancelReason"/> says why.
     /// </returns>
     /// <exception cref="EtcdException">
     /// No node was reachable at the start, the watch was rejected, or the endpoints now belong to another cluster, such
     /// as one restored from a snapshot.
     /// </exception>
-    public IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, CancellationToken cancellationToken = default) =>
+    public IAsyncEnumerable<WatchResponse> WatchAsync(
+        WatchCreateRequest request, CancellationToken cancellationToken = default) =>
         WatchAsync(request, null, cancellationToken);
 
     /// <summary>The same, with something by which the watch can be asked how far it is.</summary>
-    internal IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, HarmonyDB.Client.WatchProgress? progress, CancellationToken cancellationToken)
+    internal IAsyncEnumerable<WatchResponse> WatchAsync(
+        WatchCreateRequest request, HarmonyDB.Client.WatchProgress? progress, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(request);
         return _watches.WatchAsync(request, progress, Volatile.Read(ref _current.Value), cancellationToken);
@@ -221,7 +240,8 @@ public sealed partial class EtcdClient : IDisposable
 
     /// <summary>The members of the cluster.</summary>
     /// <exception cref="EtcdException">The call failed on every node that could be asked.</exception>
-    public Task<MemberListResponse> MemberListAsync(MemberListRequest request, CancellationToken cancellationToken = default)
+    public Task<MemberListResponse> MemberListAsync(
+        MemberListRequest request, CancellationToken cancellationToken = default)
         => CallAsync(
             EtcdMethods.MemberList,
             request,
@@ -234,27 +254,32 @@ public sealed partial class EtcdClient : IDisposable
     /// <exception cref="EtcdException">
     /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether the change may have been made.
     /// </exception>
-    public Task<MemberAddResponse> MemberAddAsync(MemberAddRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdMethods.MemberAdd, request, MemberAddResponse.Parser, cancellationToken);
+    public Task<MemberAddResponse> MemberAddAsync(
+        MemberAddRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.MemberAdd, request, MemberAddResponse.Parser, cancellationToken);
 
     /// <summary>Removes a member. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
-    public Task<MemberRemoveResponse> MemberRemoveAsync(MemberRemoveRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdMethods.MemberRemove, request, MemberRemoveResponse.Parser, cancellationToken);
+    public Task<MemberRemoveResponse> MemberRemoveAsync(
+        MemberRemoveRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.MemberRemove, request, MemberRemoveResponse.Parser, cancellationToken);
 
     /// <summary>Changes a member's peer URL. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
-    public Task<MemberUpdateResponse> MemberUpdateAsync(MemberUpdateRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdMethods.MemberUpdate, request, MemberUpdateResponse.Parser, cancellationToken);
+    public Task<MemberUpdateResponse> MemberUpdateAsync(
+        MemberUpdateRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.MemberUpdate, request, MemberUpdateResponse.Parser, cancellationToken);
 
     /// <summary>Gives a learner a vote. Cancelling leaves the outcome open.</summary>
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
-    public Task<MemberPromoteResponse> MemberPromoteAsync(MemberPromoteRequest request, CancellationToken cancellationToken = default)
-        => WriteAsync(EtcdMethods.MemberPromote, request, MemberPromoteResponse.Parser, cancellationToken);
+    public Task<MemberPromoteResponse> MemberPromoteAsync(
+        MemberPromoteRequest request, CancellationToken cancellationToken = default) =>
+        WriteAsync(EtcdMethods.MemberPromote, request, MemberPromoteResponse.Parser, cancellationToken);
 
     /// <summary>Asks the leader to transfer leadership. It does not fail over to another node.</summary>
     /// <exception cref="EtcdException">The call failed.</exception>
-    public async Task<MoveLeaderResponse> MoveLeaderAsync(Uri leader, MoveLeaderRequest request, CancellationToken cancellationToken = default)
+    public async Task<MoveLeaderResponse> MoveLeaderAsync(
+        Uri leader, MoveLeaderRequest request, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
         return await _transport.CallAsync(
@@ -281,9 +306,12 @@ public sealed partial class EtcdClient : IDisposable
             needsLeader: false,
             cancellationToken);
 
-    /// <summary>The alarms of all members, as one node knows them, or a change of one. Asks no other in its place.</summary>
+    /// <summary>
+    /// The alarms of all members, as one node knows them, or a change of one. Asks no other in its place.
+    /// </summary>
     /// <exception cref="EtcdException">The call failed.</exception>
-    public async Task<AlarmResponse> AlarmAsync(Uri endpoint, AlarmRequest request, CancellationToken cancellationToken = default)
+    public async Task<AlarmResponse> AlarmAsync(
+        Uri endpoint, AlarmRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         using var deadline = new CallDeadline(_timeout, cancellationToken);
@@ -306,7 +334,9 @@ public sealed partial class EtcdClient : IDisposable
             EtcdMethods.Alarm, request, AlarmResponse.Parser, isWrite, needsLeader: isWrite, cancellationToken);
     }
 
-    /// <summary>Makes the store file of one node shorter. Asks no other in its place. Takes as long as it takes, up to a day.</summary>
+    /// <summary>
+    /// Makes the store file of one node shorter. Asks no other in its place. Takes as long as it takes, up to a day.
+    /// </summary>
     /// <exception cref="EtcdException">The call failed.</exception>
     public async Task<DefragmentResponse> DefragmentAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
@@ -329,9 +359,13 @@ public sealed partial class EtcdClient : IDisposable
             endpoint, EtcdMethods.Hash, new HashRequest(), HashResponse.Parser, isWrite: false, deadline);
     }
 
-    /// <summary>The hash of what one node can read at a revision, 0 for its newest. Asks no other in its place. It reads everything: takes as long as it takes, up to a day.</summary>
+    /// <summary>
+    /// The hash of what one node can read at a revision, 0 for its newest. Asks no other in its place. It reads
+    /// everything: takes as long as it takes, up to a day.
+    /// </summary>
     /// <exception cref="EtcdException">The call failed.</exception>
-    public async Task<HashKVResponse> HashKVAsync(Uri endpoint, HashKVRequest request, CancellationToken cancellationToken = default)
+    public async Task<HashKVResponse> HashKVAsync(
+        Uri endpoint, HashKVRequest request, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(request);
         using var deadline = new CallDeadline(MaintenanceTimeout, cancellationToken);
@@ -339,11 +373,15 @@ public sealed partial class EtcdClient : IDisposable
             endpoint, EtcdMethods.HashKV, request, HashKVResponse.Parser, isWrite: false, deadline);
     }
 
-    /// <summary>A snapshot of one node, part by part; the last part is the SHA-256 of all others, and has no bytes remaining. Asks no other in its place.</summary>
+    /// <summary>
+    /// A snapshot of one node, part by part; the last part is the SHA-256 of all others, and has no bytes remaining.
+    /// Asks no other in its place.
+    /// </summary>
     /// <param name="endpoint">The node.</param>
     /// <param name="cancellationToken">Ends it; what came by then is no snapshot.</param>
     /// <exception cref="EtcdException">The call failed, or broke off.</exception>
-    public async IAsyncEnumerable<SnapshotResponse> SnapshotAsync(Uri endpoint, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public async IAsyncEnumerable<SnapshotResponse> SnapshotAsync(
+        Uri endpoint, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         using var stream = await _transport.OpenAsync<SnapshotRequest, SnapshotResponse>(
             endpoint, EtcdMethods.Snapshot, SnapshotResponse.Parser, _timeout, cancellationToken,
@@ -354,14 +392,17 @@ public sealed partial class EtcdClient : IDisposable
         }
     }
 
-    /// <summary>Asks one node's <c>/health</c>. A node that cannot be reached is one that is not healthy, with the reason.</summary>
+    /// <summary>
+    /// Asks one node's <c>/health</c>. A node that cannot be reached is one that is not healthy, with the reason.
+    /// </summary>
     public async Task<NodeHealth> HealthAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
         using var deadline = new CallDeadline(_timeout, cancellationToken);
         try
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(endpoint, "/health"));
-            using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseContentRead, deadline.Token);
+            using var response = await _http.SendAsync(
+                request, HttpCompletionOption.ResponseContentRead, deadline.Token);
             using var body = JsonDocument.Parse(await response.Content.ReadAsStringAsync(deadline.Token));
             var reason = body.RootElement.TryGetProperty("reason", out var text) ? text.GetString() ?? "" : "";
             var isHealthy = response.StatusCode == HttpStatusCode.OK
@@ -413,20 +454,28 @@ public sealed partial class EtcdClient : IDisposable
         UseProxy = false,
     };
 
-    private static bool Writes(TxnRequest request) => request.Success.Concat(request.Failure).Any(
-        o => o.RequestPut is not null || o.RequestDeleteRange is not null || (o.RequestTxn is { } inner && Writes(inner)));
+    private static bool Writes(TxnRequest request) =>
+        request.Success.Concat(request.Failure).Any(o => o.RequestPut is not null || o.RequestDeleteRange is not null
+            || (o.RequestTxn is { } inner && Writes(inner)));
 
     internal Task<TResponse> WriteAsync<TResponse>(
         string path, IMessage request, MessageParser<TResponse> parser, CancellationToken cancellationToken)
-        where TResponse : class, IMessage<TResponse> => CallAsync(path, request, parser, isWrite: true, needsLeader: true, cancellationToken);
+        where TResponse : class, IMessage<TResponse> =>
+            CallAsync(path, request, parser, isWrite: true, needsLeader: true, cancellationToken);
 
     internal Task<TResponse> CallAsync<TResponse>(
-        string path, IMessage request, MessageParser<TResponse> parser, bool isWrite, bool needsLeader, CancellationToken cancellationToken)
+        string path,
+        IMessage request,
+        MessageParser<TResponse> parser,
+        bool isWrite,
+        bool needsLeader,
+        CancellationToken cancellationToken)
         where TResponse : class, IMessage<TResponse>
     {
         ArgumentNullException.ThrowIfNull(request);
         return OnAnyNodeAsync(
-            (endpoint, deadline) => _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader),
+            (endpoint, deadline) =>
+                _transport.CallAsync(endpoint, path, request, parser, isWrite, deadline, needsLeader),
             cancellationToken);
     }
 
@@ -445,15 +494,18 @@ public sealed partial class EtcdClient : IDisposable
                 Volatile.Write(ref _current.Value, index);
                 return response;
             }
-            catch (EtcdException exception) when (exception.StatusCode is GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded)
+            catch (EtcdException exception)
+                when (exception.StatusCode is GrpcStatusCode.Unavailable or GrpcStatusCode.DeadlineExceeded)
             {
                 // Whatever becomes of this call, the next one should not start with the node that failed.
                 Volatile.Write(ref _current.Value, (index + 1) % Endpoints.Count);
                 isWithoutLeader |= exception.IsWithoutLeader;
 
-                // An election is waited out, in turns of all nodes. What the deadline cuts off may have happened: so as to be certain, nothing begins shortly before it.
+                // An election is waited out, in turns of all nodes. What the deadline cuts off may have happened: so as
+                // to be certain, nothing begins shortly before it.
                 var isTurnOver = (attempt + 1) % Endpoints.Count == 0;
-                if (!CanAskAnother(exception) || deadline.IsOver || (isTurnOver && !isWithoutLeader) || (isWithoutLeader && deadline.Remaining < _timeout / 10))
+                if (!CanAskAnother(exception) || deadline.IsOver || (isTurnOver && !isWithoutLeader)
+                    || (isWithoutLeader && deadline.Remaining < _timeout / 10))
                 {
                     throw;
                 }
@@ -474,6 +526,9 @@ public sealed partial class EtcdClient : IDisposable
         }
     }
 
-    /// <summary>A write that may have happened is never sent again: the caller must know that the outcome is open.</summary>
-    private static bool CanAskAnother(EtcdException exception) => exception.StatusCode == GrpcStatusCode.Unavailable && !exception.MayHaveHappened;
+    /// <summary>
+    /// A write that may have happened is never sent again: the caller must know that the outcome is open.
+    /// </summary>
+    private static bool CanAskAnother(EtcdException exception) =>
+        exception.StatusCode == GrpcStatusCode.Unavailable && !exception.MayHaveHappened;
 }

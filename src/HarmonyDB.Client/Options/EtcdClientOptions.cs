@@ -3,10 +3,16 @@ namespace HarmonyDB.Server.Client;
 /// <summary>Whom an <see cref="EtcdClient"/> asks, and how long it waits.</summary>
 public sealed record EtcdClientOptions
 {
-    /// <summary>The nodes: <c>https://host:port</c>, <c>http://host:port</c>, or <c>host:port</c>, which is with TLS if <see cref="Tls"/> is given. At least one. Default: 127.0.0.1:2379.</summary>
+    /// <summary>
+    /// The nodes: <c>https://host:port</c>, <c>http://host:port</c>, or <c>host:port</c>, which is with TLS if
+    /// <see cref="Tls"/> is given. At least one. Default: 127.0.0.1:2379.
+    /// </summary>
     public IReadOnlyList<string> Endpoints { get; init; } = ["127.0.0.1:2379"];
 
-    /// <summary>Whom to trust, and what to show, where an endpoint has TLS; null for what this machine trusts and no certificate. Default: null.</summary>
+    /// <summary>
+    /// Whom to trust, and what to show, where an endpoint has TLS; null for what this machine trusts and no
+    /// certificate. Default: null.
+    /// </summary>
     public TlsClientOptions? Tls { get; init; }
 
     /// <summary>
@@ -15,10 +21,15 @@ public sealed record EtcdClientOptions
     /// </summary>
     public UserCredentials? Credentials { get; init; }
 
-    /// <summary>How long a call may take in all, failover included; those that read or move all that a node has may take a day. Over 0 and up to 1 day. Default: 5 s.</summary>
+    /// <summary>
+    /// How long a call may take in all, failover included; those that read or move all that a node has may take a day.
+    /// Over 0 and up to 1 day. Default: 5 s.
+    /// </summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long connecting to one node may take before the next is tried. Over 0 and up to 1 day. Default: 1 s.</summary>
+    /// <summary>
+    /// How long connecting to one node may take before the next is tried. Over 0 and up to 1 day. Default: 1 s.
+    /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -37,7 +48,8 @@ public sealed record EtcdClientOptions
         ThrowUnlessTimeout(RequestTimeout, nameof(RequestTimeout));
         ThrowUnlessTimeout(ConnectTimeout, nameof(ConnectTimeout));
         ThrowUnlessTimeout(KeepAliveTimeout, nameof(KeepAliveTimeout));
-        ArgumentOutOfRangeException.ThrowIfLessThan(KeepAliveTimeout, TimeSpan.FromSeconds(1), nameof(KeepAliveTimeout));
+        ArgumentOutOfRangeException.ThrowIfLessThan(
+            KeepAliveTimeout, TimeSpan.FromSeconds(1), nameof(KeepAliveTimeout));
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxResponseBytes, 1, nameof(MaxResponseBytes));
         return Endpoints.Count > 0
             ? [.. Endpoints.Select(Parse)]
@@ -46,8 +58,11 @@ public sealed record EtcdClientOptions
 
     private Uri Parse(string endpoint)
     {
-        var text = endpoint.Contains("://", StringComparison.Ordinal) ? endpoint : $"{(Tls is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps)}://{endpoint}";
-        return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" && url.Host.Length > 0 && url.PathAndQuery == "/"
+        var text = endpoint.Contains("://", StringComparison.Ordinal)
+            ? endpoint
+            : $"{(Tls is null ? Uri.UriSchemeHttp : Uri.UriSchemeHttps)}://{endpoint}";
+        return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
+            && url.Host.Length > 0 && url.PathAndQuery == "/"
             ? url
             : throw new ArgumentException($"'{endpoint}' is not an endpoint: it must be host:port, http://host:port or "
                 + "https://host:port.", nameof(Endpoints));

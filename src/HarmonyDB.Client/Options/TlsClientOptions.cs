@@ -6,13 +6,21 @@ namespace HarmonyDB.Server.Client;
 /// </summary>
 public sealed record TlsClientOptions
 {
-    /// <summary>File with the CAs that the nodes' certificates must come from; null for those that this machine trusts. Default: null.</summary>
+    /// <summary>
+    /// File with the CAs that the nodes' certificates must come from; null for those that this machine trusts. Default:
+    /// null.
+    /// </summary>
     public string? TrustedCaFile { get; init; }
 
-    /// <summary>File with the certificate to show, and after it those that lead to its CA; null for none. Default: null.</summary>
+    /// <summary>
+    /// File with the certificate to show, and after it those that lead to its CA; null for none. Default: null.
+    /// </summary>
     public string? CertificateFile { get; init; }
 
-    /// <summary>File with its private key, without a passphrase; given if, and only if, <see cref="CertificateFile"/> is. Default: null.</summary>
+    /// <summary>
+    /// File with its private key, without a passphrase; given if, and only if, <see cref="CertificateFile"/> is.
+    /// Default: null.
+    /// </summary>
     public string? KeyFile { get; init; }
 
     /// <summary>

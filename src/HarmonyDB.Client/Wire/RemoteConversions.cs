@@ -4,7 +4,10 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Client;
 
-/// <summary>Between the database's requests and results and etcd's messages, on the caller's side. Keys and values are handed over without a copy.</summary>
+/// <summary>
+/// Between the database's requests and results and etcd's messages, on the caller's side. Keys and values are handed
+/// over without a copy.
+/// </summary>
 internal static class RemoteConversions
 {
     public static Etcd.PutRequest ToWire(this PutRequest request) => new()
@@ -74,23 +77,34 @@ internal static class RemoteConversions
     public static string PeerUrl(string raftAddress) =>
         raftAddress.Split("://", 2) is ["http" or "https", _] ? raftAddress : $"tcp://{raftAddress}";
 
-    /// <summary>The header; one of zeros where etcd sends none, as with what <c>Defragment</c> and <c>Snapshot</c> answer.</summary>
+    /// <summary>
+    /// The header; one of zeros where etcd sends none, as with what <c>Defragment</c> and <c>Snapshot</c> answer.
+    /// </summary>
     public static ResponseHeader ToHeader(this Etcd.ResponseHeader? header) =>
-        header is null ? default : new ResponseHeader(header.ClusterId, header.MemberId, header.Revision, header.RaftTerm);
+        header is null
+            ? default
+            : new ResponseHeader(header.ClusterId, header.MemberId, header.Revision, header.RaftTerm);
 
     public static PutResult ToResult(this Etcd.PutResponse response) => response.ToResult(response.Header.ToHeader());
 
-    public static DeleteRangeResult ToResult(this Etcd.DeleteRangeResponse response) => response.ToResult(response.Header.ToHeader());
+    public static DeleteRangeResult ToResult(this Etcd.DeleteRangeResponse response) =>
+        response.ToResult(response.Header.ToHeader());
 
-    public static RangeResult ToResult(this Etcd.RangeResponse response) => response.ToResult(response.Header.ToHeader());
+    public static RangeResult ToResult(this Etcd.RangeResponse response) =>
+        response.ToResult(response.Header.ToHeader());
 
     public static TxnResult ToResult(this Etcd.TxnResponse response) => response.ToResult(response.Header.ToHeader());
 
-    public static MemberChangeResult ToResult(Etcd.ResponseHeader header, ulong memberId, IEnumerable<Etcd.Member> members) =>
+    public static MemberChangeResult ToResult(
+        Etcd.ResponseHeader header, ulong memberId, IEnumerable<Etcd.Member> members) =>
         new(header.ToHeader(), memberId, [.. members.Select(ToMember)]);
 
     public static WatchResponse ToResponse(this Etcd.WatchResponse response) =>
-        new(response.Header.ToHeader(), [.. response.Events.Select(ToEvent)]) { IsCreated = response.Created, IsFragment = response.Fragment };
+        new(response.Header.ToHeader(), [.. response.Events.Select(ToEvent)])
+        {
+            IsCreated = response.Created,
+            IsFragment = response.Fragment,
+        };
 
     public static Etcd.AlarmRequest ToWire(Alarm alarm, Etcd.AlarmRequest.Types.AlarmAction action)
     {
@@ -131,13 +145,16 @@ internal static class RemoteConversions
     {
         const string Head = "memberID:";
         var parts = error.TrimEnd().Split(" alarm:");
-        if (parts.Length == 2 && parts[0].StartsWith(Head, StringComparison.Ordinal) && ulong.TryParse(parts[0].AsSpan(Head.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var member))
+        if (parts.Length == 2 && parts[0].StartsWith(Head, StringComparison.Ordinal)
+            && ulong.TryParse(
+                parts[0].AsSpan(Head.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var member))
         {
             yield return new Alarm(member, parts[1] == "NOSPACE" ? AlarmKind.NoSpace : AlarmKind.Corrupt);
         }
     }
 
-    private static PutResult ToResult(this Etcd.PutResponse response, ResponseHeader header) => new(header, response.PrevKv?.ToKeyValue());
+    private static PutResult ToResult(this Etcd.PutResponse response, ResponseHeader header) =>
+        new(header, response.PrevKv?.ToKeyValue());
 
     private static DeleteRangeResult ToResult(this Etcd.DeleteRangeResponse response, ResponseHeader header) =>
         new(header, response.Deleted, [.. response.PrevKvs.Select(ToKeyValue)]);
@@ -146,27 +163,44 @@ internal static class RemoteConversions
         new(header, [.. response.Kvs.Select(ToKeyValue)], response.More, response.Count);
 
     // The answers inside have only the revision in their headers, and those of transactions not even that.
-    private static TxnResult ToResult(this Etcd.TxnResponse response, ResponseHeader header) =>
-        new(header, response.Succeeded, [.. response.Responses.Select(operation => operation.ToOperationResult(header))]);
+    private static TxnResult ToResult(this Etcd.TxnResponse response, ResponseHeader header) => new(
+        header, response.Succeeded, [.. response.Responses.Select(operation => operation.ToOperationResult(header))]);
 
-    private static TxnOperationResult ToOperationResult(this Etcd.ResponseOp operation, ResponseHeader header) => operation.ResponseCase switch
-    {
-        Etcd.ResponseOp.ResponseOneofCase.ResponsePut => operation.ResponsePut.ToResult(header with { Revision = operation.ResponsePut.Header.Revision }),
-        Etcd.ResponseOp.ResponseOneofCase.ResponseDeleteRange => operation.ResponseDeleteRange.ToResult(header with { Revision = operation.ResponseDeleteRange.Header.Revision }),
-        Etcd.ResponseOp.ResponseOneofCase.ResponseRange => operation.ResponseRange.ToResult(header with { Revision = operation.ResponseRange.Header.Revision }),
-        Etcd.ResponseOp.ResponseOneofCase.ResponseTxn => operation.ResponseTxn.ToResult(header),
-        _ => throw new ServerFailedException("The node returned no result for an operation of a "
-            + "transaction.", mayHaveHappened: true),
-    };
+    private static TxnOperationResult ToOperationResult(this Etcd.ResponseOp operation, ResponseHeader header) =>
+        operation.ResponseCase switch
+        {
+            Etcd.ResponseOp.ResponseOneofCase.ResponsePut =>
+                operation.ResponsePut.ToResult(header with { Revision = operation.ResponsePut.Header.Revision }),
+            Etcd.ResponseOp.ResponseOneofCase.ResponseDeleteRange =>
+                operation.ResponseDeleteRange.ToResult(
+                    header with { Revision = operation.ResponseDeleteRange.Header.Revision }),
+            Etcd.ResponseOp.ResponseOneofCase.ResponseRange =>
+                operation.ResponseRange.ToResult(header with { Revision = operation.ResponseRange.Header.Revision }),
+            Etcd.ResponseOp.ResponseOneofCase.ResponseTxn => operation.ResponseTxn.ToResult(header),
+            _ => throw new ServerFailedException("The node returned no result for an operation of a "
+                + "transaction.", mayHaveHappened: true),
+        };
 
     private static KeyValue ToKeyValue(this Mvcc.KeyValue keyValue) =>
-        new(keyValue.Key.Memory, keyValue.Value.Memory, keyValue.CreateRevision, keyValue.ModRevision, keyValue.Version, keyValue.Lease);
+        new(
+            keyValue.Key.Memory, keyValue.Value.Memory, keyValue.CreateRevision, keyValue.ModRevision, keyValue.Version,
+            keyValue.Lease);
 
-    private static WatchEvent ToEvent(Mvcc.Event @event) => new(
-        @event.Type == Mvcc.Event.Types.EventType.Delete ? WatchEventType.Delete : WatchEventType.Put, @event.Kv.ToKeyValue(), @event.PrevKv?.ToKeyValue());
+    private static WatchEvent ToEvent(Mvcc.Event @event) =>
+        new(
+            @event.Type == Mvcc.Event.Types.EventType.Delete ? WatchEventType.Delete : WatchEventType.Put,
+            @event.Kv.ToKeyValue(),
+            @event.PrevKv?.ToKeyValue());
 
-    private static Member ToMember(Etcd.Member member) => new(
-        member.ID, member.Name, member.PeerURLs.Count > 0 && Uri.TryCreate(member.PeerURLs[0], UriKind.Absolute, out var url) ? url.Authority : "", [.. member.ClientURLs], member.IsLearner);
+    private static Member ToMember(Etcd.Member member) =>
+        new(
+            member.ID,
+            member.Name,
+            member.PeerURLs.Count > 0 && Uri.TryCreate(member.PeerURLs[0], UriKind.Absolute, out var url)
+                ? url.Authority
+                : "",
+            [.. member.ClientURLs],
+            member.IsLearner);
 
     private static Etcd.RequestOp ToOperation(TxnOperation operation) => operation switch
     {

@@ -42,9 +42,10 @@ internal sealed class ProjectionRunner(ProjectionContext context, OwnerLease lea
                     logged = e.Message;
                 }
 
-                TimeSpan delay = e is HarmonyException { IsTransient: true } or ClusterChangedException or LeaseException
-                    ? Backoff.After(++failures)
-                    : ErrorDelay;
+                TimeSpan delay =
+                    e is HarmonyException { IsTransient: true } or ClusterChangedException or LeaseException
+                        ? Backoff.After(++failures)
+                        : ErrorDelay;
                 await Task.Delay(delay, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

@@ -71,18 +71,24 @@ internal sealed class MaintenanceService
         }
 
         // As etcd words an alarm there, with the space at the end.
-        response.Errors.AddRange(status.Alarms.Select(alarm => $"memberID:{alarm.MemberId} alarm:{(alarm.Kind == Db.AlarmKind.NoSpace ? "NOSPACE" : "CORRUPT")} "));
+        response.Errors.AddRange(status.Alarms.Select(alarm =>
+            $"memberID:{alarm.MemberId} alarm:{(alarm.Kind == Db.AlarmKind.NoSpace ? "NOSPACE" : "CORRUPT")} "));
         return response;
     }
 
-    /// <summary>The alarms of all members; or one that is raised or taken back for all. Without a kind, a change is none, as in etcd.</summary>
+    /// <summary>
+    /// The alarms of all members; or one that is raised or taken back for all. Without a kind, a change is none, as in
+    /// etcd.
+    /// </summary>
     public async Task<AlarmResponse> AlarmAsync(AlarmRequest request, CancellationToken cancellationToken)
     {
         var alarm = new Db.Alarm(request.MemberID, (Db.AlarmKind)request.Alarm);
         var result = request.Action switch
         {
-            AlarmRequest.Types.AlarmAction.Activate when request.Alarm != AlarmType.None => await _database.RaiseAlarmAsync(alarm, cancellationToken),
-            AlarmRequest.Types.AlarmAction.Deactivate when request.Alarm != AlarmType.None => await _database.DisarmAsync(alarm, cancellationToken),
+            AlarmRequest.Types.AlarmAction.Activate when request.Alarm != AlarmType.None =>
+                await _database.RaiseAlarmAsync(alarm, cancellationToken),
+            AlarmRequest.Types.AlarmAction.Deactivate when request.Alarm != AlarmType.None =>
+                await _database.DisarmAsync(alarm, cancellationToken),
             AlarmRequest.Types.AlarmAction.Get => await _database.AlarmsAsync(cancellationToken),
             AlarmRequest.Types.AlarmAction.Activate or AlarmRequest.Types.AlarmAction.Deactivate =>
                 new Db.AlarmsResult((await _database.StatusAsync(cancellationToken)).Header, []),
@@ -90,19 +96,23 @@ internal sealed class MaintenanceService
         };
         var response = new AlarmResponse { Header = result.Header.ToWire() };
         response.Alarms.AddRange(result.Alarms
-            .Where(a => (request.MemberID == 0 || request.MemberID == a.MemberId) && (request.Alarm == AlarmType.None || request.Alarm == (AlarmType)a.Kind))
+            .Where(a => (request.MemberID == 0 || request.MemberID == a.MemberId)
+                && (request.Alarm == AlarmType.None || request.Alarm == (AlarmType)a.Kind))
             .Select(a => new AlarmMember { MemberID = a.MemberId, Alarm = (AlarmType)a.Kind }));
         return response;
     }
 
     /// <summary>Makes the store's file shorter, while the node goes on serving.</summary>
-    public async Task<DefragmentResponse> DefragmentAsync(DefragmentRequest request, CancellationToken cancellationToken)
+    public async Task<DefragmentResponse> DefragmentAsync(
+        DefragmentRequest request, CancellationToken cancellationToken)
     {
         var result = await _database.DefragmentAsync(cancellationToken);
         return new DefragmentResponse { Header = result.Header.ToWire() };
     }
 
-    /// <summary>The hash of all that is replicated: to be compared only between members that have applied as much.</summary>
+    /// <summary>
+    /// The hash of all that is replicated: to be compared only between members that have applied as much.
+    /// </summary>
     public async Task<HashResponse> HashAsync(HashRequest request, CancellationToken cancellationToken)
     {
         var result = await _database.HashAsync(cancellationToken);
@@ -123,7 +133,10 @@ internal sealed class MaintenanceService
         };
     }
 
-    /// <summary>Sends the node's state, and at last the SHA-256 of it. A caller that does not read makes it wait, and is cut off in time: few snapshots are made at a time.</summary>
+    /// <summary>
+    /// Sends the node's state, and at last the SHA-256 of it. A caller that does not read makes it wait, and is cut off
+    /// in time: few snapshots are made at a time.
+    /// </summary>
     public async Task SnapshotAsync(SnapshotRequest request, RpcStream<SnapshotRequest, SnapshotResponse> stream)
     {
         await foreach (var part in _database.SnapshotAsync(stream.Cancellation))
@@ -142,7 +155,8 @@ internal sealed class MaintenanceService
     // Etcd's field has half the bits. Clients take 0, which a state without keys has, for a missing hash.
     private static uint Fold(ulong hash) => Math.Max(1, (uint)hash ^ (uint)(hash >> 32));
 
-    public async Task<MoveLeaderResponse> MoveLeaderAsync(MoveLeaderRequest request, CancellationToken cancellationToken)
+    public async Task<MoveLeaderResponse> MoveLeaderAsync(
+        MoveLeaderRequest request, CancellationToken cancellationToken)
     {
         await (request.Forward && _database is HarmonyDb node
             ? node.TransferLeadershipAsync(request.TargetID, cancellationToken)

@@ -33,7 +33,9 @@ public sealed class SteadyWriter
         _stepBytes = stepBytes;
     }
 
-    /// <summary>Writes all of <paramref name="source"/>. Durable after the owner's next <see cref="IDiskFile.Flush"/>, as ever.</summary>
+    /// <summary>
+    /// Writes all of <paramref name="source"/>. Durable after the owner's next <see cref="IDiskFile.Flush"/>, as ever.
+    /// </summary>
     /// <exception cref="DiskFullException">No space is left.</exception>
     /// <exception cref="DeviceFailedException">The disk is latched, or the write or a flush failed.</exception>
     public void Write(long offset, ReadOnlySpan<byte> source)

@@ -4,10 +4,14 @@ using Microsoft.Win32.SafeHandles;
 namespace HarmonyDB.Storage.Files;
 
 /// <summary>
-/// Every system call this library makes by itself, each for a reason: .NET reports no failed <c>fsync</c> on Linux (N1), cannot open a
-/// directory to flush it (N4), does not allocate blocks on every file system (N5), and its file lock can be switched off (N8).
+/// Every system call this library makes by itself, each for a reason: .NET reports no failed <c>fsync</c> on Linux
+/// (N1), cannot open a directory to flush it (N4), does not allocate blocks on every file system (N5), and its file
+/// lock can be switched off (N8).
 /// </summary>
-/// <remarks>All return 0 or the system's error number; the generated stub reads <c>errno</c> before anything can overwrite it (N9).</remarks>
+/// <remarks>
+/// All return 0 or the system's error number; the generated stub reads <c>errno</c> before anything can overwrite it
+/// (N9).
+/// </remarks>
 internal static partial class SystemCalls
 {
     public const int NoSuchFile = 2;
@@ -114,14 +118,21 @@ internal static partial class SystemCalls
         return errorNumber is not (LinuxNotSupported or InvalidArgument);
     }
 
-    /// <summary>Takes an exclusive lock that belongs to the open file, so that a second holder in this process is refused too.</summary>
+    /// <summary>
+    /// Takes an exclusive lock that belongs to the open file, so that a second holder in this process is refused too.
+    /// </summary>
     public static int Lock(SafeFileHandle file)
     {
         // On Windows opening the file without sharing is the lock.
-        return OperatingSystem.IsWindows() || FileLock(file, LockExclusive | LockWithoutWaiting) == 0 ? 0 : Marshal.GetLastPInvokeError();
+        return OperatingSystem.IsWindows() || FileLock(file, LockExclusive | LockWithoutWaiting) == 0
+            ? 0
+            : Marshal.GetLastPInvokeError();
     }
 
-    /// <summary>Asks the system to forget what it has cached of a file and what is written already. Does nothing where it has no such call.</summary>
+    /// <summary>
+    /// Asks the system to forget what it has cached of a file and what is written already. Does nothing where it has no
+    /// such call.
+    /// </summary>
     public static void DropCache(SafeFileHandle file)
     {
         if (OperatingSystem.IsLinux())
@@ -130,9 +141,12 @@ internal static partial class SystemCalls
         }
     }
 
-    /// <summary>Has the system begin to write what it has cached of a part of a file. Does nothing where there is no such call.</summary>
+    /// <summary>
+    /// Has the system begin to write what it has cached of a part of a file. Does nothing where there is no such call.
+    /// </summary>
     /// <remarks>
-    /// What fails on the device later is the next flush's to tell. But a file system that finds no place for the data may drop it, and say so here and nowhere else.
+    /// What fails on the device later is the next flush's to tell. But a file system that finds no place for the data
+    /// may drop it, and say so here and nowhere else.
     /// </remarks>
     public static int StartWriting(SafeFileHandle file, long offset, long lengthBytes)
     {
@@ -141,8 +155,14 @@ internal static partial class SystemCalls
         return IsDeviceError(error) || IsDiskFull(error) ? error : 0;
     }
 
-    /// <summary>Writes what the system has cached of a part of a file to the device, and waits until that has it. Does nothing where there is no such call.</summary>
-    /// <remarks>What the device does not take is told here, and never again by a flush: the caller must take any error for a failed flush.</remarks>
+    /// <summary>
+    /// Writes what the system has cached of a part of a file to the device, and waits until that has it. Does nothing
+    /// where there is no such call.
+    /// </summary>
+    /// <remarks>
+    /// What the device does not take is told here, and never again by a flush: the caller must take any error for a
+    /// failed flush.
+    /// </remarks>
     public static int WriteOut(SafeFileHandle file, long offset, long lengthBytes)
     {
         var error = SyncRange(file, offset, lengthBytes, SyncRangeWaitBefore | SyncRangeWrite | SyncRangeWaitAfter);
@@ -150,10 +170,12 @@ internal static partial class SystemCalls
     }
 
     /// <summary>
-    /// Whether an error number of <see cref="WriteOut"/> says that there is no such call here, or not for such a file. Any other one may be the device's for data that is lost: it has
-    /// many of its own, such as ENODATA for a bad medium and ENOLINK for a path that is gone.
+    /// Whether an error number of <see cref="WriteOut"/> says that there is no such call here, or not for such a file.
+    /// Any other one may be the device's for data that is lost: it has many of its own, such as ENODATA for a bad
+    /// medium and ENOLINK for a path that is gone.
     /// </summary>
-    internal static bool IsRefusalToWriteOut(int error) => error is LinuxNoSuchCall or InvalidArgument or NotPermitted or IllegalSeek;
+    internal static bool IsRefusalToWriteOut(int error) =>
+        error is LinuxNoSuchCall or InvalidArgument or NotPermitted or IllegalSeek;
 
     /// <summary>Who owns a file or directory, and who this process is. False where the system does not say.</summary>
     public static unsafe bool TryGetOwner(string path, out uint owner, out uint self)
@@ -168,7 +190,8 @@ internal static partial class SystemCalls
         var status = stackalloc byte[StatusBytes];
         try
         {
-            if (ExtendedStatus(CurrentDirectory, path, 0, StatusWantsOwner, status) != 0 || (*(uint*)status & StatusWantsOwner) == 0)
+            if (ExtendedStatus(CurrentDirectory, path, 0, StatusWantsOwner, status) != 0
+                || (*(uint*)status & StatusWantsOwner) == 0)
             {
                 return false;
             }
@@ -191,14 +214,20 @@ internal static partial class SystemCalls
             || error == (OperatingSystem.IsLinux() ? LinuxQuotaExceeded : AppleQuotaExceeded);
     }
 
-    /// <summary>Whether an error number says that the device failed, that the system gave it up and made it read-only, or that the file system needs repair.</summary>
+    /// <summary>
+    /// Whether an error number says that the device failed, that the system gave it up and made it read-only, or that
+    /// the file system needs repair.
+    /// </summary>
     public static bool IsDeviceError(int error)
     {
         return error is InputOutputError or ReadOnlyFileSystem or WindowsDeviceError
             || (OperatingSystem.IsLinux() && error == LinuxNeedsCleaning);
     }
 
-    /// <summary>Whether an error number or HRESULT of a read says that the device, or the file system, cannot give back what is there.</summary>
+    /// <summary>
+    /// Whether an error number or HRESULT of a read says that the device, or the file system, cannot give back what is
+    /// there.
+    /// </summary>
     public static bool IsUnreadable(int error)
     {
         return error is InputOutputError or WindowsBadChecksum or WindowsDeviceError
@@ -206,12 +235,15 @@ internal static partial class SystemCalls
     }
 
     /// <summary>Whether an error number or HRESULT says that no more files can be open.</summary>
-    public static bool IsOutOfDescriptors(int error) => error is TooManyOpenFiles or TooManyOpenFilesOfAll && !OperatingSystem.IsWindows();
+    public static bool IsOutOfDescriptors(int error) =>
+        error is TooManyOpenFiles or TooManyOpenFilesOfAll && !OperatingSystem.IsWindows();
 
     /// <summary>Whether an error number or HRESULT says that somebody else has the file.</summary>
     public static bool IsLocked(int error)
     {
-        return error == (OperatingSystem.IsWindows() ? WindowsSharingViolation : OperatingSystem.IsLinux() ? LinuxWouldBlock : AppleWouldBlock);
+        return error == (OperatingSystem.IsWindows() ? WindowsSharingViolation
+            : OperatingSystem.IsLinux() ? LinuxWouldBlock
+            : AppleWouldBlock);
     }
 
     /// <summary>Maps a file for reading.</summary>
@@ -230,18 +262,28 @@ internal static partial class SystemCalls
         return UnmapMemory(address, (nuint)lengthBytes) == -1 ? Marshal.GetLastPInvokeError() : 0;
     }
 
-    /// <summary>Gives the system the memory of some pages of the heap back. Their addresses stay the caller's, and what is there afterwards is undefined.</summary>
+    /// <summary>
+    /// Gives the system the memory of some pages of the heap back. Their addresses stay the caller's, and what is there
+    /// afterwards is undefined.
+    /// </summary>
     /// <param name="pages">The pages.</param>
     /// <param name="pageBytes">Length of each.</param>
     /// <returns>False where the system cannot: it may have taken some of them back.</returns>
-    public static bool TryReturnMemory(ReadOnlySpan<nint> pages, int pageBytes) => TryAdvise(pages, pageBytes, AdviceDontNeed);
+    public static bool TryReturnMemory(ReadOnlySpan<nint> pages, int pageBytes) =>
+        TryAdvise(pages, pageBytes, AdviceDontNeed);
 
-    /// <summary>Has the system give pages of the heap their memory now, for a fraction of what a page fault for each would cost.</summary>
+    /// <summary>
+    /// Has the system give pages of the heap their memory now, for a fraction of what a page fault for each would cost.
+    /// </summary>
     /// <returns>Whether all have it; the others get it when they are written to.</returns>
     /// <inheritdoc cref="TryReturnMemory" path="/param"/>
-    public static bool TryPopulate(ReadOnlySpan<nint> pages, int pageBytes) => TryAdvise(pages, pageBytes, AdvicePopulateWrite);
+    public static bool TryPopulate(ReadOnlySpan<nint> pages, int pageBytes) =>
+        TryAdvise(pages, pageBytes, AdvicePopulateWrite);
 
-    /// <summary>Which pages of a mapping the system has in memory: a bit for each of the first 64, the lowest for the first. None where it does not say.</summary>
+    /// <summary>
+    /// Which pages of a mapping the system has in memory: a bit for each of the first 64, the lowest for the first.
+    /// None where it does not say.
+    /// </summary>
     public static unsafe ulong PagesInMemory(nint address, long lengthBytes)
     {
         const int PagesMaximum = 64;
@@ -261,7 +303,10 @@ internal static partial class SystemCalls
         return pages;
     }
 
-    /// <summary>Has the system read what a mapping shows of its file. Where that fails, touching the mapping would end the process (SIGBUS).</summary>
+    /// <summary>
+    /// Has the system read what a mapping shows of its file. Where that fails, touching the mapping would end the
+    /// process (SIGBUS).
+    /// </summary>
     /// <returns>False if it would. True also where the system cannot say.</returns>
     public static bool TryReadAhead(nint address, long lengthBytes)
     {
@@ -345,16 +390,20 @@ internal static partial class SystemCalls
     }
 
     private static int SyncRange(SafeFileHandle file, long offset, long lengthBytes, uint flags) =>
-        !OperatingSystem.IsLinux() || FileSyncRange(file, offset, lengthBytes, flags) == 0 ? 0 : Marshal.GetLastPInvokeError();
+        !OperatingSystem.IsLinux() || FileSyncRange(file, offset, lengthBytes, flags) == 0
+            ? 0
+            : Marshal.GetLastPInvokeError();
 
     [LibraryImport("libc", EntryPoint = "process_madvise", SetLastError = true)]
-    private static unsafe partial nint AdviseProcessMemory(int process, MemoryRange* ranges, nuint count, int advice, uint flags);
+    private static unsafe partial nint AdviseProcessMemory(
+        int process, MemoryRange* ranges, nuint count, int advice, uint flags);
 
     // struct iovec.
     private readonly record struct MemoryRange(nint Address, nuint LengthBytes);
 
     [LibraryImport("libc", EntryPoint = "mmap", SetLastError = true)]
-    private static partial nint MapMemory(nint address, nuint length, int protection, int flags, SafeFileHandle file, long offset);
+    private static partial nint MapMemory(
+        nint address, nuint length, int protection, int flags, SafeFileHandle file, long offset);
 
     [LibraryImport("libc", EntryPoint = "munmap", SetLastError = true)]
     private static partial int UnmapMemory(nint address, nuint length);

@@ -15,8 +15,9 @@ internal sealed unsafe class UnixMapping : IDiskMapping
     private nint _address;
 
     /// <summary>
-    /// Pages of the system that it had in memory when it was asked last, for 64 at a time: to have it read each would cost more than to verify what is on it. Null for a file that this
-    /// process may not write to, for which Linux does not say.
+    /// Pages of the system that it had in memory when it was asked last, for 64 at a time: to have it read each would
+    /// cost more than to verify what is on it. Null for a file that this process may not write to, for which Linux does
+    /// not say.
     /// </summary>
     private ulong* _inMemory;
 
@@ -28,13 +29,15 @@ internal sealed unsafe class UnixMapping : IDiskMapping
         if (error != 0)
         {
             _address = 0;
-            throw new IOException($"mmap of {lengthBytes} bytes of '{path}' failed: {new Win32Exception(error).Message}.");
+            throw new IOException(
+                $"mmap of {lengthBytes} bytes of '{path}' failed: {new Win32Exception(error).Message}.");
         }
 
         PageCache.DisableReadAhead(_address, lengthBytes);
         if (isWritable)
         {
-            _inMemory = (ulong*)NativeMemory.AllocZeroed((nuint)(lengthBytes / SystemPageBytes / PagesPerWord) + 1, sizeof(ulong));
+            _inMemory = (ulong*)NativeMemory.AllocZeroed(
+                (nuint)(lengthBytes / SystemPageBytes / PagesPerWord) + 1, sizeof(ulong));
         }
     }
 
@@ -100,7 +103,8 @@ internal sealed unsafe class UnixMapping : IDiskMapping
         }
 
         var first = word * PagesPerWord * SystemPageBytes;
-        var pages = SystemCalls.PagesInMemory((nint)Pointer + (nint)first, Math.Min(PagesPerWord * SystemPageBytes, LengthBytes - first));
+        var pages = SystemCalls.PagesInMemory(
+            (nint)Pointer + (nint)first, Math.Min(PagesPerWord * SystemPageBytes, LengthBytes - first));
         Volatile.Write(ref _inMemory[word], pages);
         return (pages & bit) != 0;
     }

@@ -80,7 +80,8 @@ public sealed class Scrubber
     /// <param name="cancellationToken">Ends it. The next run continues where it was.</param>
     /// <exception cref="OperationCanceledException">It was ended.</exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
-    public async Task<ScrubReport> RunAsync(long bytesPerSecond, TimeProvider timeProvider, CancellationToken cancellationToken = default)
+    public async Task<ScrubReport> RunAsync(
+        long bytesPerSecond, TimeProvider timeProvider, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(bytesPerSecond);
         ArgumentNullException.ThrowIfNull(timeProvider);
@@ -97,7 +98,8 @@ public sealed class Scrubber
             }
 
             // Paid for by the whole run, not by the step, so that neither rounding nor slow steps change the rate.
-            TimeSpan due = TimeSpan.FromSeconds((double)(_bytes - before) / bytesPerSecond) - timeProvider.GetElapsedTime(began);
+            TimeSpan due = TimeSpan.FromSeconds((double)(_bytes - before) / bytesPerSecond)
+                - timeProvider.GetElapsedTime(began);
             if (due > TimeSpan.Zero)
             {
                 await Task.Delay(due, timeProvider, cancellationToken).ConfigureAwait(false);
@@ -140,7 +142,10 @@ public sealed class Scrubber
         return false;
     }
 
-    /// <summary>Verifies the leaf of the key at which to go on, its values, and the branches above it; then moves on to where the next one begins.</summary>
+    /// <summary>
+    /// Verifies the leaf of the key at which to go on, its values, and the branches above it; then moves on to where
+    /// the next one begins.
+    /// </summary>
     private void VerifyLeaf(ReadTransaction reader, ulong root)
     {
         byte[]? next = null;

@@ -7,7 +7,9 @@ namespace HarmonyDB.Storage.Tree;
 /// A position in a tree that moves in key order, in both directions. In a write transaction it stays usable while the
 /// tree changes: it continues from its key, even if that was deleted (B10, B11, B12).
 /// </summary>
-/// <remarks>Dispose it to give its key buffer back; that it is not disposed costs an allocation, nothing else.</remarks>
+/// <remarks>
+/// Dispose it to give its key buffer back; that it is not disposed costs an allocation, nothing else.
+/// </remarks>
 public unsafe ref struct Cursor
 {
     private const string BrokenMessage = "An earlier move of the cursor hit corruption. Seek before moving on.";
@@ -69,8 +71,13 @@ public unsafe ref struct Cursor
         }
     }
 
-    /// <summary>The value the cursor is on, valid until the read transaction is disposed, or the next change in the write transaction.</summary>
-    /// <exception cref="InvalidOperationException">The cursor is not on an entry, or the entry was deleted meanwhile.</exception>
+    /// <summary>
+    /// The value the cursor is on, valid until the read transaction is disposed, or the next change in the write
+    /// transaction.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">
+    /// The cursor is not on an entry, or the entry was deleted meanwhile.
+    /// </exception>
     /// <exception cref="StoreDamagedException">The value is corrupt.</exception>
     public ReadOnlySpan<byte> Value
     {
@@ -214,7 +221,9 @@ public unsafe ref struct Cursor
     internal readonly ReadOnlySpan<byte> ValueAt(int index) => _pages.GetValue(Leaf, index);
 
     /// <summary>The slots from the one the cursor is on to the end of a range.</summary>
-    /// <param name="bound">End of the range: exclusive going forward, inclusive going back; empty if there is none.</param>
+    /// <param name="bound">
+    /// End of the range: exclusive going forward, inclusive going back; empty if there is none.
+    /// </param>
     /// <param name="isDescending">Whether to go back.</param>
     /// <param name="fetchesAhead">Whether to fetch the neighbouring leaf meanwhile.</param>
     internal LeafRun RunInLeaf(scoped ReadOnlySpan<byte> bound, bool isDescending, bool fetchesAhead)
@@ -331,7 +340,9 @@ public unsafe ref struct Cursor
         return top.Index >= 0 ? Settle() : ClimbBack();
     }
 
-    /// <summary>Goes up until there is a child to the right, then down its left edge; again if that leads to an empty leaf.</summary>
+    /// <summary>
+    /// Goes up until there is a child to the right, then down its left edge; again if that leads to an empty leaf.
+    /// </summary>
     private bool ClimbForward()
     {
         _place = Place.Broken;
@@ -403,7 +414,10 @@ public unsafe ref struct Cursor
         _depth++;
     }
 
-    /// <summary>The cursor has arrived on an entry. Over a changing tree the key is copied at once, for the page may not outlive it.</summary>
+    /// <summary>
+    /// The cursor has arrived on an entry. Over a changing tree the key is copied at once, for the page may not outlive
+    /// it.
+    /// </summary>
     private bool Settle()
     {
         _place = Place.OnEntry;

@@ -2,9 +2,10 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>A snapshot of the store: what was committed when it began, whatever is committed later.</summary>
 /// <remarks>
-/// May be used by several threads as long as none of them disposes it meanwhile. Pages that it can see are not reused before it is
-/// disposed, so an old reader makes the file grow: keep it short, or see <see cref="StoreOptions.MaximumReaderAge"/>. The object is pooled; do not touch it, nor spans read through it,
-/// after disposing it.
+/// May be used by several threads as long as none of them disposes it meanwhile. Pages that it can see are not reused
+/// before it is disposed, so an old reader makes the file grow: keep it short, or see
+/// <see cref="StoreOptions.MaximumReaderAge"/>. The object is pooled; do not touch it, nor spans read through it, after
+/// disposing it.
 /// </remarks>
 public sealed class ReadTransaction : IDisposable
 {
@@ -18,7 +19,10 @@ public sealed class ReadTransaction : IDisposable
     private int _claimed;
     private long _startedAt;
 
-    /// <summary>Even, and two more with each use; odd while the reader is ousted. So the check that a use has not ended notices both.</summary>
+    /// <summary>
+    /// Even, and two more with each use; odd while the reader is ousted. So the check that a use has not ended notices
+    /// both.
+    /// </summary>
     private long _generation;
 
     internal ReadTransaction(Store store, StoreFile file, TimeProvider time, int slot)
@@ -156,15 +160,16 @@ public sealed class ReadTransaction : IDisposable
     }
 
     /// <summary>
-    /// Makes the next use throw. Its pages stay pinned until it is disposed: whoever has this reader may be in the middle of a page, or hold
-    /// a span of one, and no check of ours could stop him from looking at it.
+    /// Makes the next use throw. Its pages stay pinned until it is disposed: whoever has this reader may be in the
+    /// middle of a page, or hold a span of one, and no check of ours could stop him from looking at it.
     /// </summary>
     /// <returns>False if that use has ended.</returns>
     internal bool TryOust(long id)
     {
         long generation = Generation & ~1L;
         return IdOf(generation) == id && ActiveTxId != 0
-            && (Interlocked.CompareExchange(ref _generation, generation | 1, generation) is long found && (found & ~1L) == generation);
+            && (Interlocked.CompareExchange(ref _generation, generation | 1, generation) is long found
+                && (found & ~1L) == generation);
     }
 
     /// <summary>Throws what says why a use of this reader cannot go on.</summary>
@@ -180,7 +185,8 @@ public sealed class ReadTransaction : IDisposable
 
     private long IdOf(long generation) => ((generation >> 1) << 16) | (long)_slot;
 
-    internal bool TryClaim() => Volatile.Read(ref _claimed) == 0 && Interlocked.CompareExchange(ref _claimed, 1, 0) == 0;
+    internal bool TryClaim() =>
+        Volatile.Read(ref _claimed) == 0 && Interlocked.CompareExchange(ref _claimed, 1, 0) == 0;
 
     /// <summary>Registers a claimed reader with the newest state.</summary>
     /// <returns>False if the newest state has no mapping just now; the caller then releases the reader.</returns>
@@ -190,7 +196,8 @@ public sealed class ReadTransaction : IDisposable
         _name = name;
         Volatile.Write(ref _startedAt, _time.GetTimestamp());
 
-        // After the time and before the state: whoever is about to oust the use before this one, by what it read while that ended, finds a number that nobody has.
+        // After the time and before the state: whoever is about to oust the use before this one, by what it read while
+        // that ended, finds a number that nobody has.
         Volatile.Write(ref _generation, (Generation | 1) + 1);
         do
         {
@@ -198,8 +205,9 @@ public sealed class ReadTransaction : IDisposable
             _pages.Attach(snapshot.Mapping, snapshot.PageCount);
             Volatile.Write(ref _activeTxId, snapshot.TxId);
 
-            // The writer publishes a state, then looks for readers of older ones; this looks again after having registered. So one of the
-            // two notices the other, and nothing has been read through a state that the writer did not see pinned (B6).
+            // The writer publishes a state, then looks for readers of older ones; this looks again after having
+            // registered. So one of the two notices the other, and nothing has been read through a state that the
+            // writer did not see pinned (B6).
             Interlocked.MemoryBarrier();
         }
         while (snapshot != _store.Current);

@@ -4,8 +4,8 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// An embedded, ordered, transactional key-value store in one memory-mapped file: named copy-on-write B+ trees, one writer, any number of
-/// readers that neither wait nor make anyone wait.
+/// An embedded, ordered, transactional key-value store in one memory-mapped file: named copy-on-write B+ trees, one
+/// writer, any number of readers that neither wait nor make anyone wait.
 /// </summary>
 /// <remarks>
 /// Safe for use from several threads. After a failed write or flush writes are rejected with
@@ -53,7 +53,12 @@ public sealed partial class Store : IDisposable
             metas = metas with { Older = metas.Older?.TxId == newest.TxId ? metas.Older : null };
         }
 
-        _freelist = new Freelist(newest.PageCount, file.PageSizeBytes) { Written = file.NoteWritten, Released = file.Forget, Capacity = () => file.PageCapacity };
+        _freelist = new Freelist(newest.PageCount, file.PageSizeBytes)
+        {
+            Written = file.NoteWritten,
+            Released = file.Forget,
+            Capacity = () => file.PageCapacity,
+        };
         _freelist.Load(used, map, newest.TxId, olderUsed, olderMap, older?.TxId ?? newest.TxId);
         _durable = new DurableStates(file, _freelist, StateLock, metas, map);
         _readers = new ReaderTable(this, file, options);
@@ -73,8 +78,9 @@ public sealed partial class Store : IDisposable
         };
         if ((metas.IsOtherUnreadable || metas.DiscardedTxId != 0) && !options.ReadOnly)
         {
-            // Before anything is written that the state in it may use: another time it may be readable, and be believed. A commit that was taken back would become
-            // whole if the one page that it lacks were just like one that the next commit writes there, which has its number: the space map can be.
+            // Before anything is written that the state in it may use: another time it may be readable, and be
+            // believed. A commit that was taken back would become whole if the one page that it lacks were just like
+            // one that the next commit writes there, which has its number: the space map can be.
             _durable.Confirm();
         }
     }
@@ -158,7 +164,9 @@ public sealed partial class Store : IDisposable
     /// <exception cref="NotSupportedException">The file has a format version that this code does not know.</exception>
     public static Store Open(string path, StoreOptions options) => StoreOpener.Open(path, options);
 
-    /// <summary>Begins to read the newest committed state. Lock-free; allocates nothing once as many readers were open before.</summary>
+    /// <summary>
+    /// Begins to read the newest committed state. Lock-free; allocates nothing once as many readers were open before.
+    /// </summary>
     /// <param name="name">What statistics call this reader.</param>
     /// <exception cref="TooManyReadersException">All readers are in use.</exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
@@ -197,7 +205,8 @@ public sealed partial class Store : IDisposable
             ThrowIfNotWritable();
             if (_writer is not null)
             {
-                throw new InvalidOperationException("A write transaction is open already; a store has one at a time, and they do not nest.");
+                throw new InvalidOperationException(
+                    "A write transaction is open already; a store has one at a time, and they do not nest.");
             }
 
             ReclaimPages();
@@ -219,7 +228,9 @@ public sealed partial class Store : IDisposable
     /// <summary>
     /// Makes the newest deferred commit, and all before it, survive power loss. The writer may continue meanwhile.
     /// </summary>
-    /// <exception cref="DiskFullException">No space is left. Nothing has changed and the store stays usable.</exception>
+    /// <exception cref="DiskFullException">
+    /// No space is left. Nothing has changed and the store stays usable.
+    /// </exception>
     /// <exception cref="StoreFailedException">A write or flush failed, now or earlier.</exception>
     /// <exception cref="StoreDamagedException">
     /// A page of the commit that the store was opened with is corrupt.
@@ -227,7 +238,10 @@ public sealed partial class Store : IDisposable
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
     public void Checkpoint() => Checkpoint(rest: null);
 
-    /// <summary>Closes the store without making deferred commits durable. Open readers stay valid; the file is released with the last of them.</summary>
+    /// <summary>
+    /// Closes the store without making deferred commits durable. Open readers stay valid; the file is released with the
+    /// last of them.
+    /// </summary>
     /// <remarks>
     /// Also notes in the file that the last flushed commit is whole, so that later corruption to it is not taken for an
     /// interrupted commit. An open write transaction ends, after the change or commit that another thread may be at;
@@ -276,7 +290,9 @@ public sealed partial class Store : IDisposable
         }
     }
 
-    /// <summary>Publishes a state. No meta page, and no page: a checkpoint writes them, or <see cref="WriteBack"/>.</summary>
+    /// <summary>
+    /// Publishes a state. No meta page, and no page: a checkpoint writes them, or <see cref="WriteBack"/>.
+    /// </summary>
     internal void PublishDeferred(Snapshot state, UncommittedPages pages)
     {
         lock (StateLock)
@@ -287,8 +303,9 @@ public sealed partial class Store : IDisposable
     }
 
     /// <summary>
-    /// Writes pages that earlier commits left in memory, if they are too many, without making them durable. Those that were not changed for longest: others are likely to
-    /// change again before a checkpoint. Waits while a checkpoint writes pages, but not for its flushes.
+    /// Writes pages that earlier commits left in memory, if they are too many, without making them durable. Those that
+    /// were not changed for longest: others are likely to change again before a checkpoint. Waits while a checkpoint
+    /// writes pages, but not for its flushes.
     /// </summary>
     internal void WriteBack()
     {
@@ -370,7 +387,8 @@ public sealed partial class Store : IDisposable
         {
             Interlocked.CompareExchange(ref _failure, failed.InnerException, null);
         }
-        else if (exception is IOException and not (DiskFullException or StoreSizeLimitException or MappingFailedException or StoreDamagedException))
+        else if (exception is IOException
+            and not (DiskFullException or StoreSizeLimitException or MappingFailedException or StoreDamagedException))
         {
             Interlocked.CompareExchange(ref _failure, exception, null);
             throw new StoreFailedException(Path, exception);
@@ -448,8 +466,9 @@ public sealed partial class Store : IDisposable
     }
 
     /// <summary>
-    /// Reads which pages the older state needs. It is null if that is damaged: a process that was killed after a commit had reached the cache
-    /// only was followed by one that went on from it, and then power was lost, so that a meta page returned whose pages were in use again (W17).
+    /// Reads which pages the older state needs. It is null if that is damaged: a process that was killed after a commit
+    /// had reached the cache only was followed by one that went on from it, and then power was lost, so that a meta
+    /// page returned whose pages were in use again (W17).
     /// </summary>
     private static SpaceMap? TryReadOlder(StoreFile file, MetaPage? older, ref PageBitmap used)
     {
@@ -469,7 +488,9 @@ public sealed partial class Store : IDisposable
         }
     }
 
-    private void ReleaseMappings() => _file.ReleaseRetired(mapping => mapping == _current.Mapping || mapping == _checkpointing?.Mapping || _readers.IsInUse(mapping));
+    private void ReleaseMappings() =>
+        _file.ReleaseRetired(
+            mapping => mapping == _current.Mapping || mapping == _checkpointing?.Mapping || _readers.IsInUse(mapping));
 
     private void Confirm()
     {
@@ -484,7 +505,8 @@ public sealed partial class Store : IDisposable
         }
         catch (IOException exception)
         {
-            // Dispose must not throw over an exception on its way up, and need not: both states are on the disk as they were.
+            // Dispose must not throw over an exception on its way up, and need not: both states are on the disk as they
+            // were.
             _failure = exception;
         }
     }

@@ -2,12 +2,14 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Tree;
 
-/// <summary>Turns what <see cref="Store.Backup(Stream, IProgress{long}, CancellationToken)"/> wrote back into a store.</summary>
+/// <summary>
+/// Turns what <see cref="Store.Backup(Stream, IProgress{long}, CancellationToken)"/> wrote back into a store.
+/// </summary>
 public static class StoreBackup
 {
     /// <summary>
-    /// Creates a store from a backup. Every page and the whole are verified; the file gets its name only when it is complete and flushed, so
-    /// a restore that fails, or loses power, leaves none.
+    /// Creates a store from a backup. Every page and the whole are verified; the file gets its name only when it is
+    /// complete and flushed, so a restore that fails, or loses power, leaves none.
     /// </summary>
     /// <param name="source">The backup, read up to its end and not beyond.</param>
     /// <param name="path">The file to create.</param>
@@ -18,13 +20,21 @@ public static class StoreBackup
     /// <exception cref="IOException">There is such a file already.</exception>
     /// <exception cref="FileLockedException">A store of that name is open.</exception>
     /// <exception cref="InvalidDataException">The stream is not a backup, or is truncated or corrupt.</exception>
-    /// <exception cref="NotSupportedException">The backup has a format version that this code does not know.</exception>
+    /// <exception cref="NotSupportedException">
+    /// The backup has a format version that this code does not know.
+    /// </exception>
     /// <exception cref="DiskFullException">No space is left.</exception>
     public static BackupSummary Restore(
-        Stream source, string path, Disk disk, IProgress<long>? progress = null, CancellationToken cancellationToken = default) =>
+        Stream source,
+        string path,
+        Disk disk,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default) =>
         Restore(source, path, disk, null, progress, cancellationToken);
 
-    /// <summary>Creates a store from a backup under an identity of its own: a copy that goes its own way from there.</summary>
+    /// <summary>
+    /// Creates a store from a backup under an identity of its own: a copy that goes its own way from there.
+    /// </summary>
     /// <param name="source">The backup, read up to its end and not beyond.</param>
     /// <param name="path">The file to create.</param>
     /// <param name="disk">The disk it lives on.</param>
@@ -34,7 +44,12 @@ public static class StoreBackup
     /// <returns>What the backup holds, with the identity of the store that was backed up.</returns>
     /// <inheritdoc cref="Restore(Stream, string, Disk, IProgress{long}, CancellationToken)" path="/exception"/>
     public static BackupSummary Restore(
-        Stream source, string path, Disk disk, Guid? storeId, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
+        Stream source,
+        string path,
+        Disk disk,
+        Guid? storeId,
+        IProgress<long>? progress = null,
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(source);
         ArgumentException.ThrowIfNullOrEmpty(path);

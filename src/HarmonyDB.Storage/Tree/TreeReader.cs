@@ -74,9 +74,13 @@ public readonly struct TreeReader
         return true;
     }
 
-    /// <summary>Reads the values of many keys, which takes a fraction of the time of reading them one by one. Allocates nothing.</summary>
+    /// <summary>
+    /// Reads the values of many keys, which takes a fraction of the time of reading them one by one. Allocates nothing.
+    /// </summary>
     /// <param name="keys">The keys, in any order.</param>
-    /// <param name="values">At least as many; receives what <see cref="ValueOf"/> makes a value, valid until the transaction is disposed.</param>
+    /// <param name="values">
+    /// At least as many; receives what <see cref="ValueOf"/> makes a value, valid until the transaction is disposed.
+    /// </param>
     /// <returns>How many of the keys exist.</returns>
     /// <exception cref="ArgumentException">There are fewer values than keys.</exception>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
@@ -91,9 +95,13 @@ public readonly struct TreeReader
     /// <summary>Reads the values of many keys of equal length.</summary>
     /// <param name="keys">The keys, one behind the other, in any order.</param>
     /// <param name="keyBytes">Length of each.</param>
-    /// <param name="values">At least as many as there are keys; receives what <see cref="ValueOf"/> makes a value.</param>
+    /// <param name="values">
+    /// At least as many as there are keys; receives what <see cref="ValueOf"/> makes a value.
+    /// </param>
     /// <returns>How many of the keys exist.</returns>
-    /// <exception cref="ArgumentException">The keys are not a multiple of the length, or there are fewer values than keys.</exception>
+    /// <exception cref="ArgumentException">
+    /// The keys are not a multiple of the length, or there are fewer values than keys.
+    /// </exception>
     /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
     /// <exception cref="StoreDamagedException">A page on the way is corrupt.</exception>
     public int GetMany(ReadOnlySpan<byte> keys, int keyBytes, Span<ValueReference> values)
@@ -102,7 +110,8 @@ public readonly struct TreeReader
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(keyBytes);
         if (keys.Length % keyBytes != 0)
         {
-            throw new ArgumentException($"{keys.Length} bytes are not a whole number of keys of {keyBytes}.", nameof(keys));
+            throw new ArgumentException(
+                $"{keys.Length} bytes are not a whole number of keys of {keyBytes}.", nameof(keys));
         }
 
         ThrowIfTooShort(values.Length, keys.Length / keyBytes);
@@ -144,12 +153,14 @@ public readonly struct TreeReader
     /// <summary>Enumerates a range of keys in ascending order.</summary>
     /// <param name="start">First key of the range; empty to begin with the first there is.</param>
     /// <param name="end">First key after the range; empty to go to the end.</param>
-    public KeyRange Range(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) => new(OpenCursor(), start, end, isDescending: false);
+    public KeyRange Range(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        new(OpenCursor(), start, end, isDescending: false);
 
     /// <summary>Enumerates the same range in descending order.</summary>
     /// <param name="start">Last key to come; empty to go to the first there is.</param>
     /// <param name="end">The key before which to begin; empty to begin with the last there is.</param>
-    public KeyRange RangeDescending(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) => new(OpenCursor(), start, end, isDescending: true);
+    public KeyRange RangeDescending(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        new(OpenCursor(), start, end, isDescending: true);
 
     /// <summary>Enumerates the keys that begin with a prefix in ascending order.</summary>
     /// <param name="prefix">The prefix; empty for all keys.</param>
@@ -210,7 +221,8 @@ public readonly struct TreeReader
     {
         if (values < keys)
         {
-            throw new ArgumentException($"There is room for {values} values, and there are {keys} keys.", nameof(values));
+            throw new ArgumentException(
+                $"There is room for {values} values, and there are {keys} keys.", nameof(values));
         }
     }
 }

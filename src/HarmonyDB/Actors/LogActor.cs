@@ -9,8 +9,9 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Owns the log. Appends what it is told and flushes once for all that has gathered meanwhile (group commit), then tells RaftActor what
-/// is durable. Runs on a thread of its own: a slow disk stops this actor, never a heartbeat. Any exception stops the node; a full disk is none.
+/// Owns the log. Appends what it is told and flushes once for all that has gathered meanwhile (group commit), then
+/// tells RaftActor what is durable. Runs on a thread of its own: a slow disk stops this actor, never a heartbeat. Any
+/// exception stops the node; a full disk is none.
 /// </summary>
 internal sealed class LogActor : ReceiveActor, IWithTimers
 {
@@ -49,7 +50,8 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         Receive<SaveIdentityEffect>(SaveIdentity);
         Receive<MeasureDiskEffect>(_ => Sender.Tell(new DiskMeasured(StoreEviction.Measure(_files))));
         Receive<ClockTick>(_ => LookForSpace());
-        Receive<Status.Failure>(failure => throw new InvalidOperationException("Preparing the next segment of the log failed.", failure.Cause));
+        Receive<Status.Failure>(failure =>
+            throw new InvalidOperationException("Preparing the next segment of the log failed.", failure.Cause));
     }
 
     /// <inheritdoc/>
@@ -76,7 +78,8 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         }
         else if (!_gathering)
         {
-            // The mailbox is in order: this comes back after every append that is waiting already, and one flush covers them all.
+            // The mailbox is in order: this comes back after every append that is waiting already, and one flush covers
+            // them all.
             _gathering = true;
             Self.Tell(Gathered.Instance);
         }
@@ -93,7 +96,8 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         }
     }
 
-    // On a pool thread: no append waits for the blocks of a new file. While space is short, what there is is for the appends.
+    // On a pool thread: no append waits for the blocks of a new file. While space is short, what there is is for the
+    // appends.
     private void PrepareNextSegment()
     {
         if (_files.Reserve.IsHeld && _files.Log.PrepareNextSegment() is { } preparation)
@@ -102,7 +106,8 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         }
     }
 
-    // Twice a second. What waits for space is written once there is some, and only then is the reserve filled again: with it the node takes writes.
+    // Twice a second. What waits for space is written once there is some, and only then is the reserve filled again:
+    // with it the node takes writes.
     private void LookForSpace()
     {
         if (_log.IsStalled)
@@ -148,7 +153,10 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
 
     private void SaveIdentity(SaveIdentityEffect save)
     {
-        void Save() => _meter.Time("write of the identity", () => _files.SaveIdentity(save.Identity.ClusterId, save.Identity.MemberId, save.IsRemoved));
+        void Save() =>
+            _meter.Time(
+                "write of the identity",
+                () => _files.SaveIdentity(save.Identity.ClusterId, save.Identity.MemberId, save.IsRemoved));
         try
         {
             Save();

@@ -344,7 +344,9 @@ internal sealed class RaftActor : ReceiveActor
 /// <param name="CreateReplica">Makes the replica, given the time.</param>
 /// <param name="Clock">The monotonic clock.</param>
 /// <param name="TickIntervalMinimum">The least time from one look at it to the next.</param>
-/// <param name="PeerLocator">Finds the RaftActor at a peer's remoting address by its name. Never watched, so that no peer is quarantined for it.</param>
+/// <param name="PeerLocator">
+/// Finds the RaftActor at a peer's remoting address by its name. Never watched, so that no peer is quarantined for it.
+/// </param>
 /// <param name="Parts">The other actors of the node.</param>
 /// <param name="Publish">Shows what the replica shows to whoever asks for status.</param>
 internal sealed record RaftActorSettings(
@@ -355,7 +357,9 @@ internal sealed record RaftActorSettings(
     PartRefs Parts,
     Action<ReplicaView> Publish)
 {
-    /// <summary>How late the timer may ring before that is told: near the shortest election timeout it explains elections.</summary>
+    /// <summary>
+    /// How late the timer may ring before that is told: near the shortest election timeout it explains elections.
+    /// </summary>
     public TimeSpan LateTickThreshold { get; init; } = TimeSpan.FromMilliseconds(125);
 
     /// <summary>How long a notice of what is committed may wait for the next entries; null for not at all.</summary>

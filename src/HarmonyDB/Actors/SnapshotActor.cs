@@ -8,8 +8,9 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Reads snapshots for other members out of the store, and writes and checks one that comes in, aside of it. On a thread of its own, so that neither applying
-/// nor a heartbeat waits for it. When to do what, the replica decides. Any exception stops the node.
+/// Reads snapshots for other members out of the store, and writes and checks one that comes in, aside of it. On a
+/// thread of its own, so that neither applying nor a heartbeat waits for it. When to do what, the replica decides. Any
+/// exception stops the node.
 /// </summary>
 internal sealed class SnapshotActor : ReceiveActor
 {
@@ -21,7 +22,9 @@ internal sealed class SnapshotActor : ReceiveActor
 
     /// <summary>Creates the actor for an open data folder.</summary>
     /// <param name="files">The folder.</param>
-    /// <param name="stopping">Cancelled when the actor is to stop, which it can only between two messages: ends a verification.</param>
+    /// <param name="stopping">
+    /// Cancelled when the actor is to stop, which it can only between two messages: ends a verification.
+    /// </param>
     /// <param name="mayEvict">Whether the store may be given up for a snapshot that has no room beside it.</param>
     public SnapshotActor(NodeFiles files, bool mayEvict, CancellationToken stopping)
     {
@@ -57,7 +60,8 @@ internal sealed class SnapshotActor : ReceiveActor
         });
         Receive<CheckSnapshotEffect>(check => ReportChecked(_incoming.Check(check)));
         Receive<DiscardSnapshotEffect>(_ => _incoming.Discard());
-        Receive<Status.Failure>(failure => throw new InvalidOperationException("Reading the store for a snapshot failed.", failure.Cause));
+        Receive<Status.Failure>(
+            failure => throw new InvalidOperationException("Reading the store for a snapshot failed.", failure.Cause));
     }
 
     /// <summary>Props with the dispatcher this actor needs.</summary>

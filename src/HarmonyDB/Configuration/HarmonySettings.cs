@@ -7,7 +7,10 @@ using HarmonyDB.Replication;
 
 namespace HarmonyDB.Configuration;
 
-/// <summary>The settings under <c>harmony</c>, read once and checked as a whole. <c>hocon/reference.conf</c> says what each means.</summary>
+/// <summary>
+/// The settings under <c>harmony</c>, read once and checked as a whole. <c>hocon/reference.conf</c> says what each
+/// means.
+/// </summary>
 public sealed partial record HarmonySettings
 {
     /// <summary>The most members that a cluster can start with.</summary>
@@ -149,8 +152,10 @@ public sealed partial record HarmonySettings
         }
 
         string[] clientUrls = reader.ClientUrls("harmony.server.client-urls");
-        members = [.. members.Select(
-            m => m.Name == name && m.ClientUrls.Count == 0 ? m with { ClientUrls = clientUrls } : m)];
+        members =
+        [
+            .. members.Select(m => m.Name == name && m.ClientUrls.Count == 0 ? m with { ClientUrls = clientUrls } : m),
+        ];
         MemberSettings self = CheckMembers(reader, name, members);
         var settings = new HarmonySettings
         {
@@ -160,23 +165,31 @@ public sealed partial record HarmonySettings
             Members = members,
             Self = self,
             Discovery = discovery,
-            BirthProbeInterval = reader.Duration("harmony.cluster.birth-probe-interval", 50 * Millisecond, TimeSpan.FromSeconds(10)),
+            BirthProbeInterval = reader.Duration(
+                "harmony.cluster.birth-probe-interval", 50 * Millisecond, TimeSpan.FromSeconds(10)),
             Joins = reader.Switch("harmony.cluster.join"),
             AutoUpgrade = reader.Switch("harmony.cluster.auto-upgrade"),
-            SnapshotPinTimeout = reader.Duration("harmony.snapshot.pin-timeout", TimeSpan.FromSeconds(10), TimeSpan.FromHours(24)),
-            LeaseCheckpointInterval = reader.Duration("harmony.leases.checkpoint-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
-            SessionsExpireAfter = reader.Duration("harmony.sessions.expire-after", TimeSpan.FromSeconds(10), TimeSpan.FromDays(30)),
+            SnapshotPinTimeout = reader.Duration(
+                "harmony.snapshot.pin-timeout", TimeSpan.FromSeconds(10), TimeSpan.FromHours(24)),
+            LeaseCheckpointInterval = reader.Duration(
+                "harmony.leases.checkpoint-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
+            SessionsExpireAfter = reader.Duration(
+                "harmony.sessions.expire-after", TimeSpan.FromSeconds(10), TimeSpan.FromDays(30)),
             Compaction = CompactionSettings.From(reader),
             HashCheck = HashCheckSettings.From(reader),
             Raft = RaftSettings.From(reader),
             LogSegmentBytes = reader.Bytes("harmony.log.segment-bytes", 64 << 10, 1 << 30),
             LogRetainBytes = reader.Bytes("harmony.log.retain-bytes", 1 << 20, long.MaxValue),
             LogRetainForFollowersBytes = reader.Bytes("harmony.log.retain-for-followers-bytes", 1 << 20, long.MaxValue),
-            LogStallThreshold = reader.Duration("harmony.log.stall-threshold", 10 * Millisecond, TimeSpan.FromMinutes(10)),
-            SlowOperationThreshold = reader.DurationOrOff("harmony.slow-operation-threshold", Millisecond, TimeSpan.FromMinutes(10)),
+            LogStallThreshold = reader.Duration(
+                "harmony.log.stall-threshold", 10 * Millisecond, TimeSpan.FromMinutes(10)),
+            SlowOperationThreshold = reader.DurationOrOff(
+                "harmony.slow-operation-threshold", Millisecond, TimeSpan.FromMinutes(10)),
             RejoinsWhenDamaged = reader.Switch("harmony.recovery.rejoin-when-damaged"),
-            RecoveryQuorumTimeout = reader.Duration("harmony.recovery.quorum-timeout", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
-            RefetchInterval = reader.DurationOrOff("harmony.recovery.refetch-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
+            RecoveryQuorumTimeout = reader.Duration(
+                "harmony.recovery.quorum-timeout", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
+            RefetchInterval = reader.DurationOrOff(
+                "harmony.recovery.refetch-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
             Store = StoreSettings.From(reader),
             Limits = LimitSettings.From(reader),
             Watch = WatchSettings.From(reader),
@@ -196,7 +209,8 @@ public sealed partial record HarmonySettings
 
     /// <summary>Whether a host can be reached from this machine alone.</summary>
     internal static bool IsLoopback(string host) =>
-        host.Equals("localhost", StringComparison.OrdinalIgnoreCase) || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
+        host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
     /// <summary>Whether this node may give up its files and rejoin, and knows whom to ask.</summary>
     internal bool CanRejoin => RejoinsWhenDamaged && (Members.Count > 1 || Discovery.IsOn);
@@ -257,17 +271,21 @@ public sealed partial record HarmonySettings
         string name = reader.Text("harmony.cluster.actor-system");
         if (!ActorSystemNamePattern().IsMatch(name))
         {
-            reader.Problems.Add($"harmony.cluster.actor-system is \"{name}\"; it must be letters, digits, '-' and '_', the first one a letter or digit.");
+            reader.Problems.Add(
+                $"harmony.cluster.actor-system is \"{name}\"; it must be letters, digits, '-' and '_', "
+                + $"the first one a letter or digit.");
         }
 
         return name;
     }
 
-    private static MemberSettings CheckMembers(SettingsReader reader, string name, IReadOnlyList<MemberSettings> members)
+    private static MemberSettings CheckMembers(
+        SettingsReader reader, string name, IReadOnlyList<MemberSettings> members)
     {
         if (members.Count is 0 or > MaxListedMembers)
         {
-            reader.Problems.Add($"harmony.cluster.members lists {members.Count} members; it must list 1 to 7, this node among them.");
+            reader.Problems.Add(
+                $"harmony.cluster.members lists {members.Count} members; it must list 1 to 7, this node among them.");
         }
 
         foreach (IGrouping<string, MemberSettings> twice in members.GroupBy(m => m.Name).Where(g => g.Count() > 1))
@@ -275,7 +293,8 @@ public sealed partial record HarmonySettings
             reader.Problems.Add($"harmony.cluster.members lists the name \"{twice.Key}\" more than once.");
         }
 
-        foreach (IGrouping<string, MemberSettings> twice in members.GroupBy(m => m.RaftAddress, StringComparer.OrdinalIgnoreCase).Where(g => g.Count() > 1))
+        foreach (IGrouping<string, MemberSettings> twice in
+            members.GroupBy(m => m.RaftAddress, StringComparer.OrdinalIgnoreCase).Where(g => g.Count() > 1))
         {
             reader.Problems.Add($"harmony.cluster.members lists the raft-address \"{twice.Key}\" more than once.");
         }
@@ -289,7 +308,8 @@ public sealed partial record HarmonySettings
         if (self is null && name.Length > 0 && members.Count > 0)
         {
             reader.Problems.Add(
-                $"harmony.name is \"{name}\", which is not among harmony.cluster.members ({string.Join(", ", members.Select(m => m.Name))}). Use one of them, or add it.");
+                $"harmony.name is \"{name}\", which is not among harmony.cluster.members "
+                + $"({string.Join(", ", members.Select(m => m.Name))}). Use one of them, or add it.");
         }
 
         return self ?? new MemberSettings(name, "localhost:1", []);
@@ -299,12 +319,16 @@ public sealed partial record HarmonySettings
     {
         if (Raft.ElectionTimeoutMinimum < 3 * Raft.HeartbeatInterval)
         {
-            problems.Add("harmony.raft.election-timeout-min must be at least 3 times harmony.raft.heartbeat-interval, or one late heartbeat starts an election.");
+            problems.Add(
+                "harmony.raft.election-timeout-min must be at least 3 times harmony.raft.heartbeat-interval, "
+                + "or one late heartbeat starts an election.");
         }
 
         if (Joins && !Discovery.IsOn && Members.Count < 2)
         {
-            problems.Add("harmony.cluster.join is on, but harmony.cluster.members lists no other member. List at least one of the cluster that this node is to join.");
+            problems.Add(
+                "harmony.cluster.join is on, but harmony.cluster.members lists no other member. "
+                + "List at least one of the cluster that this node is to join.");
         }
 
         if (Raft.ElectionTimeoutMaximum <= Raft.ElectionTimeoutMinimum)
@@ -315,7 +339,9 @@ public sealed partial record HarmonySettings
 
         if (Raft.LeaseReads == LeaseReadMode.On && !Raft.CheckQuorum)
         {
-            problems.Add("harmony.raft.lease-reads = on needs harmony.raft.check-quorum = on: without it members vote against a leader whose lease still runs.");
+            problems.Add(
+                "harmony.raft.lease-reads = on needs harmony.raft.check-quorum = on: "
+                + "without it members vote against a leader whose lease still runs.");
         }
 
         if (Raft.InflightBytesMaximum < Raft.AppendBytesMaximum)

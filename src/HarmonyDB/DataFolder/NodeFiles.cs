@@ -11,8 +11,13 @@ using HarmonyDB.Watches;
 
 namespace HarmonyDB.DataFolder;
 
-/// <summary>An open data folder: <c>lock</c>, <c>identity</c>, <c>log/</c>, <c>store.hdb</c> and <c>reserve</c>.</summary>
-/// <remarks>The log belongs to LogActor's thread and the store's writer to StorageActor's from the moment the node runs; reads may come from anywhere.</remarks>
+/// <summary>
+/// An open data folder: <c>lock</c>, <c>identity</c>, <c>log/</c>, <c>store.hdb</c> and <c>reserve</c>.
+/// </summary>
+/// <remarks>
+/// The log belongs to LogActor's thread and the store's writer to StorageActor's from the moment the node runs; reads
+/// may come from anywhere.
+/// </remarks>
 internal sealed class NodeFiles : IDisposable
 {
     private readonly Disk _disk;
@@ -25,7 +30,13 @@ internal sealed class NodeFiles : IDisposable
     private bool _mayHaveReplacedStores;
 
     private NodeFiles(
-        Disk disk, string directory, (IDisposable Folder, IDisposable Store) locks, FolderIdentity identity, SegmentedLog log, OpenStore open, StoreOptions storeOptions,
+        Disk disk,
+        string directory,
+        (IDisposable Folder, IDisposable Store) locks,
+        FolderIdentity identity,
+        SegmentedLog log,
+        OpenStore open,
+        StoreOptions storeOptions,
         SpaceReserve reserve)
     {
         Reserve = reserve;
@@ -62,7 +73,9 @@ internal sealed class NodeFiles : IDisposable
     /// <summary>Learns of logins, and of changes of users and roles. Set before the actors start.</summary>
     public IAuthObserver? AuthObserver { get; set; }
 
-    /// <summary>The store. Another one once a snapshot has taken its place; for reads use <see cref="BeginRead"/>.</summary>
+    /// <summary>
+    /// The store. Another one once a snapshot has taken its place; for reads use <see cref="BeginRead"/>.
+    /// </summary>
     public Store Store => Volatile.Read(ref _open).Store;
 
     /// <summary>The keyspace in the store.</summary>
@@ -75,11 +88,16 @@ internal sealed class NodeFiles : IDisposable
     /// <param name="settings">Names the folder and the node.</param>
     /// <param name="disk">The disk.</param>
     /// <param name="newBirthId">Makes a birth id for a new folder.</param>
-    /// <param name="tell">Takes what an operator should read: what was cut, set aside, or takes long. Null for nobody.</param>
-    /// <exception cref="DataFolderException">It is another node's, damaged, open to others, or cannot be read.</exception>
+    /// <param name="tell">
+    /// Takes what an operator should read: what was cut, set aside, or takes long. Null for nobody.
+    /// </param>
+    /// <exception cref="DataFolderException">
+    /// It is another node's, damaged, open to others, or cannot be read.
+    /// </exception>
     /// <exception cref="FileLockedException">Another process has it.</exception>
     /// <exception cref="DiskFullException">There is no space for what a new folder needs, or a repair.</exception>
-    public static NodeFiles Open(HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string>? tell = null)
+    public static NodeFiles Open(
+        HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string>? tell = null)
     {
         tell ??= _ => { };
         try
@@ -112,7 +130,8 @@ internal sealed class NodeFiles : IDisposable
             FolderIdentity identity = OpenIdentity(settings, disk, directory, newBirthId);
             FolderChecks.RefuseRemoved(identity, settings);
 
-            // Under the name that tools look for, but held by the folder: a snapshot that takes the store's place must not have to wait for readers.
+            // Under the name that tools look for, but held by the folder: a snapshot that takes the store's place must
+            // not have to wait for readers.
             storeLock = disk.Lock(StorePath(directory) + ".lock");
             var recovery = new FolderRecovery(settings, disk, newBirthId, tell);
             (log, OpenStore open) = recovery.Open(ref identity);
@@ -125,7 +144,8 @@ internal sealed class NodeFiles : IDisposable
 
             reserve = new SpaceReserve(disk, directory, settings.LogSegmentBytes);
             reserve.TryTake();
-            return new NodeFiles(disk, directory, (@lock, storeLock), identity, log, open, recovery.StoreOptions(identity), reserve);
+            return new NodeFiles(
+                disk, directory, (@lock, storeLock), identity, log, open, recovery.StoreOptions(identity), reserve);
         }
         catch (Exception e)
         {
@@ -144,7 +164,9 @@ internal sealed class NodeFiles : IDisposable
         }
     }
 
-    /// <summary>Begins to read the newest committed state; what is open goes on when a snapshot takes the store's place.</summary>
+    /// <summary>
+    /// Begins to read the newest committed state; what is open goes on when a snapshot takes the store's place.
+    /// </summary>
     /// <exception cref="ObjectDisposedException">The folder was closed.</exception>
     /// <exception cref="TooManyReadersException">All readers are in use.</exception>
     public ReadTransaction BeginRead()
@@ -190,7 +212,10 @@ internal sealed class NodeFiles : IDisposable
         }
     }
 
-    /// <summary>Keeps the newest committed state for watchers who have not been told all of it: the next one has less of the history.</summary>
+    /// <summary>
+    /// Keeps the newest committed state for watchers who have not been told all of it: the next one has less of the
+    /// history.
+    /// </summary>
     public void KeepUnreadHistory()
     {
         try
@@ -208,10 +233,13 @@ internal sealed class NodeFiles : IDisposable
         new(_disk, _directory, Identity.BirthId, flushEveryBytes);
 
     /// <summary>
-    /// Puts the snapshot that lies aside in the place of the store, durably. The log begins after it already. For the store writer's thread, with no
-    /// write transaction or checkpoint under way. Readers of the old store keep it until they end.
+    /// Puts the snapshot that lies aside in the place of the store, durably. The log begins after it already. For the
+    /// store writer's thread, with no write transaction or checkpoint under way. Readers of the old store keep it until
+    /// they end.
     /// </summary>
-    /// <exception cref="DeviceFailedException">The device failed: the node stops, and its next start does this again.</exception>
+    /// <exception cref="DeviceFailedException">
+    /// The device failed: the node stops, and its next start does this again.
+    /// </exception>
     public void SwapStore(SwapStoreEffect swap)
     {
         IncomingSnapshot.ReplaceStore(_disk, _directory, swap.Index.Value, swap.Term.Value);
@@ -224,7 +252,9 @@ internal sealed class NodeFiles : IDisposable
         DeleteReplacedStores();
     }
 
-    /// <summary>Deletes the <see cref="ReplacedStores"/> whose readers have ended. For the store writer's thread.</summary>
+    /// <summary>
+    /// Deletes the <see cref="ReplacedStores"/> whose readers have ended. For the store writer's thread.
+    /// </summary>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void DeleteReplacedStores() =>
         _mayHaveReplacedStores = _mayHaveReplacedStores && !ReplacedStores.TryDeleteAll(_disk, _directory);
@@ -269,7 +299,8 @@ internal sealed class NodeFiles : IDisposable
         LogHardState hard = Log.HardState;
         if (configuration is not null && Log.LastIndex < hard.Commit)
         {
-            // It is written only once the entries are durable (R58); but for the first one, which may be torn off while there is no member yet.
+            // It is written only once the entries are durable (R58); but for the first one, which may be torn off while
+            // there is no member yet.
             throw new DataFolderException(
                 $"The log in '{_directory}' says that entry {hard.Commit} is committed, but ends at {Log.LastIndex}: "
                     + "part of the directory was lost. "
@@ -277,10 +308,16 @@ internal sealed class NodeFiles : IDisposable
         }
 
         return new ReplicaRestore(
-            new NodeIdentity(self.Name, self.RaftAddress, self.ClientUrls, Identity.BirthId, Identity.ClusterId, Identity.MemberId) { Replaces = Identity.Replaces },
+            new NodeIdentity(
+                self.Name, self.RaftAddress, self.ClientUrls, Identity.BirthId, Identity.ClusterId,
+                Identity.MemberId)
+            { Replaces = Identity.Replaces },
             configuration,
             configurations.Count == 0 ? default : configurations[^1].Index,
-            new HardState(new Term(hard.Term), new MemberId(hard.Vote), new LogIndex(Math.Max(hard.Commit, Keyspace.AppliedIndex))),
+            new HardState(
+                new Term(hard.Term),
+                new MemberId(hard.Vote),
+                new LogIndex(Math.Max(hard.Commit, Keyspace.AppliedIndex))),
             new LogIndex(Log.FirstIndex),
             new LogIndex(Log.LastIndex),
             TermBoundaries(),
@@ -293,7 +330,10 @@ internal sealed class NodeFiles : IDisposable
         };
     }
 
-    /// <summary>Records, durably, which cluster and member the folder belongs to, or that this member was removed: then it is never opened again.</summary>
+    /// <summary>
+    /// Records, durably, which cluster and member the folder belongs to, or that this member was removed: then it is
+    /// never opened again.
+    /// </summary>
     public void SaveIdentity(ulong clusterId, ulong memberId, bool isRemoved = false)
     {
         if (Identity.ClusterId == 0 && Log.LastIndex == 0)
@@ -302,31 +342,41 @@ internal sealed class NodeFiles : IDisposable
             CatchUp.Set();
         }
 
-        FolderIdentity identity = Identity with { ClusterId = clusterId, MemberId = memberId, IsRemoved = isRemoved, Replaces = default };
+        FolderIdentity identity =
+            Identity with { ClusterId = clusterId, MemberId = memberId, IsRemoved = isRemoved, Replaces = default };
         IdentityFile.Write(_disk, _directory, identity);
         Identity = identity;
     }
 
-    /// <summary>Notes, durably, what the next start has to know of the failure that stops the node: that a page of the store is damaged, or its content wrong, and the store to be set aside.</summary>
+    /// <summary>
+    /// Notes, durably, what the next start has to know of the failure that stops the node: that a page of the store is
+    /// damaged, or its content wrong, and the store to be set aside.
+    /// </summary>
     /// <param name="failure">What stopped it, if anything did.</param>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
-    /// <exception cref="DiskFullException">There is no space: the next start finds the damage itself, or the next touch does.</exception>
+    /// <exception cref="DiskFullException">
+    /// There is no space: the next start finds the damage itself, or the next touch does.
+    /// </exception>
     public void NoteFailure(Exception? failure)
     {
         for (Exception? cause = failure; cause is not null; cause = cause.InnerException)
         {
-            // Once a snapshot has taken the store's place, a page found damaged may be one of the old store, which is gone. One of this is found again.
+            // Once a snapshot has taken the store's place, a page found damaged may be one of the old store, which is
+            // gone. One of this is found again.
             if (cause is StateDivergedException || (cause is StoreDamagedException && !Volatile.Read(ref _wasSwapped)))
             {
-                Quarantine.MarkStore(_disk, _directory, cause is StoreDamagedException { IsUnreadable: true } damage ? damage.Page : null);
+                Quarantine.MarkStore(
+                    _disk,
+                    _directory,
+                    cause is StoreDamagedException { IsUnreadable: true } damage ? damage.Page : null);
                 return;
             }
         }
     }
 
     /// <summary>
-    /// Ends cleanly: makes the store durable and vouches for all of the log, so that the next start has nothing to replay and nothing to doubt. On a full disk
-    /// it leaves that to the next start.
+    /// Ends cleanly: makes the store durable and vouches for all of the log, so that the next start has nothing to
+    /// replay and nothing to doubt. On a full disk it leaves that to the next start.
     /// </summary>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Close()
@@ -379,7 +429,8 @@ internal sealed class NodeFiles : IDisposable
     /// <summary>The log's folder in a data folder.</summary>
     internal static string LogPath(string directory) => Path.Combine(directory, "log");
 
-    private static FolderIdentity OpenIdentity(HarmonySettings settings, Disk disk, string directory, Func<Guid> newBirthId)
+    private static FolderIdentity OpenIdentity(
+        HarmonySettings settings, Disk disk, string directory, Func<Guid> newBirthId)
     {
         FolderIdentity? identity = IdentityFile.Read(disk, directory);
         if (identity is null && disk.FileExists(SnapshotFile.UnfinishedPath(directory)))
@@ -418,11 +469,13 @@ internal sealed class NodeFiles : IDisposable
             boundaries.Add((new LogIndex(baseIndex), new Term(baseTerm)));
         }
 
-        boundaries.AddRange(Log.TermBoundaries.Where(b => b.Term > baseTerm).Select(b => (new LogIndex(b.FirstIndex), new Term(b.Term))));
+        boundaries.AddRange(Log.TermBoundaries.Where(b => b.Term > baseTerm)
+            .Select(b => (new LogIndex(b.FirstIndex), new Term(b.Term))));
         return boundaries;
     }
 
-    // The store has the newest configuration that it applied, in the commit that applied it; the log, which may begin later, has those after (R3, R46).
+    // The store has the newest configuration that it applied, in the commit that applied it; the log, which may begin
+    // later, has those after (R3, R46).
     private List<(LogIndex Index, ClusterConfiguration Configuration)> ReadConfigurations()
     {
         var found = new List<(LogIndex Index, ClusterConfiguration Configuration)>();

@@ -16,7 +16,8 @@ internal sealed class SpaceReserve : IDisposable
     private readonly Lock _gate = new();
     private readonly IDiskFile _file;
 
-    // Asked for with every append, which is no time to ask the file system. What is below the size wanted counts as nothing.
+    // Asked for with every append, which is no time to ask the file system. What is below the size wanted counts as
+    // nothing.
     private volatile bool _isHeld;
 
     /// <summary>Opens it; takes nothing yet.</summary>

@@ -3,10 +3,13 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Keyspace;
 
 /// <summary>
-/// The replicated state: etcd's key space over the store. The same entries in the same order give the same state and the same answers
-/// on every node, however they are batched: it has no clock, no randomness, no setting and no I/O but the store's transactions.
+/// The replicated state: etcd's key space over the store. The same entries in the same order give the same state and
+/// the same answers on every node, however they are batched: it has no clock, no randomness, no setting and no I/O but
+/// the store's transactions.
 /// </summary>
-/// <remarks>Applying is for one thread at a time; <see cref="AppliedIndex"/> and <see cref="Revision"/> may be read from any.</remarks>
+/// <remarks>
+/// Applying is for one thread at a time; <see cref="AppliedIndex"/> and <see cref="Revision"/> may be read from any.
+/// </remarks>
 internal sealed class KeyspaceStateMachine
 {
     private readonly Store _store;
@@ -21,7 +24,9 @@ internal sealed class KeyspaceStateMachine
 
     /// <summary>Takes up the state that the store has.</summary>
     /// <param name="store">The store; stays its owner's, and must outlive this.</param>
-    /// <exception cref="KeyspaceCorruptException">The store holds another layout, or its state record is missing or damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">
+    /// The store holds another layout, or its state record is missing or damaged.
+    /// </exception>
     public KeyspaceStateMachine(Store store)
     {
         ArgumentNullException.ThrowIfNull(store);
@@ -40,10 +45,15 @@ internal sealed class KeyspaceStateMachine
         _deferredIndex = new DeferredIndex(read);
     }
 
-    /// <summary>Index of the last log entry that the state reflects: the mark of the store's newest committed transaction; 0 for none.</summary>
+    /// <summary>
+    /// Index of the last log entry that the state reflects: the mark of the store's newest committed transaction; 0 for
+    /// none.
+    /// </summary>
     public ulong AppliedIndex => Volatile.Read(ref _appliedIndex);
 
-    /// <summary>The revision, as in etcd: 1 for a new keyspace, one more for each command that wrote something.</summary>
+    /// <summary>
+    /// The revision, as in etcd: 1 for a new keyspace, one more for each command that wrote something.
+    /// </summary>
     public long Revision => Volatile.Read(ref _revision);
 
     /// <summary>The cluster version at <see cref="AppliedIndex"/>. May be read from any thread.</summary>
@@ -68,13 +78,22 @@ internal sealed class KeyspaceStateMachine
         internal set => Volatile.Write(ref _visibleAuth, value);
     }
 
-    /// <summary>Hash of the content at <see cref="AppliedIndex"/>: equal on all replicas at equal indexes. For the applying thread.</summary>
+    /// <summary>
+    /// Hash of the content at <see cref="AppliedIndex"/>: equal on all replicas at equal indexes. For the applying
+    /// thread.
+    /// </summary>
     public StateHash StateHash => _state.Hash;
 
-    /// <summary>What the keyspace says of itself at <see cref="AppliedIndex"/>. For the applying thread; others read it from a snapshot.</summary>
+    /// <summary>
+    /// What the keyspace says of itself at <see cref="AppliedIndex"/>. For the applying thread; others read it from a
+    /// snapshot.
+    /// </summary>
     public KeyspaceState State => _state;
 
-    /// <summary>The newest configuration in the state: the index of its log entry and the entry's payload; index 0 when there is none yet.</summary>
+    /// <summary>
+    /// The newest configuration in the state: the index of its log entry and the entry's payload; index 0 when there is
+    /// none yet.
+    /// </summary>
     /// <exception cref="KeyspaceCorruptException">The record is damaged.</exception>
     public (ulong Index, byte[] Payload) Configuration
     {
@@ -85,7 +104,10 @@ internal sealed class KeyspaceStateMachine
         }
     }
 
-    /// <summary>Begins to apply entries in one store transaction. Nothing of it is seen by readers before <see cref="ApplyBatch.Commit"/>.</summary>
+    /// <summary>
+    /// Begins to apply entries in one store transaction. Nothing of it is seen by readers before
+    /// <see cref="ApplyBatch.Commit"/>.
+    /// </summary>
     /// <returns>The batch, owned by the caller. Only one can be open at a time: it is the store's writer.</returns>
     public ApplyBatch BeginApply()
     {
@@ -106,7 +128,10 @@ internal sealed class KeyspaceStateMachine
         return _deferredIndex;
     }
 
-    /// <summary>Called by the batch once its transaction is committed; before that nothing here changes, so that a refused commit can be repeated.</summary>
+    /// <summary>
+    /// Called by the batch once its transaction is committed; before that nothing here changes, so that a refused
+    /// commit can be repeated.
+    /// </summary>
     internal void Committed(ulong appliedIndex, KeyspaceState state, AlarmSet alarms, AuthState auth)
     {
         (_state, Auth, _hasUncommittedEntries) = (state, auth, false);

@@ -3,7 +3,9 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>A message that travels between nodes. The set is closed: <see cref="PeerSerializer"/> knows each of them.</summary>
+/// <summary>
+/// A message that travels between nodes. The set is closed: <see cref="PeerSerializer"/> knows each of them.
+/// </summary>
 internal interface IPeerMessage;
 
 /// <summary>A Raft message and the cluster it belongs to.</summary>
@@ -34,7 +36,9 @@ internal sealed record PeerFrame(ulong ClusterId, RaftMessage Message) : IPeerMe
 /// <summary>What a member with a full disk tells its leader.</summary>
 /// <param name="Applied">The last entry that it has applied.</param>
 /// <param name="RoomBytes">What its store can still take, with the rest of the reserve.</param>
-/// <param name="MaxSnapshotBytes">The largest state that it could receive without its files; 0 if it keeps them.</param>
+/// <param name="MaxSnapshotBytes">
+/// The largest state that it could receive without its files; 0 if it keeps them.
+/// </param>
 internal sealed record FullDiskReport(LogIndex Applied, long RoomBytes, long MaxSnapshotBytes);
 
 /// <summary>Who a node is, told to a listed peer.</summary>
@@ -48,26 +52,39 @@ internal sealed record Hello(NodeIdentity Sender, IReadOnlyList<string> Listed) 
 internal sealed record HelloResponse(NodeIdentity Sender, ClusterConfiguration? Configuration, string Refusal)
     : IPeerMessage
 {
-    /// <summary>Where the configuration stands in the log: at 1 it is the one that the cluster was born with, and the greeter helps to found it.</summary>
+    /// <summary>
+    /// Where the configuration stands in the log: at 1 it is the one that the cluster was born with, and the greeter
+    /// helps to found it.
+    /// </summary>
     public LogIndex ConfigurationIndex { get; init; } = new(1);
 
     /// <summary>What all members should have alike; null from one that does not say.</summary>
     public ElectionSettings? Settings { get; init; }
 
-    /// <summary>Birth id of the folder that greeted; none in an answer that nobody asked for. By the time it is read, another folder may be there (R9).</summary>
+    /// <summary>
+    /// Birth id of the folder that greeted; none in an answer that nobody asked for. By the time it is read, another
+    /// folder may be there (R9).
+    /// </summary>
     public Guid GreetedBirthId { get; init; }
 
-    /// <summary>The member that the folder said it was; 0 if it was blank. By the time it is read, it may have become one.</summary>
+    /// <summary>
+    /// The member that the folder said it was; 0 if it was blank. By the time it is read, it may have become one.
+    /// </summary>
     public ulong GreetedMemberId { get; init; }
 
-    /// <summary>Where the leader's remoting listens, for a greeter that only the leader can take in, by one that does not lead; empty otherwise.</summary>
+    /// <summary>
+    /// Where the leader's remoting listens, for a greeter that only the leader can take in, by one that does not lead;
+    /// empty otherwise.
+    /// </summary>
     public string LeaderAddress { get; init; } = "";
 
     /// <summary>The cluster version, if the refusal is that the other node does not support it; otherwise 0.</summary>
     public int RequiredVersion { get; init; }
 }
 
-/// <summary>Commands on their way to the leader; <see cref="Payload"/> is a serialized <see cref="CommandBatch"/>.</summary>
+/// <summary>
+/// Commands on their way to the leader; <see cref="Payload"/> is a serialized <see cref="CommandBatch"/>.
+/// </summary>
 internal sealed record ForwardedBatch(ulong ClusterId, ulong BatchId, ReadOnlyMemory<byte> Payload) : IPeerMessage
 {
     /// <summary>The batch that the leader must have taken before; 0 for none.</summary>
@@ -75,7 +92,8 @@ internal sealed record ForwardedBatch(ulong ClusterId, ulong BatchId, ReadOnlyMe
 }
 
 /// <summary>What became of a <see cref="ForwardedBatch"/>.</summary>
-internal sealed record ForwardedBatchAnswer(ulong BatchId, BatchOutcome Outcome, IReadOnlyList<CommandResult> Results) : IPeerMessage;
+internal sealed record ForwardedBatchAnswer(ulong BatchId, BatchOutcome Outcome, IReadOnlyList<CommandResult> Results)
+    : IPeerMessage;
 
 /// <summary>What became of a batch of commands.</summary>
 internal enum BatchOutcome
@@ -95,7 +113,10 @@ internal enum BatchOutcome
     /// <summary>Not taken because the leader's disk is full.</summary>
     DiskFull,
 
-    /// <summary>Not taken because the leader's limits, or its version, forbid one of its commands, or so many bytes at once: each may be handed over alone.</summary>
+    /// <summary>
+    /// Not taken because the leader's limits, or its version, forbid one of its commands, or so many bytes at once:
+    /// each may be handed over alone.
+    /// </summary>
     Invalid,
 }
 
@@ -142,7 +163,9 @@ internal enum LeaseOutcome
     Overloaded,
 }
 
-/// <summary>A part of a snapshot on its way from a leader to a member that lacks what the leader's log no longer holds.</summary>
+/// <summary>
+/// A part of a snapshot on its way from a leader to a member that lacks what the leader's log no longer holds.
+/// </summary>
 /// <param name="ClusterId">The cluster.</param>
 /// <param name="From">The leader.</param>
 /// <param name="To">The member.</param>
@@ -151,7 +174,9 @@ internal enum LeaseOutcome
 /// <param name="Snapshot">What the snapshot holds.</param>
 /// <param name="Offset">Where in the stream the data lies.</param>
 /// <param name="Data">The data; empty only at the end of the stream.</param>
-/// <param name="Checksum">CRC32C over offset and data: TCP's own would let one flipped bit in some gigabytes pass.</param>
+/// <param name="Checksum">
+/// CRC32C over offset and data: TCP's own would let one flipped bit in some gigabytes pass.
+/// </param>
 /// <param name="IsLast">Whether the stream ends behind it.</param>
 internal sealed record SnapshotChunk(
     ulong ClusterId, MemberId From, MemberId To, Term Term, ulong TransferId, SnapshotMetadata Snapshot, long Offset,
@@ -196,4 +221,5 @@ internal enum SnapshotStatus
 internal sealed record ForwardedChange(ulong ClusterId, ulong ChangeId, MemberChange Change) : IPeerMessage;
 
 /// <summary>What became of a <see cref="ForwardedChange"/>; with the members after it when it was made.</summary>
-internal sealed record ForwardedChangeAnswer(ulong ChangeId, ChangeOutcome Outcome, MemberId Member, ClusterConfiguration? Configuration) : IPeerMessage;
+internal sealed record ForwardedChangeAnswer(
+    ulong ChangeId, ChangeOutcome Outcome, MemberId Member, ClusterConfiguration? Configuration) : IPeerMessage;

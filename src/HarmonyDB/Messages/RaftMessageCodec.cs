@@ -4,14 +4,22 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>Raft's messages in their wire form. Payloads are wrapped on the way out and sliced on the way in, not copied.</summary>
+/// <summary>
+/// Raft's messages in their wire form. Payloads are wrapped on the way out and sliced on the way in, not copied.
+/// </summary>
 internal static class RaftMessageCodec
 {
     /// <summary>The wire form of a frame.</summary>
     public static PeerFrameMessage ToWire(PeerFrame frame)
     {
         RaftMessage message = frame.Message;
-        var wire = new PeerFrameMessage { ClusterId = frame.ClusterId, From = message.From.Value, To = message.To.Value, Term = message.Term.Value };
+        var wire = new PeerFrameMessage
+        {
+            ClusterId = frame.ClusterId,
+            From = message.From.Value,
+            To = message.To.Value,
+            Term = message.Term.Value,
+        };
         wire.IncomingSnapshot = SnapshotCodec.ToWire(frame.IncomingSnapshot);
         wire.SupportedVersion = ClusterVersion.ToWire(frame.SupportedVersion);
         wire.FullDisk = frame.FullDisk is not { } full ? null : new FullDiskMessage
@@ -35,7 +43,8 @@ internal static class RaftMessageCodec
                 };
                 break;
             case Heartbeat heartbeat:
-                wire.Heartbeat = new HeartbeatMessage { LeaderCommit = heartbeat.LeaderCommit.Value, Round = heartbeat.Round };
+                wire.Heartbeat =
+                    new HeartbeatMessage { LeaderCommit = heartbeat.LeaderCommit.Value, Round = heartbeat.Round };
                 wire.Heartbeat.Report = frame.Progress is { } progress ? ToWire(progress) : null;
                 wire.Heartbeat.MayEvictThrough = frame.MayEvictThrough.Value;
                 if (frame.IsAuthEnabled is { } isAuthEnabled)
@@ -80,7 +89,12 @@ internal static class RaftMessageCodec
                 wire.ReadIndexRequest = new ReadIndexRequestMessage { RequestId = request.RequestId };
                 break;
             case ReadIndexResponse response:
-                wire.ReadIndexResponse = new ReadIndexResponseMessage { RequestId = response.RequestId, Index = response.Index.Value, Rejected = response.Rejected };
+                wire.ReadIndexResponse = new ReadIndexResponseMessage
+                {
+                    RequestId = response.RequestId,
+                    Index = response.Index.Value,
+                    Rejected = response.Rejected,
+                };
                 break;
             case MemberRemoved removed:
                 wire.MemberRemoved = new MemberRemovedMessage { ConfigurationIndex = removed.ConfigurationIndex.Value };
@@ -109,26 +123,37 @@ internal static class RaftMessageCodec
             },
             PeerFrameMessage.BodyOneofCase.AppendEntriesResponse => new AppendEntriesResponse(
                 from, to, term, wire.AppendEntriesResponse.Success, new LogIndex(wire.AppendEntriesResponse.MatchIndex),
-                new LogIndex(wire.AppendEntriesResponse.ConflictIndex), new Term(wire.AppendEntriesResponse.ConflictTerm)),
-            PeerFrameMessage.BodyOneofCase.Heartbeat => new Heartbeat(from, to, term, new LogIndex(wire.Heartbeat.LeaderCommit), wire.Heartbeat.Round),
-            PeerFrameMessage.BodyOneofCase.HeartbeatResponse => new HeartbeatResponse(from, to, term, wire.HeartbeatResponse.Round),
+                new LogIndex(wire.AppendEntriesResponse.ConflictIndex),
+                new Term(wire.AppendEntriesResponse.ConflictTerm)),
+            PeerFrameMessage.BodyOneofCase.Heartbeat =>
+                new Heartbeat(from, to, term, new LogIndex(wire.Heartbeat.LeaderCommit), wire.Heartbeat.Round),
+            PeerFrameMessage.BodyOneofCase.HeartbeatResponse =>
+                new HeartbeatResponse(from, to, term, wire.HeartbeatResponse.Round),
             PeerFrameMessage.BodyOneofCase.RequestVote => new RequestVote(
                 from, to, term, new LogIndex(wire.RequestVote.LastLogIndex), new Term(wire.RequestVote.LastLogTerm))
             {
                 IsLeadershipTransfer = wire.RequestVote.IsLeadershipTransfer,
             },
-            PeerFrameMessage.BodyOneofCase.RequestVoteResponse => new RequestVoteResponse(from, to, term, wire.RequestVoteResponse.VoteGranted),
+            PeerFrameMessage.BodyOneofCase.RequestVoteResponse =>
+                new RequestVoteResponse(from, to, term, wire.RequestVoteResponse.VoteGranted),
             PeerFrameMessage.BodyOneofCase.RequestPreVote => new RequestPreVote(
-                from, to, term, new Term(wire.RequestPreVote.CandidateTerm), new LogIndex(wire.RequestPreVote.LastLogIndex),
+                from, to, term, new Term(wire.RequestPreVote.CandidateTerm),
+                new LogIndex(wire.RequestPreVote.LastLogIndex),
                 new Term(wire.RequestPreVote.LastLogTerm)),
             PeerFrameMessage.BodyOneofCase.RequestPreVoteResponse => new RequestPreVoteResponse(
-                from, to, term, new Term(wire.RequestPreVoteResponse.CandidateTerm), wire.RequestPreVoteResponse.VoteGranted),
+                from, to, term, new Term(wire.RequestPreVoteResponse.CandidateTerm),
+                wire.RequestPreVoteResponse.VoteGranted),
             PeerFrameMessage.BodyOneofCase.TimeoutNow => new TimeoutNow(from, to, term),
-            PeerFrameMessage.BodyOneofCase.ReadIndexRequest => new ReadIndexRequest(from, to, term, wire.ReadIndexRequest.RequestId),
+            PeerFrameMessage.BodyOneofCase.ReadIndexRequest =>
+                new ReadIndexRequest(from, to, term, wire.ReadIndexRequest.RequestId),
             PeerFrameMessage.BodyOneofCase.ReadIndexResponse => new ReadIndexResponse(
-                from, to, term, wire.ReadIndexResponse.RequestId, new LogIndex(wire.ReadIndexResponse.Index), wire.ReadIndexResponse.Rejected),
-            PeerFrameMessage.BodyOneofCase.MemberRemoved => new MemberRemoved(from, to, term, new LogIndex(wire.MemberRemoved.ConfigurationIndex)),
-            _ => throw new MalformedMessageException("A Raft frame has no body this version knows; the peer may be of a newer version."),
+                from, to, term, wire.ReadIndexResponse.RequestId, new LogIndex(wire.ReadIndexResponse.Index),
+                wire.ReadIndexResponse.Rejected),
+            PeerFrameMessage.BodyOneofCase.MemberRemoved =>
+                new MemberRemoved(from, to, term, new LogIndex(wire.MemberRemoved.ConfigurationIndex)),
+            _ =>
+                throw new MalformedMessageException(
+                    "A Raft frame has no body this version knows; the peer may be of a newer version."),
         };
         return new PeerFrame(wire.ClusterId, message)
         {
@@ -195,7 +220,8 @@ internal static class RaftMessageCodec
             var kind = (EntryKind)entry.Kind;
             if (entry.Kind > byte.MaxValue || !Enum.IsDefined(kind))
             {
-                throw new MalformedMessageException($"Entry {entry.Index} is of kind {entry.Kind}, which this version does not know.");
+                throw new MalformedMessageException(
+                    $"Entry {entry.Index} is of kind {entry.Kind}, which this version does not know.");
             }
 
             entries[i] = new Entry(new LogIndex(entry.Index), new Term(entry.Term), kind, entry.Payload.Memory);

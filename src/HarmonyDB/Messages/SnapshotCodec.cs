@@ -3,7 +3,9 @@ using HarmonyDB.Raft;
 
 namespace HarmonyDB.Messages;
 
-/// <summary>Parts of snapshots in their wire form. The data is wrapped on the way out and sliced on the way in, not copied.</summary>
+/// <summary>
+/// Parts of snapshots in their wire form. The data is wrapped on the way out and sliced on the way in, not copied.
+/// </summary>
 internal static class SnapshotCodec
 {
     /// <summary>The wire form of a part.</summary>
@@ -29,7 +31,9 @@ internal static class SnapshotCodec
     };
 
     /// <summary>The part of a wire form.</summary>
-    /// <exception cref="MalformedMessageException">It does not say of which snapshot, has no sound configuration, or lies beyond any file.</exception>
+    /// <exception cref="MalformedMessageException">
+    /// It does not say of which snapshot, has no sound configuration, or lies beyond any file.
+    /// </exception>
     public static SnapshotChunk FromWire(SnapshotChunkMessage wire) => new(
         wire.ClusterId,
         new MemberId(wire.From),

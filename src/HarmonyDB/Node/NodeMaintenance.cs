@@ -17,7 +17,8 @@ internal sealed class NodeMaintenance
     // A step is a flush for which applying waits; as many pages as that are 4 MiB.
     private const int PagesPerStep = 1024;
 
-    // Of steps that move nothing, besides those in the middle of a pass over the store: it settles, perhaps anew after its space map moved, and readers may keep the end of the file.
+    // Of steps that move nothing, besides those in the middle of a pass over the store: it settles, perhaps anew after
+    // its space map moved, and readers may keep the end of the file.
     private const int IdleStepsMax = 8;
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(1);
@@ -39,7 +40,8 @@ internal sealed class NodeMaintenance
     }
 
     /// <inheritdoc cref="IHarmonyDb.SnapshotAsync"/>
-    public async IAsyncEnumerable<SnapshotPart> SnapshotAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<SnapshotPart> SnapshotAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using IDisposable turn = TakeTurn();
         NodeIncarnation incarnation = _node.Incarnation;
@@ -60,16 +62,19 @@ internal sealed class NodeMaintenance
             bool isEnd = false;
             while (!isEnd)
             {
-                // Whoever reads has this long for each part; then the state is let go, whether or not anybody comes back for the rest.
+                // Whoever reads has this long for each part; then the state is let go, whether or not anybody comes
+                // back for the rest.
                 patience.CancelAfter(_node.Settings.SnapshotPinTimeout);
                 (byte[] data, isEnd) = await ReadAsync(source, incarnation, patience.Token, cancellationToken)
                     .ConfigureAwait(false);
                 trailer.Append(data);
                 sentBytes += data.Length;
-                yield return new SnapshotPart(header, data, Math.Max(SnapshotTrailer.BytesMin, expectedBytes - sentBytes));
+                yield return new SnapshotPart(
+                    header, data, Math.Max(SnapshotTrailer.BytesMin, expectedBytes - sentBytes));
             }
 
-            // The trailer vouches for all of it, so it is not for a state that was found wrong, or whose node stopped, while the last part was on its way.
+            // The trailer vouches for all of it, so it is not for a state that was found wrong, or whose node stopped,
+            // while the last part was on its way.
             if (incarnation.EndOfScans.IsCancellationRequested)
             {
                 throw incarnation.IsOver();
@@ -95,7 +100,8 @@ internal sealed class NodeMaintenance
     {
         if (revision < 0)
         {
-            throw new InvalidRequestException(InvalidRequestReason.Malformed, $"The revision is {revision}; it must be 0, for the newest, or more.");
+            throw new InvalidRequestException(
+                InvalidRequestReason.Malformed, $"The revision is {revision}; it must be 0, for the newest, or more.");
         }
 
         using IDisposable turn = TakeTurn();
@@ -134,7 +140,8 @@ internal sealed class NodeMaintenance
             StoreDefragmented step;
             try
             {
-                step = await storage.Ask<StoreDefragmented>(new DefragmentStore(PagesPerStep, isFirst), StepTimeout, either.Token).ConfigureAwait(false);
+                step = await storage.Ask<StoreDefragmented>(
+                    new DefragmentStore(PagesPerStep, isFirst), StepTimeout, either.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
@@ -171,7 +178,8 @@ internal sealed class NodeMaintenance
         {
             throw incarnation.IsOver();
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && patience.IsCancellationRequested)
+        catch (OperationCanceledException)
+            when (!cancellationToken.IsCancellationRequested && patience.IsCancellationRequested)
         {
             throw new NodeTimeoutException("The snapshot was not read for longer than harmony.snapshot.pin-timeout.");
         }

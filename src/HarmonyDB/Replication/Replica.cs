@@ -5,12 +5,14 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// The pure conductor of a node: events in, effects out. It decides what must be durable before what, and nothing else does: RaftActor
-/// and the simulator run this same class. No clock, thread or I/O; time comes with <see cref="SetTime"/> and <see cref="Tick"/>.
+/// The pure conductor of a node: events in, effects out. It decides what must be durable before what, and nothing else
+/// does: RaftActor and the simulator run this same class. No clock, thread or I/O; time comes with
+/// <see cref="SetTime"/> and <see cref="Tick"/>.
 /// </summary>
 /// <remarks>
-/// Order of effects: votes and append answers wait here until the log reports that what they assert is durable (R26); only entries that are
-/// committed and durable here are handed to the store; a batch is answered after it was applied. Not thread-safe.
+/// Order of effects: votes and append answers wait here until the log reports that what they assert is durable (R26);
+/// only entries that are committed and durable here are handed to the store; a batch is answered after it was applied.
+/// Not thread-safe.
 /// </remarks>
 internal sealed partial class Replica
 {
@@ -94,7 +96,8 @@ internal sealed partial class Replica
 
     /// <summary>What it shows of itself.</summary>
     public ReplicaView View => new(
-        _identity, _node?.Role, _node?.Term ?? default, _node?.Leader ?? MemberId.None, _node?.LastIndex ?? default, _node?.Commit ?? default,
+        _identity, _node?.Role, _node?.Term ?? default, _node?.Leader ?? MemberId.None, _node?.LastIndex ?? default,
+        _node?.Commit ?? default,
         _node?.Applied ?? default, Configuration)
     {
         IsDiskFull = _space.IsFull,
@@ -133,7 +136,8 @@ internal sealed partial class Replica
     /// <summary>The Raft core, for checkers of its invariants to look at; null while the cluster is not born.</summary>
     internal RaftNode? Node => _node;
 
-    // The configuration in force, with the names and addresses that Raft does not look at; the newest in the log, committed or not (Raft paper, section 6).
+    // The configuration in force, with the names and addresses that Raft does not look at; the newest in the log,
+    // committed or not (Raft paper, section 6).
     private ClusterConfiguration? Configuration
     {
         get
@@ -160,10 +164,14 @@ internal sealed partial class Replica
         }
     }
 
-    // Who follows a leader has nothing to ask; who does not may belong to another cluster, or have been removed, unless it knows that.
+    // Who follows a leader has nothing to ask; who does not may belong to another cluster, or have been removed, unless
+    // it knows that.
     private bool Greets => _discovery is null && (_node is null || (_node.Leader.IsNone && !_removal.IsKnown));
 
-    /// <summary>Takes the effects gathered since the last call, in the order they must be carried out. The list is the caller's until the next call.</summary>
+    /// <summary>
+    /// Takes the effects gathered since the last call, in the order they must be carried out. The list is the caller's
+    /// until the next call.
+    /// </summary>
     public IReadOnlyList<ReplicaEffect> TakeEffects()
     {
         (_effects, _taken) = (_taken, _effects);
@@ -172,7 +180,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Time has come this far, on a monotonic clock. To be called before each other event: a leader just heard must not count as heard when the timer last rang.
+    /// Time has come this far, on a monotonic clock. To be called before each other event: a leader just heard must not
+    /// count as heard when the timer last rang.
     /// </summary>
     public void SetTime(TimeSpan now)
     {
@@ -214,7 +223,8 @@ internal sealed partial class Replica
             return;
         }
 
-        // A heartbeat interval too late: this node stood still, and what it should have heard may be waiting behind this event.
+        // A heartbeat interval too late: this node stood still, and what it should have heard may be waiting behind
+        // this event.
         bool isLate = now - _node.NextDeadline > _lateAfter;
         _node.Tick(now, isLate);
         _sending.Tick(_node, now);
@@ -248,7 +258,10 @@ internal sealed partial class Replica
 
     /// <summary>Event: a peer said something. What does not belong here is refused and told once.</summary>
     /// <param name="message">What it said.</param>
-    /// <param name="from">The address it came from, if the host knows: a member whose configuration is newer, or that was removed, can be answered then.</param>
+    /// <param name="from">
+    /// The address it came from, if the host knows: a member whose configuration is newer, or that was removed, can be
+    /// answered then.
+    /// </param>
     public void Receive(IPeerMessage message, string? from = null)
     {
         switch (message)
@@ -289,7 +302,10 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: the client side has a batch of commands for the log; if it names a term, for the log of this node as its leader only, and if it has a place, in that order.</summary>
+    /// <summary>
+    /// Event: the client side has a batch of commands for the log; if it names a term, for the log of this node as its
+    /// leader only, and if it has a place, in that order.
+    /// </summary>
     public void Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn = default, BatchPlace? place = null)
     {
         if (_node is { Role: Role.Leader } leader
@@ -309,13 +325,15 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Event: the client side asks from when on reads are linearizable here (ReadIndex, Raft dissertation 6.4), at a time on the monotonic clock read after it
-    /// asked: where lease reads are on, a leader may answer by its lease (6.4.1).
+    /// Event: the client side asks from when on reads are linearizable here (ReadIndex, Raft dissertation 6.4), at a
+    /// time on the monotonic clock read after it asked: where lease reads are on, a leader may answer by its lease
+    /// (6.4.1).
     /// </summary>
     public void ReadIndex(ulong requestId, TimeSpan now)
     {
         _now = now;
-        _clients.Accept(requestId, _options.AnswersByLease ? _node?.ReadIndex(requestId, now) : _node?.ReadIndex(requestId));
+        _clients.Accept(
+            requestId, _options.AnswersByLease ? _node?.ReadIndex(requestId, now) : _node?.ReadIndex(requestId));
         Pump();
     }
 
@@ -327,7 +345,10 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: someone wants another member to lead, or none in particular. Answered with <see cref="AnswerChangeEffect"/>.</summary>
+    /// <summary>
+    /// Event: someone wants another member to lead, or none in particular. Answered with
+    /// <see cref="AnswerChangeEffect"/>.
+    /// </summary>
     /// <returns>Whether it is under way; if not, the answer says why.</returns>
     public bool TransferLeadership(ulong changeId, MemberId target)
     {
@@ -349,7 +370,8 @@ internal sealed partial class Replica
             }
 
             ClusterMember self = configuration.Find(_identity.BirthId)!;
-            _effects.Add(new SaveIdentityEffect(_identity with { ClusterId = configuration.ClusterId, MemberId = self.Id.Value, Replaces = default }));
+            _effects.Add(new SaveIdentityEffect(
+                _identity with { ClusterId = configuration.ClusterId, MemberId = self.Id.Value, Replaces = default }));
             return;
         }
 
@@ -362,7 +384,8 @@ internal sealed partial class Replica
     {
         Persisted(_writes.Swapped(out LogIndex index));
         _node!.AppliedTo(index);
-        _effects.Add(new NoticeEffect(NoticeKind.Snapshot, false, $"Installed a snapshot of everything up to entry {index}."));
+        _effects.Add(
+            new NoticeEffect(NoticeKind.Snapshot, false, $"Installed a snapshot of everything up to entry {index}."));
         Pump();
     }
 
@@ -382,7 +405,11 @@ internal sealed partial class Replica
         _bootstrap.Joined();
         Begin(InitialMembership.Restore(identity, adopted));
         _peers.Remember(configuration);
-        _effects.Add(new NoticeEffect(NoticeKind.Membership, false, $"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} with {configuration.Members.Count} members."));
+        _effects.Add(new NoticeEffect(
+            NoticeKind.Membership,
+            false,
+            $"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} with "
+                + $"{configuration.Members.Count} members."));
 
         // The others learn of it at once instead of at their next greeting.
         foreach (ClusterMember member in configuration.Members.Where(
@@ -430,7 +457,8 @@ internal sealed partial class Replica
             return false;
         }
 
-        bool admits = _peers.Admits(_identity, Configuration, clusterId, sender, receiver, address, out string? refusal);
+        bool admits = _peers.Admits(
+            _identity, Configuration, clusterId, sender, receiver, address, out string? refusal);
         if (refusal is not null)
         {
             _effects.Add(new NoticeEffect(NoticeKind.Refusal, true, refusal));
@@ -453,7 +481,8 @@ internal sealed partial class Replica
             _changes.Settle(_node, Configuration);
             Ready ready = _node.TakeReady();
 
-            // What may leave before it is written here goes first: it has the longer way to a disk (Raft dissertation, section 10.2.1).
+            // What may leave before it is written here goes first: it has the longer way to a disk (Raft dissertation,
+            // section 10.2.1).
             Send(ready.Messages);
             if (_writes.Write(ready))
             {
@@ -523,11 +552,14 @@ internal sealed partial class Replica
 
     private void Send(MemberId to, IPeerMessage message)
     {
-        // A configuration that is not committed may have given an id to another folder than the one that has it now. Of one that is, a leader may have moved since, as others have agreed to.
+        // A configuration that is not committed may have given an id to another folder than the one that has it now. Of
+        // one that is, a leader may have moved since, as others have agreed to.
         // Who asks for a vote from elsewhere may be an old copy of a member's folder: it is not to get one.
         bool isVote = message is PeerFrame { Message: RequestVoteResponse or RequestPreVoteResponse };
-        bool isToLeader = _node?.Leader == to || message is PeerFrame { Message: AppendEntriesResponse or HeartbeatResponse };
-        bool isCertain = _node is null or { Role: Role.Leader } || (_node.ConfigurationIndex <= _node.Commit && (isVote || !isToLeader));
+        bool isToLeader = _node?.Leader == to
+            || message is PeerFrame { Message: AppendEntriesResponse or HeartbeatResponse };
+        bool isCertain = _node is null or { Role: Role.Leader }
+            || (_node.ConfigurationIndex <= _node.Commit && (isVote || !isToLeader));
         string? address = Configuration?.Find(to)?.RaftAddress is not { } named ? _peers.FindOutsider(to, Configuration)
             : _discovery is not null ? _discovery.Routes.Addresses.GetValueOrDefault(to)
             : isCertain ? named

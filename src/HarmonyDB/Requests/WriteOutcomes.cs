@@ -4,7 +4,10 @@ using HarmonyDB.Messages;
 
 namespace HarmonyDB.Requests;
 
-/// <summary>What became of writes, as it is told: exceptions that say whether they may have happened, and results that fit into a message.</summary>
+/// <summary>
+/// What became of writes, as it is told: exceptions that say whether they may have happened, and results that fit into
+/// a message.
+/// </summary>
 internal static class WriteOutcomes
 {
     // What protobuf adds to a result inside an answer, with room to spare.
@@ -26,7 +29,8 @@ internal static class WriteOutcomes
         + "Retry later or use another node.");
 
     /// <summary>It happened; what it replaced or read may be left out.</summary>
-    public static CommandAnswer Applied(CommandResult result) => result.PreviousLeftOut ? new CommandAnswer(null, LeftOut(result)) : new CommandAnswer(result, null);
+    public static CommandAnswer Applied(CommandResult result) =>
+        result.PreviousLeftOut ? new CommandAnswer(null, LeftOut(result)) : new CommandAnswer(result, null);
 
     /// <summary>A batch was not applied.</summary>
     public static HarmonyException Failure(BatchOutcome outcome, Command command) => outcome switch
@@ -45,7 +49,10 @@ internal static class WriteOutcomes
         _ => Unknown(),
     };
 
-    /// <summary>Leaves out what is larger than a frame: it would be dropped on the way, and every command of the batch with it (A1).</summary>
+    /// <summary>
+    /// Leaves out what is larger than a frame: it would be dropped on the way, and every command of the batch with it
+    /// (A1).
+    /// </summary>
     /// <param name="results">The results of a batch.</param>
     /// <param name="bytesMaximum">Most bytes of them.</param>
     public static CommandResult[] FitToTravel(IReadOnlyList<CommandResult> results, int bytesMaximum)
@@ -54,7 +61,8 @@ internal static class WriteOutcomes
         long bytes = 0;
 
         // The smallest first: whoever asked for much does not take the room of the others.
-        foreach ((int i, int size) in results.Select((r, i) => (i, r.CalculateSize() + ResultOverheadBytes)).OrderBy(r => r.Item2))
+        foreach ((int i, int size) in results.Select((r, i) => (i, r.CalculateSize() + ResultOverheadBytes))
+            .OrderBy(r => r.Item2))
         {
             bool fits = (results[i].Previous.Count == 0 && results[i].Txn is null) || bytes + size <= bytesMaximum;
             fitting[i] = fits ? results[i] : ResultBudget.LeaveOut(results[i]);

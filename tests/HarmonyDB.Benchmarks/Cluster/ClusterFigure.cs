@@ -31,7 +31,9 @@ internal sealed record ClusterFigure(string Name, string Verb, string Meaning, d
         new("range-lin", "requests", "linearizable gets per second, 1,000 in flight, over etcd's", 2.5),
         new("range-lin-cpu", "requests", "the same per processor second of all servers", 4.0),
         new("range-ser-cpu", "requests", "serializable gets per processor second, over etcd's", 4.0),
-        new("mixed-p99", "requests", "99th percentile of puts and gets at 70 % of etcd's peak, over etcd's", 0.5, IsCeiling: true),
+        new(
+            "mixed-p99", "requests", "99th percentile of puts and gets at 70 % of etcd's peak, over etcd's", 0.5,
+            IsCeiling: true),
         new("embedded-lease-read", "embedded", "reads per second by the leader's lease", 1_000_000),
         new("watch-fanout", "watch-fanout", "events per second that reach their watchers", 200_000),
         new("rss", "memory", "MiB of private memory of a node after a load", 150, IsCeiling: true),
@@ -73,7 +75,8 @@ internal sealed record ClusterFigure(string Name, string Verb, string Meaning, d
         var missed = (targets ?? All)
             .Where(figure => figures.Find(figure.Name) is { } value && !figure.IsReached(value))
             .ToList();
-        missed.ForEach(figure => Console.WriteLine($"missed: {figure.Name} must be {figure.LimitText}: {figure.Meaning}"));
+        missed.ForEach(
+            figure => Console.WriteLine($"missed: {figure.Name} must be {figure.LimitText}: {figure.Meaning}"));
         return check && missed.Count > 0 ? 1 : 0;
     }
 }

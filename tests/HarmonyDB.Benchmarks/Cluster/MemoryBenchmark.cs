@@ -47,7 +47,6 @@ internal static class MemoryBenchmark
     private static double Mebibytes(NodeProcess node) => ProcessTimes.PrivateBytes(node.ProcessId) / (double)(1 << 20);
 
     private static void Print(HarmonyServers cluster, string when) =>
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"  {when}: {string.Join(", ", cluster.Nodes.Select(n => string.Create(CultureInfo.InvariantCulture, $"{n.Name} {Mebibytes(n):F1} MiB")))}"));
+        Console.WriteLine($"  {when}: " + string.Join(", ", cluster.Nodes.Select(node =>
+            string.Create(CultureInfo.InvariantCulture, $"{node.Name} {Mebibytes(node):F1} MiB"))));
 }

@@ -53,7 +53,9 @@ internal sealed class CollectionsBenchmark(Arguments arguments, string[] only, C
         if (Wants("collections-depth"))
         {
             _figures.Add(
-                "collections-depth", await QueueDepth.MeasureAsync(_items, _directory, _figures, cancellationToken), "x");
+                "collections-depth",
+                await QueueDepth.MeasureAsync(_items, _directory, _figures, cancellationToken),
+                "x");
         }
 
         return ClusterFigure.Report(_figures, check, All);

@@ -39,7 +39,8 @@ internal sealed class PostgresUpdates(PostgresServer server, int connections) : 
 {
     protected override async Task PrepareAsync()
     {
-        await RunAsync($"CREATE TABLE IF NOT EXISTS {Table} (id int PRIMARY KEY, owner int, version bigint, body text)");
+        await RunAsync(
+            $"CREATE TABLE IF NOT EXISTS {Table} (id int PRIMARY KEY, owner int, version bigint, body text)");
         await RunAsync($"CREATE INDEX IF NOT EXISTS {Table}_owner ON {Table} (owner)");
         await RunAsync(
             $"INSERT INTO {Table} SELECT generate_series(0, {Entries - 1}), 0, 0, $1 ON CONFLICT DO NOTHING",

@@ -45,7 +45,8 @@ internal static class QueueDepth
     // Each claimed item is replaced, so the depth stays.
     private static async IAsyncEnumerable<double> ClaimTimes(HarmonyQueue<string> queue)
     {
-        await using IAsyncEnumerator<Delivery<string>> deliveries = queue.ReceiveAsync(ClaimFor, 1).GetAsyncEnumerator();
+        await using IAsyncEnumerator<Delivery<string>> deliveries = queue.ReceiveAsync(ClaimFor, 1)
+            .GetAsyncEnumerator();
         while (true)
         {
             long started = Stopwatch.GetTimestamp();

@@ -45,11 +45,12 @@ internal sealed class ActorLoads(ActorSystem system)
     {
         string name = Guid.NewGuid().ToString("N")[..8];
         var actors = new IActorRef[count];
-        await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = StartedAtOnce }, async (i, _) =>
-        {
-            actors[i] = system.ActorOf(Props.Create(() => new EventWriter($"{name}-{i}", tag)));
-            await AskAsync(actors[i], new EventWriter.GetRecovered());
-        });
+        await Parallel.ForAsync(
+            0, count, new ParallelOptions { MaxDegreeOfParallelism = StartedAtOnce }, async (i, _) =>
+            {
+                actors[i] = system.ActorOf(Props.Create(() => new EventWriter($"{name}-{i}", tag)));
+                await AskAsync(actors[i], new EventWriter.GetRecovered());
+            });
         return actors;
     }
 

@@ -70,9 +70,12 @@ internal sealed class StreamLoads(IHarmonyDb database)
     private async Task<double> AppendRateAsync(int streams, int hotPercent, int inFlight, int count)
     {
         long started = Stopwatch.GetTimestamp();
-        await ForEachAsync(count, inFlight, _ => AppendAsync(
-            Random.Shared.Next(100) < hotPercent ? Random.Shared.Next(streams / 100) * 100 : Random.Shared.Next(streams),
-            1));
+        await ForEachAsync(count, inFlight, _ =>
+            AppendAsync(
+                Random.Shared.Next(100) < hotPercent
+                    ? Random.Shared.Next(streams / 100) * 100
+                    : Random.Shared.Next(streams),
+                1));
         return count / Stopwatch.GetElapsedTime(started).TotalSeconds;
     }
 

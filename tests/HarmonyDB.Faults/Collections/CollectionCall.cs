@@ -32,7 +32,9 @@ internal enum CallKind
     Cancel,
 }
 
-/// <summary>One call in a transaction. It runs on the collections and on the model, and gives its result as text.</summary>
+/// <summary>
+/// One call in a transaction. It runs on the collections and on the model, and gives its result as text.
+/// </summary>
 internal sealed record CollectionCall(CallKind Kind, int Key, int Value)
 {
     /// <summary>Keys and values are below this, so that transactions conflict often.</summary>

@@ -43,7 +43,9 @@ internal sealed class Definitions
 
     public QueueDefinition<int> Items { get; }
 
-    /// <summary>Each transaction that writes also puts its id here, which shows whether and when it committed.</summary>
+    /// <summary>
+    /// Each transaction that writes also puts its id here, which shows whether and when it committed.
+    /// </summary>
     public DictionaryDefinition<long, long> Markers { get; }
 }
 

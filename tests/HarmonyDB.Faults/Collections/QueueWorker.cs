@@ -25,7 +25,8 @@ internal static class QueueWorker
     public static async Task<int> RunAsync(string[] endpoints, TimeSpan clockAhead, int seed)
     {
         using var client = new HarmonyDbClient(new() { Endpoints = endpoints, RequestTimeout = 2 * ClaimFor });
-        var collections = new HarmonyCollections(client, new CollectionOptions { TimeProvider = new Clock(clockAhead) });
+        var collections = new HarmonyCollections(
+            client, new CollectionOptions { TimeProvider = new Clock(clockAhead) });
         await await Task.WhenAny([
             Task.Run(Console.In.ReadToEnd),
             .. Enumerable.Range(0, Consumers).Select(i => ConsumeAsync(collections, new Random(seed ^ i))),

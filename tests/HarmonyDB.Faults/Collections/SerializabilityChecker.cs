@@ -28,7 +28,8 @@ internal static class SerializabilityChecker
     public static string? FindViolation(IReadOnlyCollection<RecordedTransaction> history, IReadOnlyList<long> commits)
     {
         // The state at a position is that after so many commits.
-        Dictionary<long, int> positions = commits.Index().ToDictionary(commit => commit.Item, commit => commit.Index + 1);
+        Dictionary<long, int> positions = commits.Index()
+            .ToDictionary(commit => commit.Item, commit => commit.Index + 1);
         if (history.FirstOrDefault(t => t.Writes && t.Succeeded == !positions.ContainsKey(t.Id)) is { } wrong)
         {
             return $"{wrong} {(wrong.Succeeded == true ? "was acknowledged but is lost" : "failed but is stored")}";

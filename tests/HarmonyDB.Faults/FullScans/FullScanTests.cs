@@ -7,7 +7,9 @@ using Xunit;
 
 namespace HarmonyDB.Faults.FullScans;
 
-/// <summary>Many clients that read everything there is at the same moment, from a node in a process of its own.</summary>
+/// <summary>
+/// Many clients that read everything there is at the same moment, from a node in a process of its own.
+/// </summary>
 public sealed class FullScanTests
 {
     private const int Clients = 100;
@@ -32,11 +34,16 @@ public sealed class FullScanTests
         {
             for (var i = 0; i < Values; i++)
             {
-                await clients[0].PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8($"k{i:d3}"), Value = ByteString.CopyFrom(new byte[ValueBytes]) });
+                await clients[0].PutAsync(new PutRequest
+                {
+                    Key = ByteString.CopyFromUtf8($"k{i:d3}"),
+                    Value = ByteString.CopyFrom(new byte[ValueBytes]),
+                });
             }
 
             // Connected before the node has its hands full.
-            await Task.WhenAll(clients.Select(c => c.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("none") })));
+            await Task.WhenAll(
+                clients.Select(c => c.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("none") })));
 
             // 4.7 GiB in all. Every client is served.
             await Task.WhenAll(clients.Select(ReadEverythingAsync));
@@ -58,7 +65,10 @@ public sealed class FullScanTests
     // The most that the process ever had in memory, with what it had mapped of its files (proc(5)).
     private static long PeakBytes(int processId)
     {
-        var line = File.ReadLines($"/proc/{processId}/status").First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal));
-        return long.Parse(line.Split((char[])[' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture) << 10;
+        var line = File.ReadLines($"/proc/{processId}/status")
+            .First(l => l.StartsWith("VmHWM:", StringComparison.Ordinal));
+        return long.Parse(
+            line.Split((char[])[' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
+            CultureInfo.InvariantCulture) << 10;
     }
 }

@@ -135,8 +135,8 @@ internal sealed class FaultInjector(
             network!.Heal();
         }
 
-        return $"cut: {cut.Name}"
-            + $"{(leader is not null && cut.Lonely.Contains(ClusterProcesses.PositionOf(leader)) ? " (with the leader)" : "")}{killed}";
+        bool cutsLeader = leader is not null && cut.Lonely.Contains(ClusterProcesses.PositionOf(leader));
+        return $"cut: {cut.Name}{(cutsLeader ? " (with the leader)" : "")}{killed}";
     }
 
     private async Task<string> MoveLeaderAsync(

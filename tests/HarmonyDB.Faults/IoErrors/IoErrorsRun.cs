@@ -107,7 +107,10 @@ internal sealed class IoErrorsRun(CrashOptions options) : ScriptedRun(options)
             throw new CrashCheckException($"{kind} failed with {error} and nobody noticed");
         }
 
-        Count($"{kind.ToString().ToLowerInvariant()}-{(stopped is not null ? "stopped" : error is InjectedError.NoSpace or InjectedError.Quota ? "full" : "passed")}");
+        string outcome = stopped is not null ? "stopped"
+            : error is InjectedError.NoSpace or InjectedError.Quota ? "full"
+            : "passed";
+        Count($"{kind.ToString().ToLowerInvariant()}-{outcome}");
         if (stopped is not null)
         {
             AssertStopped(subject, recorder, disk);

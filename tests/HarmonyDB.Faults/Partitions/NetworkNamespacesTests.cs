@@ -66,12 +66,14 @@ public sealed class NetworkNamespacesTests
         // What leads here is never cut: the other side refuses at once, which only one that is reached can do.
         network.Partition();
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        var refused = Assert.Throws<SocketException>(() => socket.Connect(IPAddress.Parse(network.ClientAddress(1)), 9));
+        var refused = Assert.Throws<SocketException>(
+            () => socket.Connect(IPAddress.Parse(network.ClientAddress(1)), 9));
         Assert.Equal(SocketError.ConnectionRefused, refused.SocketErrorCode);
     }
 
     // It may take a busy machine longer than a second to try.
-    private static bool ReachesSoon(NetworkNamespaces network, int from, int to) => SpinWait.SpinUntil(() => Reaches(network, from, to), TimeSpan.FromSeconds(20));
+    private static bool ReachesSoon(NetworkNamespaces network, int from, int to) =>
+        SpinWait.SpinUntil(() => Reaches(network, from, to), TimeSpan.FromSeconds(20));
 
     // Nobody listens at port 9: whoever is reached refuses at once, and of one that is not nothing is heard.
     private static bool Reaches(NetworkNamespaces network, int from, int to)

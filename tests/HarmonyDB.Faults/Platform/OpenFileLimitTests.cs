@@ -16,7 +16,11 @@ public sealed class OpenFileLimitTests
             throw new SkipException("Needs Linux's limit of open files.");
         }
 
-        await using var cluster = new ClusterProcesses(new ClusterProcessesOptions { Nodes = 1, Wrapper = _ => ["/bin/sh", "-c", "ulimit -n 600; exec \"$@\"", "sh"] });
+        await using var cluster = new ClusterProcesses(new ClusterProcessesOptions
+        {
+            Nodes = 1,
+            Wrapper = _ => ["/bin/sh", "-c", "ulimit -n 600; exec \"$@\"", "sh"],
+        });
         await cluster.StartAsync(CancellationToken.None);
         var node = cluster.Nodes[0];
         using var client = ClusterProcesses.Client(TimeSpan.FromMinutes(1), node);

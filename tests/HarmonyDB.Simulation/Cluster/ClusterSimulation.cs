@@ -280,8 +280,9 @@ internal sealed class ClusterSimulation : IDisposable
     }
 
     private string States() =>
-        string.Join("; ", NodesInUse.Select(n =>
-            $"n{n.Number + 1} {(n.Raft is { } r ? $"member {r.Id} {r.Role} {r.Term} last {r.LastIndex} commit {r.Commit} applied {r.Applied}" : n.IsUp ? "blank" : "down")}"));
+        string.Join("; ", NodesInUse.Select(n => $"n{n.Number + 1} " + (n.Raft is { } r
+            ? $"member {r.Id} {r.Role} {r.Term} last {r.LastIndex} commit {r.Commit} applied {r.Applied}"
+            : n.IsUp ? "blank" : "down")));
 
     // Every member whose folder is there has joined, caught up and got the vote it was to have.
     private bool AreEqual()

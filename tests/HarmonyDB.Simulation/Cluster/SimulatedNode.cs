@@ -9,12 +9,13 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// One whole node: its replica, its log and its store on a simulated disk, and its front door. It carries out the replica's effects as
-/// RaftActor, LogActor and StorageActor do, each of which takes its time.
+/// One whole node: its replica, its log and its store on a simulated disk, and its front door. It carries out the
+/// replica's effects as RaftActor, LogActor and StorageActor do, each of which takes its time.
 /// </summary>
 internal sealed partial class SimulatedNode : IDisposable
 {
-    // Coarser than RaftActor's millisecond, for the sake of speed: timers ring up to this much late, as they do on a busy machine.
+    // Coarser than RaftActor's millisecond, for the sake of speed: timers ring up to this much late, as they do on a
+    // busy machine.
     private const long TimerGridTicks = 10 * TimeSpan.TicksPerMillisecond;
 
     private readonly ClusterSimulation _simulation;
@@ -156,7 +157,8 @@ internal sealed partial class SimulatedNode : IDisposable
     }
 
     /// <summary>Schedules a start.</summary>
-    public void StartIn(long ticks) => _simulation.Schedule(new SimulatedEvent(_simulation.Now + ticks, EventKind.Start, Number, _lifetime));
+    public void StartIn(long ticks) =>
+        _simulation.Schedule(new SimulatedEvent(_simulation.Now + ticks, EventKind.Start, Number, _lifetime));
 
     /// <summary>Lets the process stand still for a while; what reaches it meanwhile waits.</summary>
     public void Pause(long ticks)
@@ -331,7 +333,8 @@ internal sealed partial class SimulatedNode : IDisposable
                     Stop(stop.Reason);
                     return;
                 default:
-                    throw new InvalidOperationException($"The simulator does not know how to carry out {effect.GetType().Name}.");
+                    throw new InvalidOperationException(
+                        $"The simulator does not know how to carry out {effect.GetType().Name}.");
             }
         }
     }
@@ -367,7 +370,8 @@ internal sealed partial class SimulatedNode : IDisposable
         _simulation.Note(Number, reason);
         if (!_folder.MayBeRefused)
         {
-            throw new SimulationFailedException($"n{Number + 1} stopped, although it lost nothing and nobody removed it: {reason}");
+            throw new SimulationFailedException(
+                $"n{Number + 1} stopped, although it lost nothing and nobody removed it: {reason}");
         }
 
         FrontDoor door = _door!;
@@ -376,7 +380,8 @@ internal sealed partial class SimulatedNode : IDisposable
         door.ConnectionsLost();
         if (_folder.IsBlank && (_folder.Joins || _folder.Replaces != 0))
         {
-            // It came before the cluster had heard of it, or could decide without it: whoever watches over it starts it again.
+            // It came before the cluster had heard of it, or could decide without it: whoever watches over it starts it
+            // again.
             StartIn(_random.Ticks(300, 1500));
         }
     }

@@ -5,7 +5,10 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Simulation;
 
-/// <summary>Does what SnapshotActor does: reads the store for other members, and writes and checks what comes in, each after what was asked before it.</summary>
+/// <summary>
+/// Does what SnapshotActor does: reads the store for other members, and writes and checks what comes in, each after
+/// what was asked before it.
+/// </summary>
 internal sealed class SimulatedSnapshots : IDisposable
 {
     // Simulated stores are small, and a crash should still find part of a snapshot flushed.

@@ -48,7 +48,8 @@ public sealed class SystemDiskTests : IDisposable
         }
     }
 
-    // XFS wants free space for the whole range that is asked for. That it is no longer than the new part shows in a hole before that.
+    // XFS wants free space for the whole range that is asked for. That it is no longer than the new part shows in a
+    // hole before that.
     [Fact]
     public void Allocate_OfALongerFile_AsksForNoMoreThanIsNew()
     {
@@ -144,7 +145,9 @@ public sealed class SystemDiskTests : IDisposable
         Assert.Throws<DirectoryNotFoundException>(() => _disk.FlushDirectory(Path.Combine(_directory, "none")));
         if (!OperatingSystem.IsWindows())
         {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(directory));
+            Assert.Equal(
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
+                File.GetUnixFileMode(directory));
         }
     }
 
@@ -208,7 +211,8 @@ public sealed class SystemDiskTests : IDisposable
     [InlineData(84, "EILSEQ: bad checksum on the way")]
     [InlineData(110, "ETIMEDOUT")]
     [InlineData(121, "EREMOTEIO")]
-    public void WriteOut_N1_ErrorOfTheDevice_IsNoRefusal(int error, string name) => Assert.False(SystemCalls.IsRefusalToWriteOut(error), name);
+    public void WriteOut_N1_ErrorOfTheDevice_IsNoRefusal(int error, string name) =>
+        Assert.False(SystemCalls.IsRefusalToWriteOut(error), name);
 
     [SkippableFact]
     public void Write_WhenNoSpaceIsLeft_ThrowsDiskFullAndDoesNotLatch()
@@ -243,7 +247,8 @@ public sealed class SystemDiskTests : IDisposable
     [SkippableFact]
     public unsafe void N11_Write_OfWhichTheSystemTakesOnlyAPart_IsNotTakenForDone()
     {
-        // Of a mapping that is longer than its file the system writes the first page and says that this was all; the second one it then refuses.
+        // Of a mapping that is longer than its file the system writes the first page and says that this was all; the
+        // second one it then refuses.
         const int PageBytes = 4_096;
         if (!File.Exists("/proc/self/mem"))
         {
@@ -252,7 +257,8 @@ public sealed class SystemDiskTests : IDisposable
 
         using var mapped = new FileStream(Path.Combine(_directory, "mapped"), FileMode.CreateNew);
         mapped.SetLength(2 * PageBytes);
-        using var mapping = MemoryMappedFile.CreateFromFile(mapped, mapName: null, 0, MemoryMappedFileAccess.CopyOnWrite, HandleInheritability.None, leaveOpen: true);
+        using var mapping = MemoryMappedFile.CreateFromFile(
+            mapped, mapName: null, 0, MemoryMappedFileAccess.CopyOnWrite, HandleInheritability.None, leaveOpen: true);
         using var view = mapping.CreateViewAccessor(0, 2 * PageBytes, MemoryMappedFileAccess.CopyOnWrite);
         mapped.SetLength(PageBytes);
         using var memory = _disk.Open("/proc/self/mem", DiskFileMode.Open);

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
-/// <summary>Backups whose checksums match although their content is wrong, as a faulty writer would make them.</summary>
+/// <summary>
+/// Backups whose checksums match although their content is wrong, as a faulty writer would make them.
+/// </summary>
 public sealed unsafe class BackupStructureTests
 {
     private const string CopyPath = "/data/copy.hdb";
@@ -47,8 +49,10 @@ public sealed unsafe class BackupStructureTests
 
         string[] expected =
             ["is out of order", "beside the separator", "the child in slot", "the value of slot", "a tree is missing"];
-        Assert.All(expected, text => Assert.Contains(reasons, reason => reason.Contains(text, StringComparison.Ordinal)));
-        Assert.DoesNotContain(reasons, reason => reason.EndsWith("its checksum does not match.", StringComparison.Ordinal));
+        Assert.All(
+            expected, text => Assert.Contains(reasons, reason => reason.Contains(text, StringComparison.Ordinal)));
+        Assert.DoesNotContain(
+            reasons, reason => reason.EndsWith("its checksum does not match.", StringComparison.Ordinal));
     }
 
     [Theory]

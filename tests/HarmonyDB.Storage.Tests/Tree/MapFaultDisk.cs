@@ -2,7 +2,10 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
-/// <summary>A disk on which mapping a file fails on demand, as it does when address space or memory run out, or reading gives nothing or fails.</summary>
+/// <summary>
+/// A disk on which mapping a file fails on demand, as it does when address space or memory run out, or reading gives
+/// nothing or fails.
+/// </summary>
 internal sealed class MapFaultDisk(Disk inner) : Disk
 {
     internal bool FailsToMap { get; set; }
@@ -13,7 +16,10 @@ internal sealed class MapFaultDisk(Disk inner) : Disk
     /// <summary>Whether reads return zero bytes although the file goes on (B30).</summary>
     internal bool ReadsNothing { get; set; }
 
-    /// <summary>For how long the device reads nothing; the time passes while somebody waits. The first block of each file is in the cache until that is dropped.</summary>
+    /// <summary>
+    /// For how long the device reads nothing; the time passes while somebody waits. The first block of each file is in
+    /// the cache until that is dropped.
+    /// </summary>
     internal TimeSpan Outage { get; set; }
 
     /// <summary>The parts of files that the system was asked to begin to write.</summary>
@@ -65,7 +71,8 @@ internal sealed class MapFaultDisk(Disk inner) : Disk
         public int Read(long offset, Span<byte> destination)
         {
             bool isInCache = _isCached && offset + destination.Length <= 4096;
-            return disk.Outage > TimeSpan.Zero && !isInCache ? throw new IOException("Input/output error.", SimulatedDisk.InputOutputError)
+            return disk.Outage > TimeSpan.Zero
+                && !isInCache ? throw new IOException("Input/output error.", SimulatedDisk.InputOutputError)
                 : disk.ReadsNothing ? 0 : inner.Read(offset, destination);
         }
 
@@ -90,7 +97,9 @@ internal sealed class MapFaultDisk(Disk inner) : Disk
         public IDiskMapping Map(long lengthBytes)
         {
             disk.BeforeMapping();
-            return disk.FailsToMap ? throw new IOException("Cannot allocate memory.") : new MapFaultMapping(disk, inner.Map(lengthBytes));
+            return disk.FailsToMap
+                ? throw new IOException("Cannot allocate memory.")
+                : new MapFaultMapping(disk, inner.Map(lengthBytes));
         }
 
         public void Dispose() => inner.Dispose();

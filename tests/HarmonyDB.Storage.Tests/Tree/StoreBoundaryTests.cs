@@ -17,7 +17,8 @@ public sealed unsafe class StoreBoundaryTests
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         int maximum = StoreLimits.KeyBytesMaximum(pageSizeBytes);
-        var model = new SortedDictionary<byte[], byte[]>(Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
+        var model = new SortedDictionary<byte[], byte[]>(
+            Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b)));
         using (Store store = StoreFixture.Open(disk, pageSizeBytes))
         {
             Assert.Equal(maximum, store.KeyBytesMaximum);
@@ -31,7 +32,8 @@ public sealed unsafe class StoreBoundaryTests
             Assert.Throws<ArgumentOutOfRangeException>(() => transaction.OpenTree([]));
             Assert.Throws<ArgumentOutOfRangeException>(() => transaction.OpenTree(new byte[maximum + 1]));
 
-            // Few fit into a page, so every other one splits it; that keys differ in the first byte only makes separators short, in the last byte only long.
+            // Few fit into a page, so every other one splits it; that keys differ in the first byte only makes
+            // separators short, in the last byte only long.
             var random = new Random(pageSizeBytes);
             int inline = StoreLimits.MaxInlineKeyBytes(pageSizeBytes);
             foreach (int length in new[] { 1, 2, 3, 4, 5, inline - 1, inline, inline + 1, maximum })
@@ -56,11 +58,13 @@ public sealed unsafe class StoreBoundaryTests
         using ReadTransaction reader = reopened.BeginRead();
         Assert.True(reader.TryOpenTree(StoreFixture.Bytes(maximum, 1), out TreeReader read));
         Assert.Equal(model.Count, read.Count);
-        Assert.All(model, entry => Assert.True(read.TryGet(entry.Key, out ReadOnlySpan<byte> value) && value.SequenceEqual(entry.Value)));
+        Assert.All(model, entry =>
+            Assert.True(read.TryGet(entry.Key, out ReadOnlySpan<byte> value) && value.SequenceEqual(entry.Value)));
         Assert.False(read.TryGet(new byte[maximum + 1], out _));
     }
 
-    // Full to the last byte, a page whose keys are no longer than their heads has no room for the prefix that it gets when it is written again.
+    // Full to the last byte, a page whose keys are no longer than their heads has no room for the prefix that it gets
+    // when it is written again.
     [Theory]
     [MemberData(nameof(PageSizes))]
     public void B16_ShortKeysInOrder_FillPagesToTheLastByte(int pageSizeBytes)
@@ -86,13 +90,15 @@ public sealed unsafe class StoreBoundaryTests
     {
         using SimulatedDisk disk = StoreFixture.CreateDisk();
         byte[] key = StoreFixture.Key(1);
-        int inline = StoreLimits.InlineCellBytesMaximum(pageSizeBytes) - NodePage.LeafSlotBytes - NodePage.LeafCellBytes - key.Length;
+        int inline = StoreLimits.InlineCellBytesMaximum(pageSizeBytes) - NodePage.LeafSlotBytes - NodePage.LeafCellBytes
+            - key.Length;
         int onePage = pageSizeBytes - OverflowRun.ValueOffset(1);
         int[] lengths =
         [
             .. new SortedSet<int>
             {
-                0, 1, 20, 21, inline - 1, inline, inline + 1, onePage - 1, onePage, onePage + 1, 32_767, 32_768, 65_535, 65_536, 65_537, 131_072, 131_073,
+                0, 1, 20, 21, inline - 1, inline, inline + 1, onePage - 1, onePage, onePage + 1, 32_767, 32_768, 65_535,
+                65_536, 65_537, 131_072, 131_073,
             },
         ];
         using (Store store = StoreFixture.Open(disk, pageSizeBytes))
@@ -100,17 +106,21 @@ public sealed unsafe class StoreBoundaryTests
             foreach (int length in lengths)
             {
                 // The same key from each length to the next, and one key for each length.
-                StoreFixture.Put(store, Durability.Flushed, (key, Value(length)), (StoreFixture.Key(1000 + length), Value(length)));
+                StoreFixture.Put(
+                    store, Durability.Flushed, (key, Value(length)), (StoreFixture.Key(1000 + length), Value(length)));
                 Assert.Equal(Value(length), StoreFixture.Get(store, key));
                 TreeReport report = Assert.Single(store.Check().Trees);
-                int own = lengths.Where(other => other > inline && other <= length).Sum(other => OverflowRun.PageCount(other, pageSizeBytes));
+                int own = lengths.Where(other => other > inline && other <= length)
+                    .Sum(other => OverflowRun.PageCount(other, pageSizeBytes));
                 int shared = length > inline ? OverflowRun.PageCount(length, pageSizeBytes) : 0;
                 Assert.Equal(own + shared, report.OverflowPageCount);
             }
         }
 
         using Store reopened = StoreFixture.Open(disk);
-        Assert.All(lengths, length => Assert.Equal(Value(length), StoreFixture.Get(reopened, StoreFixture.Key(1000 + length))));
+        Assert.All(
+            lengths,
+            length => Assert.Equal(Value(length), StoreFixture.Get(reopened, StoreFixture.Key(1000 + length))));
         Assert.Null(StoreFixture.Get(reopened, StoreFixture.Key(2)));
     }
 
@@ -118,8 +128,8 @@ public sealed unsafe class StoreBoundaryTests
     public void B15_ValueOf1GiB_IsKeptAndOneByteMoreRefused()
     {
         // In memory if the system offers that as a file system, for how fast a disk is does not matter here.
-        string? root = new[] { "/dev/shm", Path.GetTempPath() }.FirstOrDefault(
-            static folder => Directory.Exists(folder) && new DriveInfo(folder).AvailableFreeSpace > 3L * StoreLimits.ValueBytesMaximum);
+        string? root = new[] { "/dev/shm", Path.GetTempPath() }.FirstOrDefault(static folder =>
+            Directory.Exists(folder) && new DriveInfo(folder).AvailableFreeSpace > 3L * StoreLimits.ValueBytesMaximum);
         if (root is null)
         {
             throw new SkipException("Needs 3 GiB of free space in /dev/shm or the temporary directory.");
@@ -131,13 +141,16 @@ public sealed unsafe class StoreBoundaryTests
         byte* memory = (byte*)NativeMemory.AllocZeroed(StoreLimits.ValueBytesMaximum + 1);
         try
         {
-            using Store store = Store.Open(Path.Combine(directory, "store.hdb"), new StoreOptions { Disk = new SystemDisk() });
+            using Store store = Store.Open(
+                Path.Combine(directory, "store.hdb"), new StoreOptions { Disk = new SystemDisk() });
             var value = new ReadOnlySpan<byte>(memory, StoreLimits.ValueBytesMaximum);
             using (WriteTransaction transaction = store.BeginWrite())
             {
                 TreeWriter tree = transaction.OpenTree(StoreFixture.TreeName);
-                Assert.Throws<ArgumentOutOfRangeException>(() => tree.Put([1], new ReadOnlySpan<byte>(memory, StoreLimits.ValueBytesMaximum + 1)));
-                Assert.Throws<ArgumentOutOfRangeException>(() => tree.Append([1], new ReadOnlySpan<byte>(memory, StoreLimits.ValueBytesMaximum + 1)));
+                Assert.Throws<ArgumentOutOfRangeException>(
+                    () => tree.Put([1], new ReadOnlySpan<byte>(memory, StoreLimits.ValueBytesMaximum + 1)));
+                Assert.Throws<ArgumentOutOfRangeException>(
+                    () => tree.Append([1], new ReadOnlySpan<byte>(memory, StoreLimits.ValueBytesMaximum + 1)));
                 tree.Put([1], value);
                 tree.Put([2], [2]);
                 transaction.Commit(Durability.Deferred);

@@ -23,7 +23,9 @@ public sealed class StoreFaultTests
 
         // A page that nothing accounts for is lost for ever.
         pageCount++;
-        Assert.Contains(Check([], []), problem => problem.StartsWith($"Page {pageCount - 1}: nothing points to it", StringComparison.Ordinal));
+        Assert.Contains(
+            Check([], []),
+            problem => problem.StartsWith($"Page {pageCount - 1}: nothing points to it", StringComparison.Ordinal));
 
         IReadOnlyList<string> Check(ulong[] free, ulong[] pending)
         {
@@ -212,7 +214,8 @@ public sealed class StoreFaultTests
             other.Put(key, value);
             Array.Fill(key, (byte)1);
             Array.Fill(value, (byte)1);
-            Assert.True(tree.TryGet(StoreFixture.Key(length), out ReadOnlySpan<byte> stored) && stored.IndexOfAnyExcept((byte)7) < 0);
+            Assert.True(tree.TryGet(StoreFixture.Key(length), out ReadOnlySpan<byte> stored)
+                && stored.IndexOfAnyExcept((byte)7) < 0);
         }
 
         Array.Fill(name, (byte)'x');
@@ -370,7 +373,9 @@ public sealed class StoreFaultTests
                 for (int commit = random.Next(0, 6); commit > 0; commit--)
                 {
                     int from = random.Next(500);
-                    StoreFixture.Fill(store, from, from + random.Next(1, 300), random.Next(0, 2000), random.Next(2) == 0 ? Durability.Flushed : Durability.Deferred);
+                    StoreFixture.Fill(
+                        store, from, from + random.Next(1, 300), random.Next(0, 2000),
+                        random.Next(2) == 0 ? Durability.Flushed : Durability.Deferred);
                 }
             }
 
@@ -449,7 +454,11 @@ public sealed class StoreFaultTests
             string path = Path.Combine(folder, "mapped.hdb");
             using Store store = Store.Open(path, new StoreOptions { Disk = new SystemDisk(), ChecksOnDispose = true });
             StoreFixture.Fill(store, 0, 5000, 100);
-            string[] mappings = [.. File.ReadLines("/proc/self/maps").Where(line => line.EndsWith("mapped.hdb", StringComparison.Ordinal))];
+            string[] mappings =
+            [
+                .. File.ReadLines("/proc/self/maps")
+                    .Where(line => line.EndsWith("mapped.hdb", StringComparison.Ordinal)),
+            ];
             Assert.NotEmpty(mappings);
             Assert.All(mappings, static line => Assert.Equal("r--s", line.Split(' ')[1]));
         }
@@ -469,7 +478,14 @@ public sealed class StoreFaultTests
             bool isRefused = false;
             try
             {
-                _ = i switch { 0 => cursor.Next(), 1 => cursor.Previous(), 2 => cursor.SeekExact([1]), 3 => cursor.Key.IsEmpty, _ => cursor.Value.IsEmpty };
+                _ = i switch
+                {
+                    0 => cursor.Next(),
+                    1 => cursor.Previous(),
+                    2 => cursor.SeekExact([1]),
+                    3 => cursor.Key.IsEmpty,
+                    _ => cursor.Value.IsEmpty,
+                };
             }
             catch (ObjectDisposedException)
             {

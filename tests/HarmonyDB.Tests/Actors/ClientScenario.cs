@@ -44,7 +44,8 @@ public abstract class ClientScenario : TestKit
 
     private TimeSpan Time { get; set; }
 
-    internal static HarmonySettings Settings(string limits, string more = "") => HarmonySettings.From(ConfigurationFactory.ParseString($$"""
+    internal static HarmonySettings Settings(string limits, string more = "") =>
+        HarmonySettings.From(ConfigurationFactory.ParseString($$"""
         harmony {
           name = n1
           data-dir = "/unused"

@@ -15,7 +15,10 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>HousekeepingActor over a real keyspace, with probes for its ClientActor and for the supervisor; the clock moves when the test says so.</summary>
+/// <summary>
+/// HousekeepingActor over a real keyspace, with probes for its ClientActor and for the supervisor; the clock moves when
+/// the test says so.
+/// </summary>
 public sealed class HousekeepingActorTests : TestKit
 {
     private readonly KeyspaceFixture _keyspace = new();
@@ -33,9 +36,19 @@ public sealed class HousekeepingActorTests : TestKit
         _client = CreateTestProbe("client");
         _supervisor = CreateTestProbe("supervisor");
         _settings = new HousekeepingSettings(
-            new CompactionSettings { Mode = CompactionMode.Revision, Retention = TimeSpan.Zero, RetentionRevisions = 10 },
+            new CompactionSettings
+            {
+                Mode = CompactionMode.Revision,
+                Retention = TimeSpan.Zero,
+                RetentionRevisions = 10,
+            },
             TimeSpan.FromHours(1),
-            new HashCheckSettings { Enabled = true, Interval = TimeSpan.FromMinutes(1), ScanInterval = TimeSpan.FromHours(24) },
+            new HashCheckSettings
+            {
+                Enabled = true,
+                Interval = TimeSpan.FromMinutes(1),
+                ScanInterval = TimeSpan.FromHours(24),
+            },
             () => _now,
             () => --_readsLeft < 0 ? throw new TooManyReadersException(1) : _keyspace.Store.BeginRead(),
             () => (1, [1, 2, 3]))
@@ -66,7 +79,9 @@ public sealed class HousekeepingActorTests : TestKit
         Assert.Equal((new Term(4), 2991L), (proposed.Term, batch.Commands[0].Compact.Revision));
         Assert.NotNull(batch.Commands[1].HashCheck);
 
-        for (bool isUnfinished = true; isUnfinished; proposed = isUnfinished ? _client.ExpectMsg<ProposeInTerm>() : proposed)
+        for (bool isUnfinished = true;
+            isUnfinished;
+            proposed = isUnfinished ? _client.ExpectMsg<ProposeInTerm>() : proposed)
         {
             List<CommandResult> results = _keyspace.Apply([Parse(proposed)]);
             isUnfinished = results.Any(r => r.SweepUnfinished);
@@ -77,7 +92,8 @@ public sealed class HousekeepingActorTests : TestKit
         Tick(TimeSpan.FromMinutes(6));
         proposed = _client.ExpectMsg<ProposeInTerm>();
         Assert.NotNull(Assert.Single(Parse(proposed).Commands).HashCheck);
-        _client.Send(_housekeeping, new ForwardedBatchAnswer(proposed.BatchId, BatchOutcome.Applied, [new CommandResult()]));
+        _client.Send(
+            _housekeeping, new ForwardedBatchAnswer(proposed.BatchId, BatchOutcome.Applied, [new CommandResult()]));
 
         // Nothing was written since: nothing to compact, and nothing to compare.
         Tick(TimeSpan.FromMinutes(6));
@@ -97,7 +113,9 @@ public sealed class HousekeepingActorTests : TestKit
             {
                 var any = _client.ExpectMsg<ProposeInTerm>();
                 proposed = Parse(any).Commands.Any(c => c.SessionExpire is not null) ? any : null;
-                _client.Send(_housekeeping, new ForwardedBatchAnswer(any.BatchId, BatchOutcome.Applied, _keyspace.Apply([Parse(any)])));
+                _client.Send(
+                    _housekeeping,
+                    new ForwardedBatchAnswer(any.BatchId, BatchOutcome.Applied, _keyspace.Apply([Parse(any)])));
             }
         }
 
@@ -110,7 +128,8 @@ public sealed class HousekeepingActorTests : TestKit
     [Fact]
     public void Tick_NoReaderOfTheStoreIsFree_WaitsForTheNext()
     {
-        List<ReadTransaction> readers = [.. Enumerable.Range(0, new StoreOptions().MaximumReaders).Select(_ => _keyspace.Store.BeginRead())];
+        List<ReadTransaction> readers =
+            [.. Enumerable.Range(0, new StoreOptions().MaximumReaders).Select(_ => _keyspace.Store.BeginRead())];
         Lead(term: 4);
         Tick(TimeSpan.FromHours(25));
         Assert.False(_client.HasMessages);
@@ -176,7 +195,10 @@ public sealed class HousekeepingActorTests : TestKit
     public void NoMajorityByHash_StopsTheNodeAndCondemnsNoStore()
     {
         _housekeeping.Tell(new HashesReported([new StateHashReport(0, 50, new StateSummary(1, 2, 0))]));
-        _housekeeping.Tell(new HashesReported([.. Enumerable.Range(1, 3).Select(i => new StateHashReport((ulong)i, 50, new StateSummary((ulong)i, 2, 0)))]));
+        _housekeeping.Tell(new HashesReported(
+        [
+            .. Enumerable.Range(1, 3).Select(i => new StateHashReport((ulong)i, 50, new StateSummary((ulong)i, 2, 0))),
+        ]));
         _supervisor.ExpectMsg<StopNode>();
     }
 
@@ -185,7 +207,8 @@ public sealed class HousekeepingActorTests : TestKit
     {
         IActorRef off = Start(_settings with { HashCheck = _settings.HashCheck with { Enabled = false } });
         off.Tell(new HashesReported([
-            new StateHashReport(0, 50, new StateSummary(1, 2, 0)), .. Enumerable.Range(1, 3).Select(i => new StateHashReport((ulong)i, 50, new StateSummary((ulong)i, 2, 0)))]));
+            new StateHashReport(0, 50, new StateSummary(1, 2, 0)), .. Enumerable.Range(1, 3)
+                .Select(i => new StateHashReport((ulong)i, 50, new StateSummary((ulong)i, 2, 0)))]));
         off.Tell(new Identify(0), TestActor);
         ExpectMsg<ActorIdentity>();
         Assert.False(_supervisor.HasMessages);
@@ -242,7 +265,8 @@ public sealed class HousekeepingActorTests : TestKit
     {
         _keyspace.Put("a", "1");
         using ReadTransaction read = _keyspace.Store.BeginRead();
-        var givenUp = Assert.Throws<OperationCanceledException>(() => KeyspaceReader.ComputeHash(read, new CancellationToken(canceled: true)));
+        var givenUp = Assert.Throws<OperationCanceledException>(
+            () => KeyspaceReader.ComputeHash(read, new CancellationToken(canceled: true)));
         _housekeeping.Tell(new Status.Failure(givenUp));
         Settle();
         Assert.False(_supervisor.HasMessages);
@@ -254,7 +278,8 @@ public sealed class HousekeepingActorTests : TestKit
         _keyspace.Put("a", "1");
         AlterBehindItsRecord("a"u8);
         TimeSpan now = _now;
-        IActorRef stopping = Start(_settings with { Clock = () => now, Stopping = new CancellationToken(canceled: true) });
+        IActorRef stopping = Start(
+            _settings with { Clock = () => now, Stopping = new CancellationToken(canceled: true) });
         Settle(stopping);
         now += TimeSpan.FromHours(25);
         stopping.Tell(ClockTick.Instance);
@@ -275,7 +300,8 @@ public sealed class HousekeepingActorTests : TestKit
 
         _health = _health with { IsDiskFull = false };
         Tick(TimeSpan.Zero);
-        Assert.Equal(OwnAlarms.Change(1, AlarmKind.NoSpace, isRaised: false), _client.ExpectMsg<SubmitCommand>().Command.Alarm);
+        Assert.Equal(
+            OwnAlarms.Change(1, AlarmKind.NoSpace, isRaised: false), _client.ExpectMsg<SubmitCommand>().Command.Alarm);
     }
 
     protected override void Dispose(bool disposing)
@@ -288,14 +314,16 @@ public sealed class HousekeepingActorTests : TestKit
     {
         IActorRef client = _client.Ref;
         IActorRef told = _supervisor.Ref;
-        Sys.ActorOf(Props.Create(() => new Supervisor(HousekeepingActor.Props(settings, client), told))).Tell(Supervisor.WhoIsIt, TestActor);
+        Sys.ActorOf(Props.Create(() => new Supervisor(HousekeepingActor.Props(settings, client), told)))
+            .Tell(Supervisor.WhoIsIt, TestActor);
         return ExpectMsg<IActorRef>();
     }
 
     // The others hear of it first, and nobody reads on meanwhile.
     private void ExpectAlarm()
     {
-        Assert.Equal(OwnAlarms.Change(1, AlarmKind.Corrupt, isRaised: true), _client.ExpectMsg<SubmitCommand>().Command.Alarm);
+        Assert.Equal(
+            OwnAlarms.Change(1, AlarmKind.Corrupt, isRaised: true), _client.ExpectMsg<SubmitCommand>().Command.Alarm);
         Assert.True(_health.HasCorruptState);
         Assert.False(_supervisor.HasMessages);
         _client.Reply(new CommandAnswer(new CommandResult(), null));

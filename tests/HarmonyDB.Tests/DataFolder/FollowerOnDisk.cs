@@ -8,7 +8,10 @@ using Xunit;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>A replica over real log, store and snapshot files on a disk, in one thread: each effect is carried out at once, and what it wants durable is made so.</summary>
+/// <summary>
+/// A replica over real log, store and snapshot files on a disk, in one thread: each effect is carried out at once, and
+/// what it wants durable is made so.
+/// </summary>
 internal sealed class FollowerOnDisk : IDisposable
 {
     private readonly LogWriter _log;
@@ -24,7 +27,8 @@ internal sealed class FollowerOnDisk : IDisposable
         _log = new LogWriter(Files.Log);
         _incoming = Files.CreateIncomingSnapshot();
         _applier = new EntryApplier(Files.Keyspace);
-        var options = new ReplicaOptions([Restored.Identity], TimeSpan.FromMilliseconds(100), id => new RaftOptions { Id = id, ConfigurationCodec = new ClusterConfigurationCodec() });
+        var options = new ReplicaOptions([Restored.Identity], TimeSpan.FromMilliseconds(100), id =>
+            new RaftOptions { Id = id, ConfigurationCodec = new ClusterConfigurationCodec() });
         _replica = new Replica(options, Restored, new SeededRandomSource(1), TimeSpan.Zero);
     }
 
@@ -44,7 +48,9 @@ internal sealed class FollowerOnDisk : IDisposable
     public void Receive(IPeerMessage message)
     {
         _replica.Receive(message, "127.0.0.1:4055");
-        for (IReadOnlyList<ReplicaEffect> effects = _replica.TakeEffects(); effects.Count > 0; effects = _replica.TakeEffects())
+        for (IReadOnlyList<ReplicaEffect> effects = _replica.TakeEffects();
+            effects.Count > 0;
+            effects = _replica.TakeEffects())
         {
             foreach (ReplicaEffect effect in effects)
             {

@@ -10,7 +10,10 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>A snapshot on its way into a folder, cut off at each thing it asks of the disk, and damaged at each byte: the old state or the new one, never parts of both.</summary>
+/// <summary>
+/// A snapshot on its way into a folder, cut off at each thing it asks of the disk, and damaged at each byte: the old
+/// state or the new one, never parts of both.
+/// </summary>
 public sealed class IncomingSnapshotTests
 {
     private const ulong OldIndex = 3;
@@ -18,7 +21,8 @@ public sealed class IncomingSnapshotTests
 
     private const string IncomingDirectory = DataDirectory + "/incoming";
 
-    private static readonly SnapshotTransfer Transfer = new(new MemberId(2), new Term(1), 7, new LogIndex(SnapshotIndex));
+    private static readonly SnapshotTransfer Transfer = new(
+        new MemberId(2), new Term(1), 7, new LogIndex(SnapshotIndex));
     private static readonly CheckSnapshotEffect Complete = new(new LogIndex(SnapshotIndex), new Term(1));
     private static readonly Lazy<byte[]> Stream = new(MakeStream);
 
@@ -29,7 +33,8 @@ public sealed class IncomingSnapshotTests
         using NodeFiles files = Open(disk);
         var log = new LogWriter(files.Log);
         log.Install(new InstallSnapshotEffect(7, null, new LogIndex(SnapshotIndex), new Term(1)));
-        log.Append(new AppendEffect(8, new HardState(new Term(2), MemberId.None, new LogIndex(OldIndex)), [], MustFlush: true));
+        log.Append(new AppendEffect(
+            8, new HardState(new Term(2), MemberId.None, new LogIndex(OldIndex)), [], MustFlush: true));
         Assert.Equal(8ul, log.Flush());
         Assert.Equal(new LogHardState(2, 0, SnapshotIndex), files.Log.HardState);
     }
@@ -57,9 +62,13 @@ public sealed class IncomingSnapshotTests
             disk.Crash(kind);
             using NodeFiles again = Open(disk);
             ReplicaRestore restore = Restore(again);
-            Assert.True(restore.Applied.Value is OldIndex or SnapshotIndex, $"cut {cut}, {kind}, seed {seed}: applied {restore.Applied}");
+            Assert.True(
+                restore.Applied.Value is OldIndex or SnapshotIndex,
+                $"cut {cut}, {kind}, seed {seed}: applied {restore.Applied}");
             bool isNew = restore.Applied.Value == SnapshotIndex;
-            Assert.Equal(isNew ? (SnapshotIndex + 1, SnapshotIndex) : (1ul, OldIndex), (restore.FirstIndex.Value, restore.LastIndex.Value));
+            Assert.Equal(
+                isNew ? (SnapshotIndex + 1, SnapshotIndex) : (1ul, OldIndex),
+                (restore.FirstIndex.Value, restore.LastIndex.Value));
             Assert.True(isNew || !done, $"cut {cut}: it was reported as installed.");
             Assert.Equal(ClusterId, restore.Configuration!.ClusterId);
             Assert.Equal(isNew ? 5 : 1, Revision(again));
@@ -141,7 +150,8 @@ public sealed class IncomingSnapshotTests
             }
 
             Assert.Null(resuming.Check(Complete));
-            using Store store = Store.Open($"{IncomingDirectory}/{SnapshotIndex}-1.hdb", new StoreOptions { Disk = disk });
+            using Store store = Store.Open(
+                $"{IncomingDirectory}/{SnapshotIndex}-1.hdb", new StoreOptions { Disk = disk });
             using var copy = new MemoryStream();
             store.Backup(copy);
             Assert.True(stream.AsSpan(64..^64).SequenceEqual(copy.ToArray().AsSpan(64..^64)), $"cut {cut}");
@@ -228,7 +238,9 @@ public sealed class IncomingSnapshotTests
             byte[] damaged = [.. Stream.Value];
             damaged[offset] ^= (byte)(1 << (offset % 8));
             incoming.Write(new WriteSnapshotEffect(0, damaged));
-            Assert.True(incoming.Check(new CheckSnapshotEffect(new LogIndex(SnapshotIndex), new Term(1))) is not null, $"Byte {offset} changed, and it was taken.");
+            Assert.True(
+                incoming.Check(new CheckSnapshotEffect(new LogIndex(SnapshotIndex), new Term(1))) is not null,
+                $"Byte {offset} changed, and it was taken.");
         }
 
         Assert.Equal(OldIndex, files.Keyspace.AppliedIndex);
@@ -256,7 +268,10 @@ public sealed class IncomingSnapshotTests
         using NodeFiles files = Open(disk);
         using IncomingSnapshot incoming = files.CreateIncomingSnapshot();
         incoming.Write(new WriteSnapshotEffect(0, Stream.Value));
-        Assert.Contains("instead of 41", incoming.Check(new CheckSnapshotEffect(new LogIndex(41), new Term(1)))!, StringComparison.Ordinal);
+        Assert.Contains(
+            "instead of 41",
+            incoming.Check(new CheckSnapshotEffect(new LogIndex(41), new Term(1)))!,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -291,7 +306,8 @@ public sealed class IncomingSnapshotTests
     [Theory]
     [InlineData(CrashKind.PowerLost, 0)]
     [InlineData(CrashKind.PowerLostTorn, 1)]
-    public void R46_ConfigurationAppendedAfterAnInstallation_CutAnywhere_CountsBeforeThatOfTheSnapshotOnceItWasReported(CrashKind kind, ulong seed)
+    public void R46_ConfigurationAppendedAfterAnInstallation_CutAnywhere_CountsBeforeThatOfTheSnapshotOnceItWasReported(
+        CrashKind kind, ulong seed)
     {
         using SimulatedDisk member = Member(OldIndex);
         bool done = false;
@@ -343,7 +359,10 @@ public sealed class IncomingSnapshotTests
         // An operator puts the store of last week in its place.
         Write(disk, StorePath, old);
         DataFolderException refusal = Assert.Throws<DataFolderException>(() => Open(disk));
-        Assert.Contains($"has gone back to entry {OldIndex}. The log begins at entry {SnapshotIndex + 1}", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"has gone back to entry {OldIndex}. The log begins at entry {SnapshotIndex + 1}",
+            refusal.Message,
+            StringComparison.Ordinal);
         Assert.Contains("Put an intact copy of the whole directory back", refusal.Message, StringComparison.Ordinal);
     }
 
@@ -438,13 +457,21 @@ public sealed class IncomingSnapshotTests
         batch.Commit();
     }
 
-    private static byte[] Put(string key) => Google.Protobuf.MessageExtensions.ToByteArray(new HarmonyDB.Messages.CommandBatch
-    {
-        Commands =
+    private static byte[] Put(string key) =>
+        Google.Protobuf.MessageExtensions.ToByteArray(new HarmonyDB.Messages.CommandBatch
         {
-            new HarmonyDB.Messages.Command { Put = new HarmonyDB.Messages.PutCommand { Key = Google.Protobuf.ByteString.CopyFromUtf8(key), Value = Google.Protobuf.ByteString.CopyFromUtf8("v") } },
-        },
-    });
+            Commands =
+            {
+                new HarmonyDB.Messages.Command
+                {
+                    Put = new HarmonyDB.Messages.PutCommand
+                    {
+                        Key = Google.Protobuf.ByteString.CopyFromUtf8(key),
+                        Value = Google.Protobuf.ByteString.CopyFromUtf8("v"),
+                    },
+                },
+            },
+        });
 
     private static WriteSnapshotEffect Chunk(byte[] stream, long offset) =>
         new(offset, stream.AsMemory((int)offset, (int)Math.Min(SnapshotWindow.ChunkBytes, stream.Length - offset)))

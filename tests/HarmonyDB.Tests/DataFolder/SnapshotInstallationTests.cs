@@ -14,8 +14,9 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 namespace HarmonyDB.Tests.DataFolder;
 
 /// <summary>
-/// A follower on a disk, with the tail of a leader that was deposed, gets a snapshot from the next leader and goes on from there. Its disk stops it at each operation in
-/// turn; started again it has all that it told anyone, the old state or the new one, and ends where one ends that was never stopped.
+/// A follower on a disk, with the tail of a leader that was deposed, gets a snapshot from the next leader and goes on
+/// from there. Its disk stops it at each operation in turn; started again it has all that it told anyone, the old state
+/// or the new one, and ends where one ends that was never stopped.
 /// </summary>
 public sealed class SnapshotInstallationTests
 {
@@ -32,8 +33,10 @@ public sealed class SnapshotInstallationTests
     private static readonly Term TailTerm = new(2);
     private static readonly Term LeaderTerm = new(3);
 
-    private static readonly ClusterConfiguration Configuration = ClusterConfiguration.Initial(
-        ClusterId, [.. Enumerable.Range(1, 3).Select(i => new NodeIdentity($"n{i}", $"127.0.0.1:{4052 + i}", [], BirthId(i), 0, 0))]);
+    private static readonly ClusterConfiguration Configuration = ClusterConfiguration.Initial(ClusterId,
+    [
+        .. Enumerable.Range(1, 3).Select(i => new NodeIdentity($"n{i}", $"127.0.0.1:{4052 + i}", [], BirthId(i), 0, 0)),
+    ]);
 
     private static readonly Lazy<byte[]> Stream = new(() => MakeStream(SnapshotIndex));
 
@@ -85,8 +88,12 @@ public sealed class SnapshotInstallationTests
             AssertKept(told, again.Restored, isNew, context);
             (old, installed) = isNew ? (old, installed + 1) : (old + 1, installed);
             GoOn(again, transferId: 2);
-            Assert.Equal((NextIndex, NextIndex, NextIndex), (again.Files.Log.FirstIndex, again.Files.Log.LastIndex, again.Files.Keyspace.AppliedIndex));
-            Assert.True(expected.AsSpan().SequenceEqual(Hash(again.Files)), $"{context}: {string.Join(' ', again.Sent)}; {again.Restored} {again.View}");
+            Assert.Equal(
+                (NextIndex, NextIndex, NextIndex),
+                (again.Files.Log.FirstIndex, again.Files.Log.LastIndex, again.Files.Keyspace.AppliedIndex));
+            Assert.True(
+                expected.AsSpan().SequenceEqual(Hash(again.Files)),
+                $"{context}: {string.Join(' ', again.Sent)}; {again.Restored} {again.View}");
             Assert.True(again.Files.Store.Check().IsHealthy, context);
             Assert.Equal(["store.hdb"], StoresOn(disk));
         }
@@ -123,7 +130,8 @@ public sealed class SnapshotInstallationTests
         follower.Sent.Clear();
 
         var gap = new Entry(new LogIndex(NextIndex + 5), LeaderTerm, EntryKind.Noop, default);
-        follower.Receive(new PeerFrame(ClusterId, new AppendEntries(Leader, Self, LeaderTerm, gap.Index.Previous, LeaderTerm, [gap], default)));
+        follower.Receive(new PeerFrame(
+            ClusterId, new AppendEntries(Leader, Self, LeaderTerm, gap.Index.Previous, LeaderTerm, [gap], default)));
         AppendEntriesResponse refusal = follower.Sent.OfType<AppendEntriesResponse>().Single();
         Assert.False(refusal.Success);
 
@@ -139,9 +147,13 @@ public sealed class SnapshotInstallationTests
     {
         using SimulatedDisk disk = NewMember(birth: 1);
         using var follower = new FollowerOnDisk(disk);
-        Entry[] entries = [.. Enumerable.Range((int)OldIndex + 1, (int)(SnapshotIndex - OldIndex)).Select(
-            i => new Entry(new LogIndex((ulong)i), LeaderTerm, EntryKind.Command, Put($"key{i}")))];
-        AppendEntries Everything(ulong commit) => new(Leader, Self, LeaderTerm, new LogIndex(OldIndex), new Term(1), entries, new LogIndex(commit));
+        Entry[] entries =
+        [
+            .. Enumerable.Range((int)OldIndex + 1, (int)(SnapshotIndex - OldIndex))
+                .Select(i => new Entry(new LogIndex((ulong)i), LeaderTerm, EntryKind.Command, Put($"key{i}"))),
+        ];
+        AppendEntries Everything(ulong commit) =>
+            new(Leader, Self, LeaderTerm, new LogIndex(OldIndex), new Term(1), entries, new LogIndex(commit));
         if (isComplete)
         {
             // The core has all of its entries, and does not install it.
@@ -165,7 +177,8 @@ public sealed class SnapshotInstallationTests
     private static void AssertKept(List<RaftMessage> told, ReplicaRestore restore, bool isNew, string context)
     {
         Term term = told.Count == 0 ? default : told.Max(m => m.Term);
-        ulong match = told.OfType<AppendEntriesResponse>().Where(r => r.Success).Select(r => r.MatchIndex.Value).DefaultIfEmpty().Max();
+        ulong match = told.OfType<AppendEntriesResponse>().Where(r => r.Success).Select(r => r.MatchIndex.Value)
+            .DefaultIfEmpty().Max();
         Assert.True(restore.HardState.Term >= term, $"{context}: it answered in term {term} and forgot it.");
         Assert.True(restore.LastIndex.Value >= match, $"{context}: it said that it has entry {match}.");
         Assert.True(isNew || match <= TailIndex, $"{context}: it said that it has the snapshot.");
@@ -175,7 +188,9 @@ public sealed class SnapshotInstallationTests
             // Nothing of the tail is left, and the log goes on behind the snapshot.
             Assert.Equal(NextIndex, restore.FirstIndex.Value);
             Assert.InRange(restore.LastIndex.Value, SnapshotIndex, NextIndex);
-            Assert.Equal((SnapshotIndex, LeaderTerm), (restore.TermBoundaries[0].FirstIndex.Value, restore.TermBoundaries[0].Term));
+            Assert.Equal(
+                (SnapshotIndex, LeaderTerm),
+                (restore.TermBoundaries[0].FirstIndex.Value, restore.TermBoundaries[0].Term));
         }
         else
         {
@@ -189,9 +204,13 @@ public sealed class SnapshotInstallationTests
     // Entries that are never committed, from a leader whose term is over before they are.
     private static void Tail(FollowerOnDisk follower)
     {
-        Entry[] tail = [.. Enumerable.Range((int)OldIndex + 1, (int)(TailIndex - OldIndex)).Select(i => new Entry(new LogIndex((ulong)i), TailTerm, EntryKind.Command, Put("lost")))];
-        follower.Receive(new PeerFrame(
-            ClusterId, new AppendEntries(DeposedLeader, Self, TailTerm, new LogIndex(OldIndex), new Term(1), tail, new LogIndex(OldIndex))));
+        Entry[] tail =
+        [
+            .. Enumerable.Range((int)OldIndex + 1, (int)(TailIndex - OldIndex))
+                .Select(i => new Entry(new LogIndex((ulong)i), TailTerm, EntryKind.Command, Put("lost"))),
+        ];
+        follower.Receive(new PeerFrame(ClusterId, new AppendEntries(
+            DeposedLeader, Self, TailTerm, new LogIndex(OldIndex), new Term(1), tail, new LogIndex(OldIndex))));
     }
 
     private static void GoOn(FollowerOnDisk follower, ulong transferId)
@@ -202,20 +221,24 @@ public sealed class SnapshotInstallationTests
 
     private static void Send(FollowerOnDisk follower, ulong transferId, int parts = 2)
     {
-        var snapshot = new SnapshotMetadata(new LogIndex(SnapshotIndex), LeaderTerm, ClusterConfigurationCodec.Decode(Configuration), new LogIndex(1));
+        var snapshot = new SnapshotMetadata(
+            new LogIndex(SnapshotIndex), LeaderTerm, ClusterConfigurationCodec.Decode(Configuration), new LogIndex(1));
         int half = Stream.Value.Length / 2;
         foreach ((int offset, int length) in new[] { (0, half), (half, Stream.Value.Length - half) }.Take(parts))
         {
             ReadOnlyMemory<byte> data = Stream.Value.AsMemory(offset, length);
             follower.Receive(new SnapshotChunk(
-                ClusterId, Leader, Self, LeaderTerm, transferId, snapshot, offset, data, SnapshotSending.Checksum(offset, data.Span), IsLast: offset > 0));
+                ClusterId, Leader, Self, LeaderTerm, transferId, snapshot, offset, data,
+                SnapshotSending.Checksum(offset, data.Span), IsLast: offset > 0));
         }
     }
 
     private static void Next(FollowerOnDisk follower)
     {
         var next = new Entry(new LogIndex(NextIndex), LeaderTerm, EntryKind.Command, Put("after"));
-        follower.Receive(new PeerFrame(ClusterId, new AppendEntries(Leader, Self, LeaderTerm, new LogIndex(SnapshotIndex), LeaderTerm, [next], next.Index)));
+        follower.Receive(new PeerFrame(
+            ClusterId,
+            new AppendEntries(Leader, Self, LeaderTerm, new LogIndex(SnapshotIndex), LeaderTerm, [next], next.Index)));
     }
 
     // A member of three that has applied a little, and was closed in good order.
@@ -223,8 +246,11 @@ public sealed class SnapshotInstallationTests
     {
         var disk = new SimulatedDisk(seed: 1) { HasWindowsRules = isWindows };
         using NodeFiles files = Open(disk, birth);
-        files.Log.Append(new LogHardState(1, 0, 1), [new LogEntry(1, 1, (byte)EntryKind.Configuration, Configuration.ToPayload())]);
-        files.Log.Append(null, [new LogEntry(2, 1, (byte)EntryKind.Noop, default), new LogEntry(3, 1, (byte)EntryKind.Noop, default)]);
+        files.Log.Append(
+            new LogHardState(1, 0, 1), [new LogEntry(1, 1, (byte)EntryKind.Configuration, Configuration.ToPayload())]);
+        files.Log.Append(
+            null,
+            [new LogEntry(2, 1, (byte)EntryKind.Noop, default), new LogEntry(3, 1, (byte)EntryKind.Noop, default)]);
         files.Log.Flush();
         files.SaveIdentity(ClusterId, (ulong)birth);
         using (ApplyBatch batch = Apply(files, OldIndex))
@@ -258,12 +284,22 @@ public sealed class SnapshotInstallationTests
 
     private static byte[] Put(string key) => new CommandBatch
     {
-        Commands = { new Command { Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("v") } } },
+        Commands =
+        {
+            new Command
+            {
+                Put = new PutCommand { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("v") },
+            },
+        },
     }.ToByteArray();
 
     private static byte[] Hash(NodeFiles files)
     {
         using ReadTransaction read = files.BeginRead();
-        return [.. BitConverter.GetBytes(KeyspaceReader.Revision(read)), .. System.Text.Encoding.UTF8.GetBytes($"{KeyspaceReader.ComputeHash(read)}")];
+        return
+        [
+            .. BitConverter.GetBytes(KeyspaceReader.Revision(read)),
+            .. System.Text.Encoding.UTF8.GetBytes($"{KeyspaceReader.ComputeHash(read)}"),
+        ];
     }
 }

@@ -95,7 +95,8 @@ public sealed class SystemFolderTests : IDisposable
     public void Open_Folder_LeavesNothingOfTheSelfTest()
     {
         Open(Data).Dispose();
-        Assert.DoesNotContain(Directory.GetFiles(Data), f => f.EndsWith(DiskSelfTest.ProbeName, StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            Directory.GetFiles(Data), f => f.EndsWith(DiskSelfTest.ProbeName, StringComparison.Ordinal));
         Assert.NotEqual("unknown", new SystemDisk().FileSystemOf(Data));
     }
 
@@ -139,10 +140,12 @@ public sealed class SystemFolderTests : IDisposable
     }
 
     private static NodeFiles Open(string directory) =>
-        NodeFiles.Open(FolderFixture.SettingsWith($"harmony.data-dir = \"{directory}\""), new SystemDisk(), Guid.NewGuid);
+        NodeFiles.Open(
+            FolderFixture.SettingsWith($"harmony.data-dir = \"{directory}\""), new SystemDisk(), Guid.NewGuid);
 
     private static void AssertRefused(string directory, string why) =>
-        Assert.Contains(why, Assert.Throws<DataFolderException>(() => Open(directory)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            why, Assert.Throws<DataFolderException>(() => Open(directory)).Message, StringComparison.Ordinal);
 
     private List<string> WarningsOfOpening()
     {

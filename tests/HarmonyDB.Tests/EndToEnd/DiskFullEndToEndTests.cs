@@ -66,7 +66,8 @@ public sealed class DiskFullEndToEndTests : IDisposable
         Assert.False((await node.StopAsync()).Failed);
     }
 
-    // Until one is refused for want of space and the status says so; it need not stay so, a checkpoint may make some. One whose outcome is not known is the last.
+    // Until one is refused for want of space and the status says so; it need not stay so, a checkpoint may make some.
+    // One whose outcome is not known is the last.
     private static async Task<int> FillAsync(EmbeddedNode node, string value)
     {
         int written = 0;
@@ -97,7 +98,8 @@ public sealed class DiskFullEndToEndTests : IDisposable
     {
         for (int i = 0; i < written; i++)
         {
-            RangeResult found = await node.Database.RangeAsync(new RangeRequest(Bytes($"k{i:d4}")) { Serializable = true });
+            RangeResult found = await node.Database.RangeAsync(
+                new RangeRequest(Bytes($"k{i:d4}")) { Serializable = true });
             Assert.Equal(value, Text(Assert.Single(found.KeyValues).Value));
         }
     }

@@ -321,7 +321,8 @@ public sealed class SingleNodeTests : IAsyncLifetime
     [Fact]
     public void A1_Get_FrameTooSmallForTheLargestRequest_Throws()
     {
-        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(() => HarmonyDb.Get(System("""
+        ConfigurationProblemException exception = Assert.Throws<ConfigurationProblemException>(
+            () => HarmonyDb.Get(System("""
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0, maximum-frame-size = 1600KiB }
             harmony.limits.max-request-bytes = 1537KiB

@@ -5,37 +5,48 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Tests.Messages;
 
-/// <summary>At least one message of each kind that travels, every field of it different from its default and from its neighbours.</summary>
+/// <summary>
+/// At least one message of each kind that travels, every field of it different from its default and from its
+/// neighbours.
+/// </summary>
 internal static class MessageSamples
 {
     private static readonly MemberId From = new(0x11);
     private static readonly MemberId To = new(ulong.MaxValue);
     private static readonly Term Term = new(0x33);
 
-    private static readonly NodeIdentity Member =
-        new("n1", "127.0.0.1:4053", ["http://127.0.0.1:2379", "http://localhost:2379"], Guid.Parse("00112233-4455-6677-8899-aabbccddeeff"), 0xC1, 2);
+    private static readonly NodeIdentity Member = new(
+        "n1", "127.0.0.1:4053", ["http://127.0.0.1:2379", "http://localhost:2379"],
+        Guid.Parse("00112233-4455-6677-8899-aabbccddeeff"), 0xC1, 2);
 
     private static readonly SnapshotMetadata Snapshot = new(
-        new LogIndex(9), new Term(2), ClusterConfigurationCodec.Decode(ClusterConfiguration.Initial(0xC1, [Member])), new LogIndex(4));
+        new LogIndex(9), new Term(2), ClusterConfigurationCodec.Decode(ClusterConfiguration.Initial(0xC1, [Member])),
+        new LogIndex(4));
 
     private static readonly NodeIdentity Blank = new("ñ2", "[::1]:4053", [], Guid.Empty, 0, 0);
 
     public static IReadOnlyList<IPeerMessage> All { get; } =
     [
         new PeerFrame(0xC1, new RequestVote(From, To, Term, new LogIndex(1), new Term(2))),
-        new PeerFrame(0xC1, new RequestVote(From, To, Term, new LogIndex(1), new Term(2)) { IsLeadershipTransfer = true }),
+        new PeerFrame(
+            0xC1, new RequestVote(From, To, Term, new LogIndex(1), new Term(2)) { IsLeadershipTransfer = true }),
         new PeerFrame(0xC1, new RequestPreVote(From, To, Term, new Term(1), new LogIndex(2), new Term(3))),
         new PeerFrame(0xC1, new RequestPreVoteResponse(From, To, Term, new Term(1), VoteGranted: true)),
         new PeerFrame(0xC1, new RequestPreVoteResponse(From, To, default, new Term(1), VoteGranted: false)),
         new PeerFrame(0xC1, new TimeoutNow(From, To, Term)),
         new PeerFrame(0xC1, new RequestVoteResponse(From, To, Term, VoteGranted: true)),
         new PeerFrame(0xC1, new RequestVoteResponse(From, To, Term, VoteGranted: false)),
-        new PeerFrame(ulong.MaxValue, new AppendEntries(From, To, Term, new LogIndex(1), new Term(2), [], new LogIndex(3))),
-        new PeerFrame(ulong.MaxValue, new AppendEntries(From, To, Term, new LogIndex(1), new Term(2), [], new LogIndex(3)) { IsNotice = true }),
+        new PeerFrame(
+            ulong.MaxValue, new AppendEntries(From, To, Term, new LogIndex(1), new Term(2), [], new LogIndex(3))),
+        new PeerFrame(
+            ulong.MaxValue,
+            new AppendEntries(From, To, Term, new LogIndex(1), new Term(2), [], new LogIndex(3)) { IsNotice = true }),
         Append(Entry(2, EntryKind.Command, 0), Entry(3, EntryKind.Noop, 0)),
         Append(Entry(1, EntryKind.Configuration, 300), Entry(ulong.MaxValue, EntryKind.Command, 1)),
-        new PeerFrame(0xC1, new AppendEntriesResponse(From, To, Term, true, new LogIndex(1), new LogIndex(2), new Term(3))),
-        new PeerFrame(0xC1, new AppendEntriesResponse(From, To, Term, false, default, new LogIndex(ulong.MaxValue), new Term(ulong.MaxValue))),
+        new PeerFrame(
+            0xC1, new AppendEntriesResponse(From, To, Term, true, new LogIndex(1), new LogIndex(2), new Term(3))),
+        new PeerFrame(0xC1, new AppendEntriesResponse(
+            From, To, Term, false, default, new LogIndex(ulong.MaxValue), new Term(ulong.MaxValue))),
         new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2)),
         new PeerFrame(0xC1, new HeartbeatResponse(From, To, Term, 1)),
         new PeerFrame(0xC1, new Heartbeat(From, To, Term, new LogIndex(1), 2))
@@ -54,10 +65,21 @@ internal static class MessageSamples
         new Hello(Blank with { Replaces = (0xC1, 3) }, []),
         new HelloResponse(Blank with { Replaces = (0xC1, 3) }, null, ""),
         new HelloResponse(Member, ClusterConfiguration.Initial(0xC1, [Member, Blank]), ""),
-        new HelloResponse(Member, ClusterConfiguration.Initial(0xC1, [Member, Blank]).WithLearner("127.0.0.1:9", wantsVote: true), "") { ConfigurationIndex = new LogIndex(77) },
+        new HelloResponse(
+            Member,
+            ClusterConfiguration.Initial(0xC1, [Member, Blank]).WithLearner("127.0.0.1:9", wantsVote: true),
+            "") { ConfigurationIndex = new LogIndex(77) },
         new HelloResponse(Blank, null, "its data folder is new"),
-        new HelloResponse(Member, null, "") { Settings = new ElectionSettings(TimeSpan.FromMilliseconds(3), TimeSpan.FromMilliseconds(5), CheckQuorum: true, LeaseReads: false) },
-        new HelloResponse(Member, null, "") { Settings = new ElectionSettings(TimeSpan.FromSeconds(3), TimeSpan.FromHours(5), CheckQuorum: false, LeaseReads: true) },
+        new HelloResponse(Member, null, "")
+        {
+            Settings = new ElectionSettings(
+                TimeSpan.FromMilliseconds(3), TimeSpan.FromMilliseconds(5), CheckQuorum: true, LeaseReads: false),
+        },
+        new HelloResponse(Member, null, "")
+        {
+            Settings = new ElectionSettings(
+                TimeSpan.FromSeconds(3), TimeSpan.FromHours(5), CheckQuorum: false, LeaseReads: true),
+        },
         new HelloResponse(Blank, null, "it was removed") { GreetedBirthId = Member.BirthId, GreetedMemberId = 9 },
         new HelloResponse(Member, null, "") { LeaderAddress = "n3:4053" },
         new SnapshotChunk(0xC1, From, To, Term, 5, Snapshot, 1 << 16, Bytes(300), 0xDEADBEEF, IsLast: false),
@@ -73,7 +95,8 @@ internal static class MessageSamples
         },
         new SnapshotAnswer(0xC1, From, To, 5, 0, SnapshotStatus.Failed),
         new SnapshotAnswer(0xC1, From, To, 5, 7, SnapshotStatus.Complete),
-        new LeaseQuestions(0xC1, [new LeaseQuestion(1, 2, Renews: true), new LeaseQuestion(3, long.MinValue, Renews: false)]),
+        new LeaseQuestions(
+            0xC1, [new LeaseQuestion(1, 2, Renews: true), new LeaseQuestion(3, long.MinValue, Renews: false)]),
         new LeaseQuestions(0, []),
         new ClientFrames { Channel = 7, Sequence = 1, Frames = { new ClientFrame { Call = 1, Method = "Range" } } },
         new MemberFrames { Channel = 7, Sequence = 1, State = new MemberState { Leader = 2 } },
@@ -94,7 +117,8 @@ internal static class MessageSamples
         new ForwardedChangeAnswer(2, ChangeOutcome.NotCaughtUp, From, null),
         new ForwardedBatch(0xC1, 1, Bytes(100)),
         new ForwardedBatch(0, ulong.MaxValue, default) { After = ulong.MaxValue - 1 },
-        new ForwardedBatchAnswer(1, BatchOutcome.Applied, [new CommandResult { Revision = 5 }, Deleted(Stored(), new StoredKeyValue())]),
+        new ForwardedBatchAnswer(
+            1, BatchOutcome.Applied, [new CommandResult { Revision = 5 }, Deleted(Stored(), new StoredKeyValue())]),
         new ForwardedBatchAnswer(2, BatchOutcome.NotTaken, []),
         new ForwardedBatchAnswer(3, BatchOutcome.Unknown, []),
         new ForwardedBatchAnswer(4, BatchOutcome.Invalid, []),
@@ -120,7 +144,8 @@ internal static class MessageSamples
         HelloResponse answer => $"answer {Text(answer.Sender)} {answer.Configuration?.ToMessage()} at "
             + $"{answer.ConfigurationIndex} refusal '{answer.Refusal}' of {answer.GreetedBirthId} "
             + $"{answer.GreetedMemberId} {answer.Settings} leader {answer.LeaderAddress}",
-        SnapshotChunk chunk => $"chunk {chunk with { Data = default, Snapshot = chunk.Snapshot with { Configuration = HarmonyDB.Raft.Configuration.Empty } }} "
+        SnapshotChunk chunk =>
+            $"chunk {chunk with { Data = default, Snapshot = WithoutConfiguration(chunk.Snapshot) }} "
             + $"{chunk.Snapshot.Configuration} {Hex(chunk.Snapshot.Configuration.Payload)} {Hex(chunk.Data)}",
         SnapshotAnswer answer => $"{answer}",
         ForwardedChange change => $"{change}",
@@ -134,15 +159,19 @@ internal static class MessageSamples
     };
 
     private static string Text(NodeIdentity identity) =>
-        $"{identity.Name} {identity.RaftAddress} [{string.Join(',', identity.ClientUrls)}] {identity.BirthId} {identity.ClusterId:x} {identity.MemberId:x} replaces {identity.Replaces}";
+        $"{identity.Name} {identity.RaftAddress} [{string.Join(',', identity.ClientUrls)}] {identity.BirthId} "
+        + $"{identity.ClusterId:x} {identity.MemberId:x} replaces {identity.Replaces}";
 
     private static string Text(Entry entry) => $"{entry.Index}/{entry.Term}/{entry.Kind}/{Hex(entry.Payload)}";
 
-    private static PeerFrame Append(params Entry[] entries) => new(1, new AppendEntries(From, To, Term, new LogIndex(1), new Term(2), entries, new LogIndex(4)));
+    private static PeerFrame Append(params Entry[] entries) =>
+        new(1, new AppendEntries(From, To, Term, new LogIndex(1), new Term(2), entries, new LogIndex(4)));
 
-    private static CommandResult Deleted(params StoredKeyValue[] previous) => new() { Revision = 6, Deleted = previous.Length, Previous = { previous } };
+    private static CommandResult Deleted(params StoredKeyValue[] previous) =>
+        new() { Revision = 6, Deleted = previous.Length, Previous = { previous } };
 
-    private static Entry Entry(ulong index, EntryKind kind, int bytes) => new(new LogIndex(index), new Term(7), kind, Bytes(bytes));
+    private static Entry Entry(ulong index, EntryKind kind, int bytes) =>
+        new(new LogIndex(index), new Term(7), kind, Bytes(bytes));
 
     private static StoredKeyValue Stored() => new()
     {
@@ -153,6 +182,9 @@ internal static class MessageSamples
         Version = 4,
         Lease = -1,
     };
+
+    private static SnapshotMetadata WithoutConfiguration(SnapshotMetadata snapshot) =>
+        snapshot with { Configuration = HarmonyDB.Raft.Configuration.Empty };
 
     private static string Hex(ReadOnlyMemory<byte> bytes) => Convert.ToHexStringLower(bytes.Span);
 }

@@ -4,7 +4,10 @@ using HarmonyDB.Replication;
 
 namespace HarmonyDB.Tests.Replication;
 
-/// <summary>Replicas that exchange messages in one thread: every effect is carried out at once, and what is appended is durable at once.</summary>
+/// <summary>
+/// Replicas that exchange messages in one thread: every effect is carried out at once, and what is appended is durable
+/// at once.
+/// </summary>
 internal sealed class ReplicaCluster
 {
     private readonly Dictionary<string, Node> _nodes = new(StringComparer.OrdinalIgnoreCase);
@@ -69,18 +72,30 @@ internal sealed class ReplicaCluster
     public static string Address(string name) => $"{name}:4053";
 
     public void Add(string name, IReadOnlyList<NodeIdentity> members) =>
-        _nodes[name] = new Node(new NodeIdentity(name, Address(name), [], new Guid(_nodes.Count + 100, 0, 0, new byte[8]), 0, 0), members, this);
+        _nodes[name] = new Node(
+            new NodeIdentity(name, Address(name), [], new Guid(_nodes.Count + 100, 0, 0, new byte[8]), 0, 0),
+            members,
+            this);
 
     /// <summary>The same folder lost its data: a new birth id.</summary>
-    public void Wipe(string name, int birth) => _nodes[name] = new Node(
-        new NodeIdentity(name, Address(name), [], new Guid(birth, 0, 0, new byte[8]), 0, 0), _nodes[name].Members, this);
+    public void Wipe(string name, int birth) =>
+        _nodes[name] = new Node(
+            new NodeIdentity(name, Address(name), [], new Guid(birth, 0, 0, new byte[8]), 0, 0),
+            _nodes[name].Members,
+            this);
 
-    /// <summary>The files of a node were damaged and set aside: a new birth id, and it asks for the place of the member that it was.</summary>
+    /// <summary>
+    /// The files of a node were damaged and set aside: a new birth id, and it asks for the place of the member that it
+    /// was.
+    /// </summary>
     public void Damage(string name, int birth)
     {
         NodeIdentity lost = _nodes[name].Replica.View.Identity;
         _nodes[name] = new Node(
-            new NodeIdentity(name, Address(name), [], new Guid(birth, 0, 0, new byte[8]), 0, 0) { Replaces = (lost.ClusterId, lost.MemberId) },
+            new NodeIdentity(name, Address(name), [], new Guid(birth, 0, 0, new byte[8]), 0, 0)
+            {
+                Replaces = (lost.ClusterId, lost.MemberId),
+            },
             _nodes[name].Members, this, damage: $"The log of {name} is damaged at byte 4096.");
     }
 
@@ -99,8 +114,10 @@ internal sealed class ReplicaCluster
         };
         LogIndex firstIndex = former.Log.Count > 0 ? former.Log[0].Index : view.LastIndex.Next;
         var restore = new ReplicaRestore(
-            identity, view.Configuration, former.Replica.Node!.ConfigurationIndex, new HardState(view.Term, view.Leader, view.Commit), firstIndex, view.LastIndex,
-            [.. former.Applied.GroupBy(e => e.Term).Select(entries => (entries.First().Index, entries.Key))], view.Applied)
+            identity, view.Configuration, former.Replica.Node!.ConfigurationIndex,
+            new HardState(view.Term, view.Leader, view.Commit), firstIndex, view.LastIndex,
+            [.. former.Applied.GroupBy(e => e.Term).Select(entries => (entries.First().Index, entries.Key))],
+            view.Applied)
         {
             OlderDurable = view.Applied,
             PartialSnapshot = former.Snapshots.Partial,
@@ -114,8 +131,14 @@ internal sealed class ReplicaCluster
     /// <summary>Adds a blank node that joins; the list it has names the members of the beginning and itself.</summary>
     public void Join(string name, params string[] without)
     {
-        NodeIdentity[] members = [.. _nodes.Values.First().Members.Where(m => !without.Contains(m.Name)), new NodeIdentity(name, Address(name), [], default, 0, 0)];
-        _nodes[name] = new Node(new NodeIdentity(name, Address(name), [], new Guid(_nodes.Count + 100, 0, 0, new byte[8]), 0, 0), members, this, joins: true);
+        NodeIdentity[] members =
+        [
+            .. _nodes.Values.First().Members.Where(m => !without.Contains(m.Name)),
+            new NodeIdentity(name, Address(name), [], default, 0, 0),
+        ];
+        _nodes[name] = new Node(
+            new NodeIdentity(name, Address(name), [], new Guid(_nodes.Count + 100, 0, 0, new byte[8]), 0, 0), members,
+            this, joins: true);
     }
 
     /// <summary>Three members that have agreed on a leader.</summary>
@@ -127,17 +150,21 @@ internal sealed class ReplicaCluster
     }
 
     /// <summary>One of these three that runs and does not lead.</summary>
-    public static string Follower(ReplicaCluster cluster) => new[] { "n1", "n2", "n3" }.First(n => n != cluster.Leader.Name && !cluster.Down.Contains(n));
+    public static string Follower(ReplicaCluster cluster) =>
+        new[] { "n1", "n2", "n3" }.First(n => n != cluster.Leader.Name && !cluster.Down.Contains(n));
 
     /// <summary>The node that leads and that a majority of those that run follows.</summary>
-    public Node Leader => _nodes.Values.First(n => !Down.Contains(n.Name) && n.Replica.View.IsLeader
-        && _nodes.Values.Count(o => !Down.Contains(o.Name) && o.Replica.View.Leader.Value == n.Replica.View.Identity.MemberId) > 1);
+    public Node Leader =>
+        _nodes.Values.First(n => !Down.Contains(n.Name) && n.Replica.View.IsLeader
+            && _nodes.Values.Count(
+                o => !Down.Contains(o.Name) && o.Replica.View.Leader.Value == n.Replica.View.Identity.MemberId) > 1);
 
     /// <summary>Asks the leader to change the members, and gives its answer.</summary>
     public AnswerChangeEffect Change(MemberChange change) => Ask(leader => leader.ProposeChange(++_lastChange, change));
 
     /// <summary>Asks the leader to hand over, and gives its answer.</summary>
-    public AnswerChangeEffect Transfer(MemberId target) => Ask(leader => leader.TransferLeadership(++_lastChange, target));
+    public AnswerChangeEffect Transfer(MemberId target) =>
+        Ask(leader => leader.TransferLeadership(++_lastChange, target));
 
     /// <summary>Puts this many commands in the log, and lets them be applied.</summary>
     public void Write(int count)
@@ -200,7 +227,9 @@ internal sealed class ReplicaCluster
 
     public void CarryOut(Node node)
     {
-        for (IReadOnlyList<ReplicaEffect> effects = node.Replica.TakeEffects(); effects.Count > 0; effects = node.Replica.TakeEffects())
+        for (IReadOnlyList<ReplicaEffect> effects = node.Replica.TakeEffects();
+            effects.Count > 0;
+            effects = node.Replica.TakeEffects())
         {
             foreach (ReplicaEffect effect in effects)
             {
@@ -235,7 +264,9 @@ internal sealed class ReplicaCluster
                 node.Replica.IdentitySaved(save.Identity);
                 break;
             case ReadLogEffect read:
-                node.Replica.LogRangeRead(read.Request, node.Log.FindAll(e => e.Index >= read.Request.From && e.Index < read.Request.ToExclusive));
+                node.Replica.LogRangeRead(
+                    read.Request,
+                    node.Log.FindAll(e => e.Index >= read.Request.From && e.Index < read.Request.ToExclusive));
                 break;
             case MeasureDiskEffect:
                 node.Replica.DiskMeasured(node.Disk);
@@ -261,7 +292,13 @@ internal sealed class ReplicaCluster
 
     internal sealed class Node
     {
-        public Node(NodeIdentity identity, IReadOnlyList<NodeIdentity> members, ReplicaCluster cluster, bool joins = false, string damage = "", ReplicaRestore? restore = null)
+        public Node(
+            NodeIdentity identity,
+            IReadOnlyList<NodeIdentity> members,
+            ReplicaCluster cluster,
+            bool joins = false,
+            string damage = "",
+            ReplicaRestore? restore = null)
         {
             Name = identity.Name;
             Members = members;
@@ -281,8 +318,13 @@ internal sealed class ReplicaCluster
                 AnswersByLease = cluster._answersByLease,
             };
             Replica = new Replica(
-                options, restore ?? new ReplicaRestore(identity, null, default, default, new LogIndex(1), default, [], default) { Damage = damage },
-                new SeededRandomSource((ulong)identity.Name.Sum(c => c) + (restore?.LastIndex.Value ?? 0)), cluster._now);
+                options,
+                restore
+                    ?? new ReplicaRestore(
+                        identity, null, default, default, new LogIndex(1), default, [], default)
+                    { Damage = damage },
+                new SeededRandomSource((ulong)identity.Name.Sum(c => c) + (restore?.LastIndex.Value ?? 0)),
+                cluster._now);
         }
 
         public string Name { get; }

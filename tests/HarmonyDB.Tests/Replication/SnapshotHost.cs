@@ -3,7 +3,10 @@ using HarmonyDB.Replication;
 
 namespace HarmonyDB.Tests.Replication;
 
-/// <summary>Carries out for one node of a <see cref="ReplicaCluster"/> what has to do with snapshots. The state is a run of bytes that says up to where it goes.</summary>
+/// <summary>
+/// Carries out for one node of a <see cref="ReplicaCluster"/> what has to do with snapshots. The state is a run of
+/// bytes that says up to where it goes.
+/// </summary>
 internal sealed class SnapshotHost
 {
     private readonly Dictionary<ulong, (byte[] Stream, int Offset)> _sources = [];
@@ -83,7 +86,9 @@ internal sealed class SnapshotHost
         {
             case TruncateLogEffect truncate:
                 // One byte stands for all the bytes there may be.
-                LogIndex first = truncate.FollowersRetainBytes > 0 ? truncate.FollowersNeedFrom : truncate.FirstIndexToKeep;
+                LogIndex first = truncate.FollowersRetainBytes > 0
+                    ? truncate.FollowersNeedFrom
+                    : truncate.FirstIndexToKeep;
                 node.Log.RemoveAll(e => e.Index < first);
                 replica.LogTruncated(first);
                 return true;

@@ -182,7 +182,8 @@ public sealed class SnapshotResumptionTests
         {
             Enumerable.Range(0, window.RequestChunks()).ToList().ForEach(_ => window.Add(new byte[Chunk], false));
             Assert.Equal(SnapshotWindow.MinBytes, window.ReadBytes - window.AcknowledgedBytes);
-            window.Acknowledge(acknowledged * Chunk, SnapshotWindow.MaxBytes, TimeSpan.FromMilliseconds(50 * acknowledged));
+            window.Acknowledge(
+                acknowledged * Chunk, SnapshotWindow.MaxBytes, TimeSpan.FromMilliseconds(50 * acknowledged));
         }
     }
 

@@ -53,7 +53,8 @@ public sealed class SnapshotTransferTests
         TimeSpan? firstLost = null;
         cluster.Loses = (_, _, message) =>
         {
-            bool isLost = message is SnapshotChunk { Offset: PartBytes or 3 * PartBytes } chunk && lost.Add(chunk.Offset);
+            bool isLost = message is SnapshotChunk { Offset: PartBytes or 3 * PartBytes } chunk
+                && lost.Add(chunk.Offset);
             firstLost ??= isLost ? cluster.Now : null;
             return isLost;
         };
@@ -113,7 +114,9 @@ public sealed class SnapshotTransferTests
         cluster.Down.Add(away);
         cluster.Run(TimeSpan.FromMinutes(2));
         Assert.Equal(0, cluster.Leader.Snapshots.Open);
-        Assert.Contains(cluster.Leader.Told.OfType<NoticeEffect>(), n => n.Text.Contains("harmony.snapshot.pin-timeout", StringComparison.Ordinal));
+        Assert.Contains(
+            cluster.Leader.Told.OfType<NoticeEffect>(),
+            n => n.Text.Contains("harmony.snapshot.pin-timeout", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -121,7 +124,8 @@ public sealed class SnapshotTransferTests
     {
         ReplicaCluster cluster = Behind(out string away);
         TimeSpan began = cluster.Now;
-        cluster.Loses = (_, _, message) => message is SnapshotChunk chunk && chunk.Offset / PartBytes > (cluster.Now - began) / TimeSpan.FromMinutes(4);
+        cluster.Loses = (_, _, message) => message is SnapshotChunk chunk
+            && chunk.Offset / PartBytes > (cluster.Now - began) / TimeSpan.FromMinutes(4);
         cluster.Run(TimeSpan.FromMinutes(17));
         Assert.Equal(1, cluster.Leader.Snapshots.Opened);
         Assert.Single(cluster[away].Snapshots.Installed);
@@ -141,7 +145,8 @@ public sealed class SnapshotTransferTests
     [Theory]
     [InlineData(0, 4)]
     [InlineData(4 * PartBytes, 1)]
-    public void Transfer_ReceiversDiskStandsStill_IsGivenUpAndNoMoreThanIsUnderWayWaits(long standsStillFrom, int partsWaiting)
+    public void Transfer_ReceiversDiskStandsStill_IsGivenUpAndNoMoreThanIsUnderWayWaits(
+        long standsStillFrom, int partsWaiting)
     {
         ReplicaCluster cluster = Behind(out string away);
         SnapshotHost receiver = cluster[away].Snapshots;
@@ -182,7 +187,9 @@ public sealed class SnapshotTransferTests
         cluster.Run(TimeSpan.FromSeconds(140));
         Assert.Equal((1, 1), (cluster.Leader.Snapshots.Opened, cluster.Leader.Snapshots.Open));
         cluster.Run(TimeSpan.FromSeconds(10));
-        Assert.Contains(cluster.Leader.Told.OfType<NoticeEffect>(), n => n.Text.Contains("144 times harmony.snapshot.pin-timeout", StringComparison.Ordinal));
+        Assert.Contains(
+            cluster.Leader.Told.OfType<NoticeEffect>(),
+            n => n.Text.Contains("144 times harmony.snapshot.pin-timeout", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -208,7 +215,9 @@ public sealed class SnapshotTransferTests
         IPeerMessage? late = null;
         cluster.Loses = (_, _, message) =>
         {
-            late = message is SnapshotAnswer { Status: SnapshotStatus.Receiving, ReceivedBytes: 3 * PartBytes } ? message : late;
+            late = message is SnapshotAnswer { Status: SnapshotStatus.Receiving, ReceivedBytes: 3 * PartBytes }
+                ? message
+                : late;
             return message is SnapshotChunk { Offset: >= 3 * PartBytes };
         };
         cluster.Run(AWhile);
@@ -219,7 +228,9 @@ public sealed class SnapshotTransferTests
         cluster.Run(AWhile);
         if (cluster.Leader.Name != leader)
         {
-            Assert.Equal(ChangeOutcome.Done, cluster.Transfer(new MemberId(cluster[leader].Replica.View.Identity.MemberId)).Outcome);
+            Assert.Equal(
+                ChangeOutcome.Done,
+                cluster.Transfer(new MemberId(cluster[leader].Replica.View.Identity.MemberId)).Outcome);
         }
 
         cluster.Run(AWhile);
@@ -257,7 +268,8 @@ public sealed class SnapshotTransferTests
         cluster.Loses = (_, _, message) => message is SnapshotChunk chunk && (first ??= chunk) is not null;
         cluster.Run(AWhile);
         ReplicaCluster.Node receiver = cluster[away];
-        ReplicaCluster.Node next = cluster[new[] { "n1", "n2", "n3" }.Single(n => n != away && n != cluster.Leader.Name)];
+        ReplicaCluster.Node next =
+            cluster[new[] { "n1", "n2", "n3" }.Single(n => n != away && n != cluster.Leader.Name)];
         var leader = new MemberId(next.Replica.View.Identity.MemberId);
         receiver.Snapshots.ChecksForEver = true;
         receiver.Replica.Receive(first! with { From = leader, Term = first.Term.Next, IsLast = true });
@@ -275,7 +287,9 @@ public sealed class SnapshotTransferTests
         cluster.Run(TimeSpan.FromSeconds(1));
         Assert.Equal(1, cluster.Leader.Snapshots.Open);
         cluster.Down.Add(away);
-        Assert.Equal(ChangeOutcome.Done, cluster.Change(new RemoveMember(new MemberId(cluster[away].Replica.View.Identity.MemberId))).Outcome);
+        Assert.Equal(
+            ChangeOutcome.Done,
+            cluster.Change(new RemoveMember(new MemberId(cluster[away].Replica.View.Identity.MemberId))).Outcome);
         cluster.Run(TimeSpan.FromSeconds(30));
         Assert.Equal(0, cluster.Leader.Snapshots.Open);
     }
@@ -285,7 +299,8 @@ public sealed class SnapshotTransferTests
     {
         var cluster = new ReplicaCluster("n1", "n2", "n3", "n4", "n5", "n6", "n7");
         cluster.Run(AWhile);
-        string[] away = [.. new[] { "n1", "n2", "n3", "n4", "n5", "n6", "n7" }.Where(n => n != cluster.Leader.Name).Take(3)];
+        string[] away =
+            [.. new[] { "n1", "n2", "n3", "n4", "n5", "n6", "n7" }.Where(n => n != cluster.Leader.Name).Take(3)];
         cluster.Down.UnionWith(away);
         cluster.Write(10);
         cluster.TruncateLogs();
@@ -306,7 +321,8 @@ public sealed class SnapshotTransferTests
     [Theory]
     [InlineData(0, 1)]
     [InlineData(1, 0)]
-    public void Log_FollowerIsThereButALittleBehind_IsKeptForItWithinItsBytes(long retainForFollowersBytes, int snapshots)
+    public void Log_FollowerIsThereButALittleBehind_IsKeptForItWithinItsBytes(
+        long retainForFollowersBytes, int snapshots)
     {
         var cluster = new ReplicaCluster(options => options, retainForFollowersBytes, ["n1", "n2", "n3"]);
         cluster.Run(AWhile);
@@ -376,7 +392,8 @@ public sealed class SnapshotTransferTests
     {
         bool isHeldUp = true;
         cluster.Loses = (_, to, message) => to == away
-            && (message is PeerFrame { Message: AppendEntries { Entries.Count: > 0 } } || (isHeldUp && message is SnapshotChunk { Offset: >= PartBytes }));
+            && (message is PeerFrame { Message: AppendEntries { Entries.Count: > 0 } }
+                || (isHeldUp && message is SnapshotChunk { Offset: >= PartBytes }));
         cluster.Run(AWhile);
         cluster.Write(20);
         isHeldUp = false;

@@ -508,7 +508,10 @@ public sealed class WatchHubTests
         [.. responses.SelectMany(r => r.Events).Select(Describe)];
 
     internal static string Describe(WatchEvent e) =>
-        $"{e.Revision} {(e.Type == WatchEventType.Put ? $"PUT {Text(e.KeyValue.Key)}={Text(e.KeyValue.Value)}" : $"DELETE {Text(e.KeyValue.Key)}")}"
+        $"{e.Revision} "
+        + (e.Type == WatchEventType.Put
+            ? $"PUT {Text(e.KeyValue.Key)}={Text(e.KeyValue.Value)}"
+            : $"DELETE {Text(e.KeyValue.Key)}")
         + (e.Previous is null ? "" : $" was {Text(e.Previous.Value)}");
 
     private static bool IsIn(Watcher watcher, byte[] key)

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Finds many keys at once. A single lookup waits for memory at every level; here a group of keys goes down together, level by level, and what
-/// each needs next is fetched while the others are searched.
+/// Finds many keys at once. A single lookup waits for memory at every level; here a group of keys goes down together,
+/// level by level, and what each needs next is fetched while the others are searched.
 /// </summary>
 internal static unsafe class BatchLookup
 {
@@ -65,7 +65,8 @@ internal static unsafe class BatchLookup
         }
     }
 
-    private static int FindGroup<TKeys>(MappedPages pages, ulong root, TKeys keys, int from, int count, Span<ValueReference> values)
+    private static int FindGroup<TKeys>(
+        MappedPages pages, ulong root, TKeys keys, int from, int count, Span<ValueReference> values)
         where TKeys : struct, IKeys, allows ref struct
     {
         ulong* ids = stackalloc ulong[GroupKeys];
@@ -100,7 +101,8 @@ internal static unsafe class BatchLookup
                 if (isFound)
                 {
                     ReadOnlySpan<byte> value = pages.GetValue(leaf, index);
-                    values[from + i] = new ValueReference((byte*)Unsafe.AsPointer(ref MemoryMarshal.GetReference(value)), value.Length);
+                    values[from + i] = new ValueReference(
+                        (byte*)Unsafe.AsPointer(ref MemoryMarshal.GetReference(value)), value.Length);
                     found++;
                 }
             }

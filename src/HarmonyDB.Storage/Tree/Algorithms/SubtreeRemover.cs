@@ -1,8 +1,9 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Takes out of a tree the subtrees that lie wholly in a range: their pages are read, for large values and to count, but not copied, and no
-/// entry is removed by itself. What is left of the range is in two leaves at most, those of its ends.
+/// Takes out of a tree the subtrees that lie wholly in a range: their pages are read, for large values and to count,
+/// but not copied, and no entry is removed by itself. What is left of the range is in two leaves at most, those of its
+/// ends.
 /// </summary>
 internal static class SubtreeRemover
 {
@@ -12,15 +13,23 @@ internal static class SubtreeRemover
     /// <param name="start">First key of the range; empty if the range begins before the tree.</param>
     /// <param name="end">First key after the range; empty if it goes to the end of the tree.</param>
     /// <param name="removed">Number of entries removed.</param>
-    /// <returns>The root, a copy if anything was removed. Nodes along the ends of the range may be left with a single child.</returns>
-    internal static ulong Remove(UncommittedPages pages, ulong root, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, out long removed)
+    /// <returns>
+    /// The root, a copy if anything was removed. Nodes along the ends of the range may be left with a single child.
+    /// </returns>
+    internal static ulong Remove(
+        UncommittedPages pages, ulong root, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, out long removed)
     {
         removed = 0;
         return Trim(pages, root, PageSource.AnyLevel, start, end, ref removed);
     }
 
     private static ulong Trim(
-        UncommittedPages pages, ulong pageId, int level, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, ref long removed)
+        UncommittedPages pages,
+        ulong pageId,
+        int level,
+        ReadOnlySpan<byte> start,
+        ReadOnlySpan<byte> end,
+        ref long removed)
     {
         NodePage node = pages.GetNode(pageId, level);
         if (node.IsLeaf)
@@ -31,8 +40,12 @@ internal static class SubtreeRemover
         // The children that lead to the ends stay, so that no node is ever emptied here.
         int first = start.IsEmpty ? -1 : pages.ChildIndex(node, start);
         int last = end.IsEmpty ? node.Count : pages.ChildIndex(node, end);
-        ulong firstChild = first < 0 ? 0 : Trim(pages, node.Child(first), node.Level - 1, start, first == last ? end : default, ref removed);
-        ulong lastChild = last == node.Count || first == last ? 0 : Trim(pages, node.Child(last), node.Level - 1, default, end, ref removed);
+        ulong firstChild = first < 0
+            ? 0
+            : Trim(pages, node.Child(first), node.Level - 1, start, first == last ? end : default, ref removed);
+        ulong lastChild = last == node.Count || first == last
+            ? 0
+            : Trim(pages, node.Child(last), node.Level - 1, default, end, ref removed);
         for (int i = first + 1; i < last; i++)
         {
             if (i + 1 < last)
@@ -43,7 +56,8 @@ internal static class SubtreeRemover
             removed += Free(pages, node.Child(i), node.Level - 1);
         }
 
-        bool isSame = last - first <= 1 && (first < 0 || firstChild == node.Child(first)) && (lastChild == 0 || lastChild == node.Child(last));
+        bool isSame = last - first <= 1 && (first < 0 || firstChild == node.Child(first))
+            && (lastChild == 0 || lastChild == node.Child(last));
         if (isSame)
         {
             return pageId;

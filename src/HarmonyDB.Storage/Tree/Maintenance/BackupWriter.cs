@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Writes one state to a stream, children before what points to them, so that each page's new number is known when it is needed and nothing
-/// has to be written twice. Memory: one page for each level.
+/// Writes one state to a stream, children before what points to them, so that each page's new number is known when it
+/// is needed and nothing has to be written twice. Memory: one page for each level.
 /// </summary>
 internal sealed unsafe class BackupWriter
 {
@@ -22,7 +22,13 @@ internal sealed unsafe class BackupWriter
     private uint _checksum;
     private long _writtenBytes;
 
-    internal BackupWriter(ReadTransaction reader, Guid storeId, int pageSizeBytes, Stream destination, IProgress<long>? progress, CancellationToken cancellationToken)
+    internal BackupWriter(
+        ReadTransaction reader,
+        Guid storeId,
+        int pageSizeBytes,
+        Stream destination,
+        IProgress<long>? progress,
+        CancellationToken cancellationToken)
     {
         _reader = reader;
         _storeId = storeId;

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Walks one committed state and accounts for every page: exactly one of in use, free, or pending (B1, B3). Reads only; what is damaged is
-/// reported, and the walk goes on beside it.
+/// Walks one committed state and accounts for every page: exactly one of in use, free, or pending (B1, B3). Reads only;
+/// what is damaged is reported, and the walk goes on beside it.
 /// </summary>
 internal sealed class Checker
 {
@@ -92,7 +92,8 @@ internal sealed class Checker
         }
     }
 
-    private void Visit(TreeCheck tree, ulong pageId, int level, byte[]? low, byte[]? high, ulong parentTransaction, bool collectsTrees)
+    private void Visit(
+        TreeCheck tree, ulong pageId, int level, byte[]? low, byte[]? high, ulong parentTransaction, bool collectsTrees)
     {
         _cancellation.ThrowIfCancellationRequested();
         if (pageId >= PageHeader.FirstPageId && pageId < _pageCount && !_used.Add(pageId))
@@ -157,7 +158,8 @@ internal sealed class Checker
         {
             byte[] key = CheckKey(tree, node, i);
             bool isAbovePrevious = previous is null || key.AsSpan().SequenceCompareTo(previous) > 0;
-            bool isInside = (low is null || key.AsSpan().SequenceCompareTo(low) >= 0) && (high is null || key.AsSpan().SequenceCompareTo(high) < 0);
+            bool isInside = (low is null || key.AsSpan().SequenceCompareTo(low) >= 0)
+                && (high is null || key.AsSpan().SequenceCompareTo(high) < 0);
             if (!isAbovePrevious || !isInside)
             {
                 Report(node.Id, $"the key in slot {i} is out of order");
@@ -239,14 +241,16 @@ internal sealed class Checker
         long hidden = 0;
         for (ulong page = PageHeader.FirstPageId; page < _pageCount; page++)
         {
-            int uses = (_used.Contains(page) ? 1 : 0) + (free.Contains(page) ? 1 : 0) + (pending.Contains(page) ? 1 : 0);
+            int uses =
+                (_used.Contains(page) ? 1 : 0) + (free.Contains(page) ? 1 : 0) + (pending.Contains(page) ? 1 : 0);
             if (uses == 0 && _isIncomplete)
             {
                 hidden++;
             }
             else if (uses != 1)
             {
-                Report(page, uses == 0 ? "nothing points to it and it is not free" : "it is free or pending, and in use");
+                Report(
+                    page, uses == 0 ? "nothing points to it and it is not free" : "it is free or pending, and in use");
             }
         }
 

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// One pass over all trees, in as many write transactions as it takes, that copies what lies behind a page to free places before it. It
-/// remembers where it is by tree name and key, so the trees may change between two transactions.
+/// One pass over all trees, in as many write transactions as it takes, that copies what lies behind a page to free
+/// places before it. It remembers where it is by tree name and key, so the trees may change between two transactions.
 /// </summary>
 internal sealed unsafe class PageMover
 {
@@ -43,7 +43,10 @@ internal sealed unsafe class PageMover
         return moved;
     }
 
-    /// <summary>The tree of the current name, or the next one, or the tree of trees: its records change as long as the others move.</summary>
+    /// <summary>
+    /// The tree of the current name, or the next one, or the tree of trees: its records change as long as the others
+    /// move.
+    /// </summary>
     private TreeWriter FindTree(WriteTransaction transaction)
     {
         if (!_isInTreeOfTrees)

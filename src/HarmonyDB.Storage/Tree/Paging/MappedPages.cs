@@ -5,8 +5,8 @@ using System.Runtime.Intrinsics.X86;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// The pages of one state: those in the file, and those that this process made and has not written yet. One of the file is verified the first time it is touched
-/// after opening.
+/// The pages of one state: those in the file, and those that this process made and has not written yet. One of the file
+/// is verified the first time it is touched after opening.
 /// </summary>
 internal sealed unsafe class MappedPages : PageSource
 {
@@ -28,7 +28,10 @@ internal sealed unsafe class MappedPages : PageSource
     /// <summary>Whether to verify every page, even one that was verified before: for the checker.</summary>
     internal bool AlwaysVerify { get; init; }
 
-    /// <summary>Where to read each page once more when it is verified, for the mapping may show this process's own copy of it: for the scrubber.</summary>
+    /// <summary>
+    /// Where to read each page once more when it is verified, for the mapping may show this process's own copy of it:
+    /// for the scrubber.
+    /// </summary>
     internal StoreFile? VerifiedFile { get; init; }
 
     internal void Attach(Mapping mapping, ulong pageCount)
@@ -95,8 +98,9 @@ internal sealed unsafe class MappedPages : PageSource
     }
 
     /// <summary>
-    /// Fetches the lines of a node in which a search begins all at once, so that a lookup waits for memory about twice a level instead of once for each
-    /// line. A page number that is not valid does no harm: fetching ahead never faults.
+    /// Fetches the lines of a node in which a search begins all at once, so that a lookup waits for memory about twice
+    /// a level instead of once for each line. A page number that is not valid does no harm: fetching ahead never
+    /// faults.
     /// </summary>
     internal void Prefetch(ulong pageId)
     {
@@ -186,9 +190,13 @@ internal sealed unsafe class MappedPages : PageSource
     }
 
     [DoesNotReturn]
-    private void ThrowDamaged(ulong pageId, string reason) => throw new StoreDamagedException(_file.Path, new PageId(pageId), reason);
+    private void ThrowDamaged(ulong pageId, string reason) =>
+        throw new StoreDamagedException(_file.Path, new PageId(pageId), reason);
 
-    /// <summary>A page that this process made and has not written yet, or one of the file that was not verified since the store was opened.</summary>
+    /// <summary>
+    /// A page that this process made and has not written yet, or one of the file that was not verified since the store
+    /// was opened.
+    /// </summary>
     private byte* FindOrVerify(Mapping mapping, ulong pageId)
     {
         byte* page = mapping.Made(pageId);

@@ -7,8 +7,8 @@ namespace HarmonyDB.Storage.Tree;
 /// Where pages are: in the mapping of the store file, or, while they are not written yet, in memory of this process.
 /// </summary>
 /// <remarks>
-/// Outgrowing it makes a new mapping; the old one stays until no reader uses it (B18). Bits that readers set in an old mapping while it is
-/// copied may be lost; the pages are then verified once more.
+/// Outgrowing it makes a new mapping; the old one stays until no reader uses it (B18). Bits that readers set in an old
+/// mapping while it is copied may be lost; the pages are then verified once more.
 /// </remarks>
 internal sealed unsafe class Mapping : IDisposable
 {
@@ -17,7 +17,10 @@ internal sealed unsafe class Mapping : IDisposable
     private readonly IDiskMapping _mapping;
     private readonly int _pageSizeBytes;
 
-    /// <summary>Pages of the file that were verified, or made by this process, since the store was opened. Never one that is not in the file yet.</summary>
+    /// <summary>
+    /// Pages of the file that were verified, or made by this process, since the store was opened. Never one that is not
+    /// in the file yet.
+    /// </summary>
     private ulong* _verified;
 
     /// <summary>
@@ -61,14 +64,20 @@ internal sealed unsafe class Mapping : IDisposable
     /// <summary>What the file says of a page.</summary>
     internal byte* Page(ulong pageId) => Pointer + (pageId * (ulong)_pageSizeBytes);
 
-    /// <summary>Has the system read pages of the file before the first touch; false if they must not be touched.</summary>
-    internal bool TryFetch(ulong first, ulong count) => _mapping.TryFetch((long)first * _pageSizeBytes, (long)count * _pageSizeBytes);
+    /// <summary>
+    /// Has the system read pages of the file before the first touch; false if they must not be touched.
+    /// </summary>
+    internal bool TryFetch(ulong first, ulong count) =>
+        _mapping.TryFetch((long)first * _pageSizeBytes, (long)count * _pageSizeBytes);
 
     /// <summary>Starts reading pages of the file, and does not wait.</summary>
     internal void Request(ulong first, ulong count) =>
         _mapping.Request((long)first * _pageSizeBytes, (long)count * _pageSizeBytes);
 
-    /// <summary>Where to fetch a page from ahead of its use. The number may be a lie, and the address must not be read from before it has proved true.</summary>
+    /// <summary>
+    /// Where to fetch a page from ahead of its use. The number may be a lie, and the address must not be read from
+    /// before it has proved true.
+    /// </summary>
     internal byte* Ahead(ulong pageId) => pageId < PageCount ? Node(pageId) : Pointer;
 
     /// <summary>Where a node is.</summary>

@@ -68,9 +68,10 @@ internal abstract unsafe class PageSource
 
     /// <summary>A copy of the whole key of a slot.</summary>
     /// <exception cref="StoreDamagedException">It is a long key, and its run is damaged.</exception>
-    internal byte[] KeyToArray(NodePage node, int index) => node.TryGetLongKey(index, out OverflowReference run, out int keyBytes)
-        ? GetOverflow(run, keyBytes).ToArray()
-        : node.StoredKeyToArray(index);
+    internal byte[] KeyToArray(NodePage node, int index) =>
+        node.TryGetLongKey(index, out OverflowReference run, out int keyBytes)
+            ? GetOverflow(run, keyBytes).ToArray()
+            : node.StoredKeyToArray(index);
 
     private ReadOnlySpan<byte> GetLargeValue(NodePage leaf, int index)
     {

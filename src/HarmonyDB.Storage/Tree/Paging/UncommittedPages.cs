@@ -4,12 +4,12 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// The pages as the open write transaction sees them. It makes its own ones in memory (<see cref="PageMemory"/>), for places that no committed state uses; a
-/// committed page is never changed: the first change copies it to such a place.
+/// The pages as the open write transaction sees them. It makes its own ones in memory (<see cref="PageMemory"/>), for
+/// places that no committed state uses; a committed page is never changed: the first change copies it to such a place.
 /// </summary>
 /// <remarks>
-/// A page is the transaction's own if its header has the transaction's id. Places are set aside before an operation begins, so that nothing
-/// moves in the middle of one: see <see cref="Prepare"/>.
+/// A page is the transaction's own if its header has the transaction's id. Places are set aside before an operation
+/// begins, so that nothing moves in the middle of one: see <see cref="Prepare"/>.
 /// Between operations its pages can go to their places in the file (<see cref="Spill"/>), and come back when they are
 /// changed again. No committed state points there, so neither a reader nor a crash can tell.
 /// </remarks>
@@ -40,7 +40,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <param name="memory">Working memory.</param>
     /// <param name="txId">The transaction.</param>
     /// <param name="options">The options of the store.</param>
-    /// <param name="makeRoom">Frees what only durable states need; for when the file has no room and may not grow.</param>
+    /// <param name="makeRoom">
+    /// Frees what only durable states need; for when the file has no room and may not grow.
+    /// </param>
     internal UncommittedPages(
         StoreFile file,
         Freelist freelist,
@@ -101,19 +103,21 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 
     internal override NodePage GetNode(ulong pageId, int level) => _pages.GetNode(pageId, level);
 
-    internal override ReadOnlySpan<byte> GetOverflow(OverflowReference reference, int valueBytes) => _pages.GetOverflow(reference, valueBytes);
+    internal override ReadOnlySpan<byte> GetOverflow(OverflowReference reference, int valueBytes) =>
+        _pages.GetOverflow(reference, valueBytes);
 
     internal override void RequestChildren(NodePage branch, int first, int count) =>
         _pages.RequestChildren(branch, first, count);
 
-    internal override bool TryFind(ulong root, ReadOnlySpan<byte> key, out NodePage leaf, out int index) => _pages.TryFind(root, key, out leaf, out index);
+    internal override bool TryFind(ulong root, ReadOnlySpan<byte> key, out NodePage leaf, out int index) =>
+        _pages.TryFind(root, key, out leaf, out index);
 
     /// <summary>Begins to fetch a node that is about to be descended to.</summary>
     internal void Prefetch(ulong pageId) => _pages.Prefetch(pageId);
 
     /// <summary>
-    /// Sets aside as many places as one operation on a tree can take, so that the operation itself never extends the file or replaces the
-    /// mapping: addresses of pages stay what they are until it is over.
+    /// Sets aside as many places as one operation on a tree can take, so that the operation itself never extends the
+    /// file or replaces the mapping: addresses of pages stay what they are until it is over.
     /// </summary>
     /// <param name="depth">Number of pages from the tree's root to a leaf.</param>
     /// <exception cref="DiskFullException">No space is left.</exception>
@@ -121,7 +125,8 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <exception cref="MappingFailedException">The system has no address space for the grown file.</exception>
     internal void Prepare(int depth)
     {
-        // Each page of the path is copied, and split or merged with a neighbour that is copied; a leaf may have two neighbours; a new root.
+        // Each page of the path is copied, and split or merged with a neighbour that is copied; a leaf may have two
+        // neighbours; a new root.
         int needed = (2 * depth) + 3;
         if (_setAside.Count >= needed && _setAsideForRoots.Count >= RootsPerOperation)
         {
@@ -169,7 +174,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 
     internal ulong AllocateRoot(int level) => Initialize(level, _setAsideForRoots);
 
-    /// <summary>A page with the same contents that this transaction may change: the page itself if it is its own, else a copy.</summary>
+    /// <summary>
+    /// A page with the same contents that this transaction may change: the page itself if it is its own, else a copy.
+    /// </summary>
     internal ulong MakeWritable(ulong pageId, int level) => EditWritable(pageId, level).Node.Id;
 
     /// <summary>The same, ready to be changed.</summary>
@@ -234,7 +241,9 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         return isMoved;
     }
 
-    /// <summary>Unlinks a node: its own ones can be reused at once (B5), committed ones when nobody needs them.</summary>
+    /// <summary>
+    /// Unlinks a node: its own ones can be reused at once (B5), committed ones when nobody needs them.
+    /// </summary>
     internal void FreeNode(ulong pageId, int level)
     {
         ulong birth = _pages.GetNode(pageId, level).Transaction;
@@ -515,7 +524,8 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     // The caller holds the state lock, here and below.
     private long KeptCount => Math.Max(KeepsReserve ? _reservePages : 0, _freelist.KeptCount(KeepsReserve));
 
-    private Extent Measure() => new(_freelist.PageCount, _freelist.PageCount + (ulong)Math.Max(0, KeptCount - _freelist.FreeCount));
+    private Extent Measure() =>
+        new(_freelist.PageCount, _freelist.PageCount + (ulong)Math.Max(0, KeptCount - _freelist.FreeCount));
 
     private bool TryEnsureCapacity(Extent extent)
     {

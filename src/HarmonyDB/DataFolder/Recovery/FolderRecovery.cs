@@ -11,8 +11,9 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// Opens log and store of a locked folder, and decides what becomes of damage. A damaged store is set aside and made again by replaying the log, if that goes
-/// back to its beginning. A damaged log, or a store that the log alone cannot make again, takes the member with it: docs/architecture.md has the reasoning.
+/// Opens log and store of a locked folder, and decides what becomes of damage. A damaged store is set aside and made
+/// again by replaying the log, if that goes back to its beginning. A damaged log, or a store that the log alone cannot
+/// make again, takes the member with it: docs/architecture.md has the reasoning.
 /// </summary>
 internal sealed class FolderRecovery
 {
@@ -152,7 +153,8 @@ internal sealed class FolderRecovery
     }
 
     // Null if there is none to go on from, and why. Nothing is changed then.
-    private OpenStore? TryOpenStore(FolderIdentity identity, SegmentedLog log, out string damage, bool isSecondTry = false)
+    private OpenStore? TryOpenStore(
+        FolderIdentity identity, SegmentedLog log, out string damage, bool isSecondTry = false)
     {
         string path = NodeFiles.StorePath(Folder);
         damage = "The store was found corrupt, or diverged from the other members, while the node ran.";
@@ -227,7 +229,8 @@ internal sealed class FolderRecovery
         }
     }
 
-    // A snapshot is installed once the log begins after it. If the node stopped before the store was replaced, that is done now (R45, R46, R48).
+    // A snapshot is installed once the log begins after it. If the node stopped before the store was replaced, that is
+    // done now (R45, R46, R48).
     internal static Store OpenNewestStore(Disk disk, string directory, SegmentedLog log, StoreOptions options)
     {
         string path = NodeFiles.StorePath(directory);
@@ -268,9 +271,16 @@ internal sealed class FolderRecovery
         const string Remedy = "Put an intact copy of the whole directory back; harmony store salvage recovers what is "
             + "readable of a store.";
 
-        // Without those whom a change half done removes: the cluster goes on without them. And without learners, who cannot give a member its place again.
+        // Without those whom a change half done removes: the cluster goes on without them. And without learners, who
+        // cannot give a member its place again.
         bool hasLearners = configuration?.Members.Any(m => m.IsLearner && m.Id.Value != identity.MemberId) ?? false;
-        string[] others = [.. configuration?.ToMessage().Members.Where(m => m.MemberId != identity.MemberId && !m.IsLearner).Select(m => m.RaftAddress) ?? []];
+        string[] others =
+        [
+            .. configuration?.ToMessage()
+                    .Members.Where(m => m.MemberId != identity.MemberId && !m.IsLearner)
+                    .Select(m => m.RaftAddress)
+                ?? [],
+        ];
         if (identity.ClusterId == 0 || (configuration is not null && others.Length == 0))
         {
             return hasLearners
@@ -280,14 +290,17 @@ internal sealed class FolderRecovery
 
         if (!_settings.RejoinsWhenDamaged)
         {
-            return $"Set harmony.recovery.rejoin-when-damaged = on, or run on another node: harmony member remove {identity.MemberId:x}; "
-                + $"harmony member add {_settings.Self.RaftAddress}. Then empty '{Folder}' and start this node with harmony.cluster.join = on.";
+            return $"Set harmony.recovery.rejoin-when-damaged = on, or run on another node: "
+                + $"harmony member remove {identity.MemberId:x}; "
+                + $"harmony member add {_settings.Self.RaftAddress}. Then empty '{Folder}' and start this node with "
+                + $"harmony.cluster.join = on.";
         }
 
         return _settings.Members.Count > 1 || _settings.Discovery.IsOn ? null
             : others.Length > 0 ? $"{string.Join(", ", others)} may have the data, but harmony.cluster.members lists "
                 + "no peer to ask. Add them there and start this node again."
-            : $"harmony.cluster.members names no other member. If there is one, add it there and start this node again: it has the data. If not: {Remedy}";
+            : $"harmony.cluster.members names no other member. If there is one, "
+                + $"add it there and start this node again: it has the data. If not: {Remedy}";
     }
 
     /// <summary>The newest configuration that can be read although log or store is damaged; null if none can.</summary>
@@ -296,18 +309,23 @@ internal sealed class FolderRecovery
         (ulong Index, ClusterConfiguration? Configuration) newest = default;
         try
         {
-            using var store = Store.Open(NodeFiles.StorePath(Folder), new StoreOptions { Disk = _disk, ReadOnly = true });
+            using var store = Store.Open(
+                NodeFiles.StorePath(Folder), new StoreOptions { Disk = _disk, ReadOnly = true });
             (ulong index, byte[] payload) = new KeyspaceStateMachine(store).Configuration;
-            newest = index == 0 || store.StoreId != identity.BirthId ? default : (index, ClusterConfiguration.Parse(payload));
+            newest = index == 0 || store.StoreId != identity.BirthId
+                ? default
+                : (index, ClusterConfiguration.Parse(payload));
         }
-        catch (Exception e) when (e is StoreDamagedException or FileNotFoundException or NotSupportedException or KeyspaceCorruptException)
+        catch (Exception e) when (e
+            is StoreDamagedException or FileNotFoundException or NotSupportedException or KeyspaceCorruptException)
         {
             // Then the log has it, or nobody.
         }
 
         // The store is behind the log: members that came since are in there, as far as it can be read.
         var inLog = (log is null
-            ? ConfigurationReader.ReadDamaged(_disk, NodeFiles.LogPath(Folder), FolderIdentity.LogOwnerOf(identity.BirthId))
+            ? ConfigurationReader.ReadDamaged(
+                _disk, NodeFiles.LogPath(Folder), FolderIdentity.LogOwnerOf(identity.BirthId))
             : ConfigurationReader.Read(log, log.FirstIndex)).LastOrDefault();
         if (inLog.Index.Value <= newest.Index)
         {

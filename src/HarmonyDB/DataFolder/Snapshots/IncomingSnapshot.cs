@@ -9,12 +9,13 @@ namespace HarmonyDB.DataFolder;
 
 /// <summary>
 /// The directory <c>incoming/</c>, where a snapshot is written into a store file as it arrives. The file is named after
-/// its transfer until it is complete, and then after its last entry. SnapshotActor and the simulator both run this class.
+/// its transfer until it is complete, and then after its last entry. SnapshotActor and the simulator both run this
+/// class.
 /// </summary>
 /// <remarks>
 /// For one thread at a time. These steps survive a crash at any point: the store is complete and durable here → the log
-/// is reset to begin after it (<see cref="LogWriter.Install"/>) → it is renamed over the node's store → the directory is
-/// flushed. Before the second step recovery deletes it, and after it recovery repeats the third.
+/// is reset to begin after it (<see cref="LogWriter.Install"/>) → it is renamed over the node's store → the directory
+/// is flushed. Before the second step recovery deletes it, and after it recovery repeats the third.
 /// </remarks>
 /// <param name="disk">The disk.</param>
 /// <param name="dataDirectory">The node's data directory.</param>
@@ -46,7 +47,8 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
 
         if (part.Offset != Receiver.LengthBytes)
         {
-            throw new InvalidOperationException($"A chunk at {part.Offset} does not follow the {LengthBytes} received.");
+            throw new InvalidOperationException(
+                $"A chunk at {part.Offset} does not follow the {LengthBytes} received.");
         }
 
         Receiver.Append(part.Data.Span);

@@ -245,7 +245,8 @@ public static class SnapshotFile
         }
         catch (InvalidDataException e)
         {
-            bool mayBeEtcd = reader.Position is > 0 and < SnapshotTrailer.BlockBytes && SnapshotReader.IsCompressed(file);
+            bool mayBeEtcd = reader.Position is > 0 and < SnapshotTrailer.BlockBytes
+                && SnapshotReader.IsCompressed(file);
             throw new InvalidDataException(
                 $"'{file.Name}' is corrupt, truncated or not a snapshot. {e.Message}"
                     + (mayBeEtcd ? " A compressed snapshot of etcd must be unpacked first." : ""),
@@ -268,7 +269,9 @@ public static class SnapshotFile
             byte[]? stored = backup.ReadSmallEntries(KeyspaceLayout.SystemTree, reader.ReadAt)
                 .FirstOrDefault(entry => KeyspaceLayout.StateKey.SequenceEqual(entry.Key)).Value;
             ulong applied = backup.Summary.Mark;
-            KeyspaceState state = stored is null ? KeyspaceReader.StateWithoutRecord(applied) : StateRecord.Read(stored);
+            KeyspaceState state = stored is null
+                ? KeyspaceReader.StateWithoutRecord(applied)
+                : StateRecord.Read(stored);
             return Describe(state, applied, backup.CountOf(KeyspaceLayout.LatestTree), streams, file.Length);
         }
         catch (KeyspaceCorruptException e)

@@ -4,7 +4,9 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.DataFolder;
 
-/// <summary>Saves a snapshot in a file, which gets its name only after it was flushed, read back and verified.</summary>
+/// <summary>
+/// Saves a snapshot in a file, which gets its name only after it was flushed, read back and verified.
+/// </summary>
 internal static class SnapshotWriter
 {
     /// <summary>A file whose name ends like this is written with gzip.</summary>

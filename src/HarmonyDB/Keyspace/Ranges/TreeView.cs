@@ -3,7 +3,10 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Keyspace;
 
-/// <summary>A tree to be read, in a snapshot or in the write transaction that changes it; a tree that does not exist yet is empty.</summary>
+/// <summary>
+/// A tree to be read, in a snapshot or in the write transaction that changes it; a tree that does not exist yet is
+/// empty.
+/// </summary>
 internal readonly struct TreeView
 {
     private readonly TreeReader _reader;
@@ -31,7 +34,10 @@ internal readonly struct TreeView
 
     /// <summary>Finds an entry.</summary>
     /// <param name="key">Its key.</param>
-    /// <param name="value">Its value, in the store's memory: valid until the transaction ends or, in a write transaction, changes something.</param>
+    /// <param name="value">
+    /// Its value, in the store's memory: valid until the transaction ends or, in a write transaction, changes
+    /// something.
+    /// </param>
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         value = default;

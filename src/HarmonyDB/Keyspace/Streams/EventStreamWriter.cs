@@ -181,7 +181,8 @@ internal sealed class EventStreamWriter
             return Outcome.Malformed;
         }
 
-        if (!TryAdvanceStreams(command.Journal, counters, page, out OrderedDictionary<ByteString, StreamRecord> streams))
+        if (!TryAdvanceStreams(
+            command.Journal, counters, page, out OrderedDictionary<ByteString, StreamRecord> streams))
         {
             return Outcome.Conflict;
         }

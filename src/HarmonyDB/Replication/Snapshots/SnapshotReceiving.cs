@@ -44,7 +44,8 @@ internal sealed class SnapshotReceiving
         _pinTimeout = pinTimeout;
         if (partial is not null)
         {
-            _incoming = new Incoming(partial.Transfer) { Phase = Phase.Interrupted, WrittenBytes = partial.LengthBytes };
+            _incoming =
+                new Incoming(partial.Transfer) { Phase = Phase.Interrupted, WrittenBytes = partial.LengthBytes };
             _hasFiles = true;
         }
     }
@@ -162,7 +163,9 @@ internal sealed class SnapshotReceiving
         else
         {
             _emit(new NoticeEffect(
-                NoticeKind.Snapshot, true, $"The snapshot up to entry {latest.Snapshot.Index} cannot be used: {problem}"));
+                NoticeKind.Snapshot,
+                true,
+                $"The snapshot up to entry {latest.Snapshot.Index} cannot be used: {problem}"));
             Answer(latest, 0, SnapshotStatus.Failed);
         }
     }
