@@ -59,7 +59,7 @@ internal sealed class Shop(HarmonyCollections collections, HarmonyReminders remi
                 {
                     await TryMoveAsync(scope, delivery.Item, OrderState.Paid, OrderState.Shipped);
                     await scope.Open(Shipping).AckAsync(delivery);
-                });
+                }, CancellationToken.None);
             }
             catch (HarmonyException e)
             {

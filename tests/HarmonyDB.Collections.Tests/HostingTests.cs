@@ -156,8 +156,10 @@ public sealed class HostingTests : IDisposable
             byte[] message = new byte[TotalBytes / count];
             var parallel = new ParallelOptions { MaxDegreeOfParallelism = 8 };
             await Parallel.ForAsync(0, count / Batch, parallel, async (batch, token) =>
-                await collections.TransactAsync(scope => Task.WhenAll(Enumerable.Range(batch * Batch, Batch)
-                    .Select(i => reminders.In(scope).ScheduleAsync($"{i}", message, i % 2 * Hour, null, token)))));
+                await collections.TransactAsync(
+                    scope => Task.WhenAll(Enumerable.Range(batch * Batch, Batch)
+                        .Select(i => reminders.In(scope).ScheduleAsync($"{i}", message, i % 2 * Hour, null, token))),
+                    token));
         });
 
         long without = await HeapOfAsync(

@@ -61,11 +61,9 @@ internal sealed class TransactionRunner(IHarmonyDb database, CollectionOptions o
     }
 
     // A gRPC server rejects a much larger message before it parses it, and with another status.
-    private static bool IsOverALimit(HarmonyException e) => e is TooManyRequestsException { IsTransient: false }
-        or InvalidRequestException
-        {
-            Reason: InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations,
-        };
+    private static bool IsOverALimit(HarmonyException e) => e is InvalidRequestException invalid
+        ? invalid.Reason is InvalidRequestReason.RequestTooLarge or InvalidRequestReason.TooManyOperations
+        : e is TooManyRequestsException { IsTransient: false };
 
     private async ValueTask<bool> TryCommitAsync(
         Transaction transaction, long revision, CancellationToken cancellationToken)

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
 using HarmonyDB.Client;
+using HarmonyDB.DataFolder;
 
 namespace HarmonyDB.Benchmarks.Journal;
 
@@ -100,13 +101,7 @@ internal sealed class StreamLoads(IHarmonyDb database)
 
     private async Task<double> BackUpAsync(string path)
     {
-        await using var file = new FileStream(path, FileMode.CreateNew);
-        await foreach (SnapshotPart part in database.SnapshotAsync())
-        {
-            file.Write(part.Data.Span);
-        }
-
-        file.Flush(flushToDisk: true);
-        return file.Length;
+        await SnapshotFile.SaveAsync(database, path);
+        return new FileInfo(path).Length;
     }
 }

@@ -63,7 +63,7 @@ internal static class LeaderStallProgram
                     Console.WriteLine(string.Create(
                         CultureInfo.InvariantCulture,
                         $"  {leader.Name} stalled for {stall.TotalSeconds,2:F0} s: "
-                        + $"{(failover is { } time ? $"new leader in {time.TotalSeconds:F2} s" : "it still leads")}, "
+                        + $"{(failover is { } took ? $"new leader in {took.TotalSeconds:F2} s" : "it still leads")}, "
                         + $"{history.AcknowledgedCount} acknowledged"));
                 }
             }

@@ -27,7 +27,7 @@ public sealed class ReadAheadTests : IDisposable
                 tree.Put(KeyOf(i), new byte[200]);
             }
 
-            write.Commit();
+            write.Commit(Durability.Flushed);
         }
 
         _store = Store.Open("/data/store", new StoreOptions { Disk = _disk });

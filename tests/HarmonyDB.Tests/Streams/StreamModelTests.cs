@@ -1,6 +1,5 @@
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
-using HarmonyDB.Messages;
 using Xunit;
 
 namespace HarmonyDB.Tests.Streams;
