@@ -18,7 +18,7 @@ using (IHost first = await StartAsync(directory))
     await first.StopAsync();
 }
 
-// The queue and the reminder are in the database, so the next start goes on with them.
+// The queue and the reminder are in the database, so the next start resumes them.
 using IHost second = await StartAsync(directory);
 Shop restarted = second.Services.GetRequiredService<Shop>();
 using var stopping = new CancellationTokenSource(TimeSpan.FromMinutes(1));

@@ -34,7 +34,7 @@ namespace HarmonyDB.Cli;
 /// </summary>
 internal sealed class HarmonyCommandLine
 {
-    // Without response files: a key or value that begins with @ is meant as it stands.
+    // Without response files: a key or value that begins with @ is taken literally.
     private static readonly ParserConfiguration Parsing = new() { ResponseFileTokenReplacer = null };
 
     private readonly CommandHost _host;
@@ -198,7 +198,7 @@ internal sealed class HarmonyCommandLine
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            // Of help, remarks and progress: results and files have clearer words.
+            // A failed write of help, remarks or progress. Results and files have more specific messages.
             _host.Terminal.WriteError(exception.Message);
             return ExitCode.Failed;
         }
@@ -212,7 +212,7 @@ internal sealed class HarmonyCommandLine
             return null;
         }
 
-        // An option that is not known is taken for an argument where one has its place.
+        // The parser takes an unknown option for an argument wherever an argument is allowed.
         var mistyped = result.Tokens.FirstOrDefault(token =>
                 token.Type == TokenType.Argument && token.Value.StartsWith("--", StringComparison.Ordinal))?.Value
             ?? result.UnmatchedTokens[0];

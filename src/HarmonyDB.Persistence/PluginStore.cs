@@ -145,8 +145,8 @@ internal sealed class PluginStore
             cancellationToken);
 
     /// <summary>
-    /// Runs a query, and repeats its start while the database is unavailable or overloaded: a live one for ever. Once
-    /// it has begun, the streams continue it across failovers.
+    /// Runs a query, and repeats its start while the database is unavailable or overloaded: a live one forever. Once it
+    /// has begun, the streams continue it across failovers.
     /// </summary>
     public async IAsyncEnumerable<T> ReadAsync<T>(
         Func<IEventStreams, CancellationToken, IAsyncEnumerable<T>> query,

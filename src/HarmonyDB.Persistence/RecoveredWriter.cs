@@ -47,9 +47,7 @@ internal sealed class RecoveredWriter
         }
     }
 
-    /// <summary>
-    /// Starts an incarnation. Null for an actor on another node, which has no lasting reference here.
-    /// </summary>
+    /// <summary>Starts an incarnation. Null for an actor on another node, which has no stable reference here.</summary>
     public static RecoveredWriter? Recover(IActorRef actor, PluginStore journal, string persistenceId)
     {
         if (actor is not IActorRefScope { IsLocal: true })

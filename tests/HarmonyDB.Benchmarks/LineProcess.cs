@@ -23,7 +23,7 @@ internal sealed class LineProcess : IDisposable
 
     public int Id => _process.Id;
 
-    /// <summary>Sends a command, and returns its answer.</summary>
+    /// <summary>Sends a command, and returns its response.</summary>
     public async Task<string> AskAsync(string command)
     {
         _process.Send(command);
@@ -33,7 +33,7 @@ internal sealed class LineProcess : IDisposable
             : throw new InvalidOperationException($"A process has ended during '{command}'.");
     }
 
-    /// <summary>Sends a command whose answer is numbers.</summary>
+    /// <summary>Sends a command whose response is numbers.</summary>
     public async Task<double[]> MeasureAsync(string command) =>
         [.. (await AskAsync(command)).Split(' ').Select(number => double.Parse(number, provider: null))];
 

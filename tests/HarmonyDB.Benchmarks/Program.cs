@@ -228,7 +228,7 @@ catch (Exception exception)
     return 1;
 }
 
-// Servers that stand still would not notice the end of this process.
+// Suspended servers would not notice that this process has exited.
 void StopInGoodOrder() => Console.CancelKeyPress += (_, pressed) =>
 {
     pressed.Cancel = true;

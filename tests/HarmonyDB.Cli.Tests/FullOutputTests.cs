@@ -82,7 +82,7 @@ public sealed class FullOutputTests : IDisposable
 
     private sealed class FullStream : MemoryStream
     {
-        /// <summary>Told of each line.</summary>
+        /// <summary>Called for each line.</summary>
         public Action<string> Refused { get; set; } = _ => { };
 
         public override void Write(ReadOnlySpan<byte> buffer)

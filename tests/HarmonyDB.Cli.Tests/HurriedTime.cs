@@ -1,6 +1,6 @@
 namespace HarmonyDB.Cli.Tests;
 
-/// <summary>A clock that goes on to each timer as soon as it is set, so that nobody waits.</summary>
+/// <summary>A clock that advances to each timer as soon as it is set, so that nothing waits.</summary>
 internal sealed class HurriedTime : TimeProvider
 {
     private long _ticks;

@@ -5,9 +5,7 @@ using Xunit;
 
 namespace HarmonyDB.Cli.Tests;
 
-/// <summary>
-/// A standard input on which nothing comes: somebody who thinks, or a pipe whose writer does nothing.
-/// </summary>
+/// <summary>A standard input that stays silent, like an idle user or an idle pipe.</summary>
 public sealed class SilentInputTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -82,10 +80,10 @@ public sealed class SilentInputTests : IDisposable
         /// <summary>What comes before the silence.</summary>
         public Stream Before { get; set; } = Null;
 
-        /// <summary>Cancelled once somebody waits.</summary>
+        /// <summary>Cancelled once a reader waits.</summary>
         public CancellationTokenSource Waiting { get; } = new();
 
-        /// <summary>Lets go of who reads.</summary>
+        /// <summary>Releases the reader.</summary>
         public TaskCompletionSource End { get; } = new();
 
         public override bool CanRead => true;

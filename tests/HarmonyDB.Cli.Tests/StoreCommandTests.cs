@@ -67,7 +67,7 @@ public sealed class StoreCommandTests : IDisposable
         file[at] ^= 1;
         await File.WriteAllBytesAsync(_file, file);
 
-        // The last place in the file need not be the newest version, so damage every one.
+        // The last occurrence in the file need not be the newest version, so corrupt every one.
         for (at = file.AsSpan().IndexOf("name 1234"u8); at >= 0; at = file.AsSpan().IndexOf("name 1234"u8))
         {
             file[at] ^= 1;
@@ -225,7 +225,7 @@ public sealed class StoreCommandTests : IDisposable
         using var pipe = new AnonymousPipeServerStream(PipeDirection.Out);
         pipe.DisposeLocalCopyOfClientHandle();
 
-        // .NET's stream takes bytes for which there is no reader, as this one does.
+        // Like this stream, .NET's accepts bytes even when there is no reader.
         var run = new CommandRun
         {
             ByteOutput = new StandardOutputStream(Stream.Null, (int)pipe.SafePipeHandle.DangerousGetHandle()),

@@ -4,7 +4,7 @@ using Wire = HarmonyDB.Server.Etcd;
 
 namespace HarmonyDB.Server.Client.Tests;
 
-/// <summary>Answers of a real etcd that differ from a node's.</summary>
+/// <summary>Responses of a real etcd that differ from a node's.</summary>
 public sealed class RemoteConversionsTests
 {
     [Fact]

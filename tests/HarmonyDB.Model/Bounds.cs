@@ -35,11 +35,12 @@ internal sealed record Bounds
     public int Heartbeats { get; init; } = 1;
 
     /// <summary>
-    /// The most times that a member discards its log up to what is applied, so that whoever needs more gets a snapshot.
+    /// The most times that a member discards its log up to what is applied, so that a peer that needs more gets a
+    /// snapshot.
     /// </summary>
     public int Compactions { get; init; }
 
-    /// <summary>The most questions for a read index.</summary>
+    /// <summary>The maximum number of ReadIndex requests.</summary>
     public int Reads { get; init; } = 1;
 
     /// <summary>

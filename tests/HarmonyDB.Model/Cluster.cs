@@ -193,7 +193,7 @@ internal sealed class Cluster(Bounds bounds, MemberSpace members)
             ?? CheckReads(transition);
     }
 
-    // Election Safety, and Leader Completeness: whoever is elected has everything committed in earlier terms.
+    // Election Safety, and Leader Completeness: an elected leader has everything committed in earlier terms.
     private string? CheckElection(MemberView before, MemberView after)
     {
         if (after.Role != Role.Leader || (before.Role == Role.Leader && before.Term == after.Term)

@@ -2,7 +2,7 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Model;
 
-/// <summary>Tells what the explorations found.</summary>
+/// <summary>Reports what the explorations found.</summary>
 internal sealed class ExplorationReport(TextWriter output)
 {
     private readonly Figures _figures = new();

@@ -20,7 +20,7 @@ internal sealed class Explorer
 
     /// <summary>Prepares an exploration.</summary>
     /// <param name="bounds">How far it goes.</param>
-    /// <param name="output">Where progress is told.</param>
+    /// <param name="output">Where progress is reported.</param>
     public Explorer(Bounds bounds, TextWriter output)
     {
         _bounds = bounds;

@@ -25,7 +25,7 @@ internal sealed class Frontier
         Count++;
     }
 
-    /// <summary>Takes all states, in order, and lets go of their memory on the way.</summary>
+    /// <summary>Takes all states, in order, and releases their memory meanwhile.</summary>
     /// <param name="into">Becomes each of them in turn.</param>
     public IEnumerable<ClusterState> TakeAll(ClusterState into)
     {

@@ -12,7 +12,7 @@ internal enum Budget
     /// <summary>Heartbeats begun by a clock.</summary>
     Heartbeats,
 
-    /// <summary>Questions for a read index.</summary>
+    /// <summary>ReadIndex requests.</summary>
     Reads,
 
     /// <summary>Changes of membership.</summary>
@@ -44,7 +44,7 @@ internal readonly record struct Ledger(ulong Bits)
     private const int ReadsOffset = 46;
     private const int LastTermOffset = 58;
 
-    /// <summary>How many entries are known to be committed by somebody.</summary>
+    /// <summary>How many entries are known to be committed by any member.</summary>
     public int Committed => Get(CommittedOffset, 5);
 
     /// <summary>The last term that is looked at.</summary>
@@ -53,7 +53,7 @@ internal readonly record struct Ledger(ulong Bits)
     /// <summary>How much of a budget is spent.</summary>
     public int Spent(Budget budget) => Get(3 * (int)budget, 3);
 
-    /// <summary>Who was elected in a term, from 1; 0 for nobody.</summary>
+    /// <summary>The member elected in a term, from 1; 0 for none.</summary>
     public int LeaderOf(int term) => Get(LeadersOffset + (2 * (term - 1)), 2);
 
     /// <summary>Whether a read waits, and how many entries were committed when it was asked.</summary>
@@ -67,7 +67,7 @@ internal readonly record struct Ledger(ulong Bits)
     /// <summary>Once more.</summary>
     public Ledger Spend(Budget budget) => With(3 * (int)budget, 3, Spent(budget) + 1);
 
-    /// <summary>Somebody was elected.</summary>
+    /// <summary>Records an election.</summary>
     public Ledger WithLeader(int term, int member) => With(LeadersOffset + (2 * (term - 1)), 2, member);
 
     /// <summary>More is committed.</summary>

@@ -37,7 +37,7 @@ internal sealed class Member
     /// <summary>Its clock.</summary>
     public TimeSpan Now { get; private set; }
 
-    /// <summary>How many writes are under way.</summary>
+    /// <summary>How many writes are in flight.</summary>
     public int WritesUnderWay => _writes.Count;
 
     /// <summary>Whether a crash could lose something that was written without a flush.</summary>
@@ -52,7 +52,7 @@ internal sealed class Member
     /// <summary>Whether a snapshot is being installed.</summary>
     public bool IsInstalling => _writes.Any(write => write.Snapshot is not null);
 
-    /// <summary>The log as the core has it: what is on disk, changed by the writes under way.</summary>
+    /// <summary>The log as the core has it: what is on disk, changed by the writes in flight.</summary>
     public IReadOnlyList<Entry> Log
     {
         get

@@ -18,7 +18,7 @@ internal enum MemberActionKind
     /// <summary>A client proposes a command.</summary>
     Propose,
 
-    /// <summary>A client asks for a read index; the argument is the number of the question.</summary>
+    /// <summary>A client asks for a read index; the argument is the number of the request.</summary>
     Read,
 
     /// <summary>
@@ -29,12 +29,12 @@ internal enum MemberActionKind
     /// <summary>Its log is discarded up to what is applied.</summary>
     Compact,
 
-    /// <summary>It is asked to hand leadership to another member; the argument is whom.</summary>
+    /// <summary>It is asked to transfer leadership; the argument is the target.</summary>
     Transfer,
 
     /// <summary>
-    /// It crashes and starts again. The argument: twice the number of unfinished writes that reached the disk all the
-    /// same, plus one if what was written without a flush reached it too.
+    /// It crashes and starts again. The argument: twice the number of unfinished writes that reached the disk anyway,
+    /// plus one if what was written without a flush reached it too.
     /// </summary>
     Crash,
 }

@@ -42,8 +42,8 @@ internal sealed class MemberDisk
     /// <summary>Whether a crash could lose something that was written without a flush.</summary>
     public bool HasUnflushed => _flushed != HardState || Applied > FirstIndex.Previous;
 
-    /// <summary>Carries out one write.</summary>
-    /// <exception cref="ModelViolationException">It takes back what was promised.</exception>
+    /// <summary>Executes one write.</summary>
+    /// <exception cref="ModelViolationException">It revokes a promise.</exception>
     public void Write(PendingWrite write)
     {
         if (write.Snapshot is { } snapshot)

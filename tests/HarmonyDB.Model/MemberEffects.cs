@@ -12,6 +12,6 @@ internal sealed class MemberEffects
     /// <summary>The reads that may proceed.</summary>
     public List<ReadState> ReadStates { get; } = [];
 
-    /// <summary>The reads that got no answer.</summary>
+    /// <summary>The reads that got no response.</summary>
     public List<ulong> ReadFailures { get; } = [];
 }

@@ -118,7 +118,7 @@ internal sealed class MemberView
         ModelViolationException.ThrowIf(
             Role is Role.PreCandidate or Role.Candidate && HasConfiguration(Log, Applied, Commit),
             "R14: it stands for election with a committed configuration that it has not applied");
-        // A crash may take back what was not durable; what others were told of it is checked when the messages leave.
+        // A crash may roll back what was not durable; what peers learned of it is checked when the messages are sent.
         if (isRestarted)
         {
             return;

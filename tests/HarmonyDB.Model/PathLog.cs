@@ -16,7 +16,7 @@ internal sealed class PathLog(Cluster cluster, Bounds bounds)
     /// <summary>The next state was reached from another one.</summary>
     public void Add(int from, ClusterAction action) => _steps.Add((from, action.Code));
 
-    /// <summary>Tells for people how to get to a state, and what happens there.</summary>
+    /// <summary>Describes in readable form how to reach a state, and what happens there.</summary>
     public IReadOnlyList<string> Describe(int number, ClusterAction last, out int steps)
     {
         var actions = new Stack<ClusterAction>();

@@ -10,6 +10,6 @@ internal sealed record PendingWrite(
     ulong Number, IReadOnlyList<Entry>? Snapshot, HardState? HardState, IReadOnlyList<Entry> Entries, bool MustFlush,
     IReadOnlyList<RaftMessage> MessagesAfterFlush)
 {
-    /// <summary>Whether there is nothing to write and nobody waits.</summary>
+    /// <summary>Whether there is nothing to write and nothing waits.</summary>
     public bool IsEmpty => Snapshot is null && HardState is null && Entries.Count == 0 && MessagesAfterFlush.Count == 0;
 }

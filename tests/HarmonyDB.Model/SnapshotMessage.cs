@@ -10,6 +10,6 @@ internal sealed record SnapshotMessage(
     MemberId From, MemberId To, Term Term, SnapshotMetadata Snapshot, IReadOnlyList<Entry> Content)
     : RaftMessage(From, To, Term)
 {
-    /// <summary>What the core is told.</summary>
+    /// <summary>The message for the core.</summary>
     public InstallSnapshot ForCore => new(From, To, Term, Snapshot);
 }

@@ -8,8 +8,9 @@ namespace HarmonyDB.Model;
 /// <summary>What of a member's state does not tell states apart, and why. Everything else does.</summary>
 internal static class StructuralRules
 {
-    // Fields, or properties by their own name. Numbers that only name Readys, writes and questions: in each state those
-    // that are outstanding stand in their order, and a number given out once is never compared with anything else.
+    // Fields, or properties by their own name. Numbers that only name Readys, writes and read requests: in each state
+    // those that are outstanding stand in their order, and a number given out once is never compared with anything
+    // else.
     private static readonly string[] IgnoredMembers =
     [
         "RaftNode._readyNumber", "DurableIndexTracker.Number", "Pending.Number",

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace HarmonyDB.Persistence.Tests;
 
-/// <summary>The actors that release 0.2.0 persisted by <c>tests/Fixtures/0.2.0/make.sh</c> recover and go on.</summary>
+/// <summary>
+/// The actors that release 0.2.0 persisted by <c>tests/Fixtures/0.2.0/make.sh</c> recover and continue.
+/// </summary>
 public sealed class ReleasedJournalTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("harmony-test-").FullName;

@@ -43,7 +43,7 @@ public sealed class TwoDatabasesTests
         Assert.Equal((0, 0), await CountAsync(orders[0], "orders", journal: "billing"));
         Assert.Equal((0, 0), await CountAsync(billing[0], "billing", journal: "orders"));
 
-        // Without the quorum of orders, billing goes on. But no node would get the resolver's lease in a partition.
+        // Without the quorum of orders, billing continues. But no node would get the resolver's lease in a partition.
         Assert.DoesNotContain(false, await Task.WhenAll(systems.Select(ResolverKeepsAsync)));
         await Task.WhenAll(orders[1..].Select(system => ((HarmonyDb)HarmonyDb.Connect(system, "orders")).StopAsync()));
         Assert.Equal(7, await PersistAsync(orders[0], "billing", "invoice"));

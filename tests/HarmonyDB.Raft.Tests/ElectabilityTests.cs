@@ -9,8 +9,8 @@ public sealed class ElectabilityTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Some member reaches a majority, itself included, though others may reach hardly anybody. All logs are equal when
-    /// the links break: one that lacks what is committed cannot lead, whatever it reaches, and where only that one
+    /// Some member reaches a majority, itself included, though others may reach hardly any peer. All logs are equal
+    /// when the links break: one that lacks what is committed cannot lead, whatever it reaches, and where only that one
     /// reaches a majority Raft has to wait for a repair.
     /// </summary>
     [Fact]
@@ -38,8 +38,8 @@ public sealed class ElectabilityTests
 
     /// <summary>
     /// A quorum of members whose terms and logs are as far apart as crashes and lost elections may leave them; the
-    /// others are down. Whoever has the longest log needs the vote of those whose terms are behind, and who has an old
-    /// term must learn the current one (R33).
+    /// others are down. The member with the longest log needs the vote of those whose terms are behind, and a member
+    /// with an old term must learn the current one (R33).
     /// </summary>
     [Fact]
     public void R33_QuorumWithAnyTermsAndLogs_ElectsALeader()
@@ -63,8 +63,8 @@ public sealed class ElectabilityTests
         }
     }
 
-    // In each term one member may have led, with the log that it had, and told another; nobody committed anything. Some
-    // stood later and lost.
+    // In each term one member may have led, with the log that it had, and replicated to another; nothing was committed.
+    // Some campaigned later and lost.
     private static Dictionary<MemberId, TestDisk> DrawDisks(int voters, Func<int, int> next)
     {
         var terms = new ulong[voters];
@@ -146,7 +146,7 @@ public sealed class ElectabilityTests
         });
         Assert.True(committed, $"Graph {graph}: no leader.");
 
-        // From here on nobody deposes it: the terms stand still.
+        // From here on it is not deposed: the terms no longer change.
         cluster.Run(TimeSpan.FromSeconds(1));
         var terms = cluster.Nodes.Values.Select(node => node.Node.Term).ToList();
         cluster.Run(TimeSpan.FromSeconds(2));

@@ -72,8 +72,8 @@ public sealed class ElectionTests
         cluster[1].AdvanceToDeadline();
         var requests = cluster.Take();
 
-        // Everybody refuses, so the candidate gives up within its term. Member 2, in the same term, then asks for the
-        // vote.
+        // Every voter rejects it, so the candidate gives up within its term. Member 2, in the same term, then asks for
+        // the vote.
         foreach (var request in requests)
         {
             cluster.Deliver(new RequestVoteResponse(request.To, request.From, request.Term, false));

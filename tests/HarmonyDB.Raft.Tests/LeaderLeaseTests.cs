@@ -61,7 +61,7 @@ public sealed class LeaderLeaseTests
         cluster.Deliver(new RequestVote(Three, One, new Term(9), new LogIndex(9), new Term(1)));
         Assert.Equal(Role.Leader, leader.Node.Role);
 
-        // Nobody has answered for a minimum election timeout: perhaps the candidate is right.
+        // No peer has responded for a minimum election timeout: perhaps the candidate is right.
         leader.Advance(TimeSpan.FromMilliseconds(250));
         cluster.Deliver(new RequestVote(Three, One, new Term(9), new LogIndex(9), new Term(1)));
         Assert.Equal(Role.Follower, leader.Node.Role);
@@ -146,7 +146,7 @@ public sealed class LeaderLeaseTests
         Assert.True(
             cluster.Run(TimeSpan.FromMilliseconds(20), () => cluster.Leader is { } successor && successor != leader));
 
-        // For as long as the disk stands still the member follows. Then it is one like any other.
+        // While its disk is stalled the member only follows. Afterwards it behaves like any other.
         Assert.False(
             cluster.Run(TimeSpan.FromSeconds(10), () => cluster.Leader == leader || leader.Node.Role != Role.Follower));
         leader.Flush();
@@ -255,8 +255,8 @@ public sealed class LeaderLeaseTests
         Assert.Equal(ProposeStatus.Accepted, leader.Propose(new byte[800]).Status);
         cluster.Settle(isAppend);
 
-        // It loses its place and wins it back, and still nobody takes its entries: the bound holds for all of them, not
-        // for each term.
+        // It loses leadership and wins it back, and still no follower accepts its entries: the bound holds for all of
+        // them, not for each term.
         leader.Step(new HeartbeatResponse(Two, One, new Term(2), 0));
         leader.AdvanceToDeadline();
         cluster.Settle(isAppend);

@@ -57,7 +57,7 @@ public sealed class LeaseReadTests
         leader.ReadIndex(7, leader.Now);
         Assert.Equal(1, answers);
 
-        // The process stood still; its clock did not. It is asked before anything else happens.
+        // The process was paused, but its clock was not. The read arrives before any other event.
         leader.ReadIndex(8, leader.Now + TimeSpan.FromMilliseconds(300));
         Assert.Equal(1, answers);
         cluster.Settle();
@@ -83,7 +83,7 @@ public sealed class LeaseReadTests
         var voter = cluster[2];
         voter.Advance(TimeSpan.Zero);
 
-        // Long after its timer last rang.
+        // Long after its timer last fired.
         voter.SetTime(voter.Now + TimeSpan.FromMilliseconds(240));
         cluster.Deliver(new Heartbeat(new MemberId(1), new MemberId(2), new Term(1), LogIndex.Zero, 1));
         cluster.Take();
@@ -115,7 +115,7 @@ public sealed class LeaseReadTests
         Assert.Equal(Role.PreCandidate, voter.Node.Role);
     }
 
-    /// <summary>Leases cost a failover nothing: what a voter promised is over before anybody's patience is.</summary>
+    /// <summary>Leases do not delay a failover: a voter's promise expires before any election timeout.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -193,7 +193,7 @@ public sealed class LeaseReadTests
         return cluster;
     }
 
-    // As a host does it: the time is told before each message, and the timer rings at deadlines only. Gives the
+    // As a host does it: the time is set before each message, and the timer fires at deadlines only. Gives the
     // milliseconds that passed.
     private static int RunByDeadlines(TestCluster cluster, Func<bool> until)
     {
@@ -286,7 +286,7 @@ public sealed class LeaseReadTests
             }
         }
 
-        // Who is muted still hears the others, late: what confirms its leadership says how things stood a while ago.
+        // A muted member still hears the others, late: the confirmations of its leadership are stale.
         private void Send(RaftMessage message, int now)
         {
             var (from, until) = _muted[message.From];
@@ -374,7 +374,7 @@ public sealed class LeaseReadTests
             Observe();
         }
 
-        // Answered on the spot: then it was by lease, and must reach whatever was committed anywhere by now.
+        // Served at once: then it was by lease, and must reach whatever was committed anywhere by now.
         private void Read(TestNode node, int now)
         {
             _answered = LogIndex.Zero;

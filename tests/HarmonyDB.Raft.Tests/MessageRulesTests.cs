@@ -2,7 +2,9 @@ using HarmonyDB.Raft.Messages;
 
 namespace HarmonyDB.Raft.Tests;
 
-/// <summary>What no honest member sends is told from what one may: every part of every rule.</summary>
+/// <summary>
+/// Distinguishes messages that no correct member sends from valid ones, for every part of every rule.
+/// </summary>
 public sealed class MessageRulesTests
 {
     private const ulong Highest = long.MaxValue;

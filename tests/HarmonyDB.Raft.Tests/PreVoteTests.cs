@@ -174,7 +174,7 @@ public sealed class PreVoteTests
         cluster.Deliver(new RequestPreVoteResponse(new MemberId(5), One, Term.Zero, new Term(1), true));
         Assert.Equal(Role.PreCandidate, cluster[1].Node.Role);
 
-        // A second answer of the same voter does not count either.
+        // A second response of the same voter does not count either.
         cluster.Deliver(new RequestPreVoteResponse(Two, One, Term.Zero, new Term(1), false));
         cluster.Deliver(new RequestPreVoteResponse(Two, One, Term.Zero, new Term(1), true));
         Assert.Equal(Role.PreCandidate, cluster[1].Node.Role);

@@ -46,7 +46,7 @@ public sealed class RandomClusterTests
     }
 
     /// <summary>
-    /// What was applied anywhere stays, in the same place, whoever is added, removed or cut off meanwhile.
+    /// What was applied anywhere stays, in the same place, whichever member is added, removed or cut off meanwhile.
     /// </summary>
     [Fact]
     public void R56_MembersChangeDuringPartitions_NothingIsLost()

@@ -165,7 +165,8 @@ public sealed class ReplicationTests
         leader.AdvanceToDeadline();
         cluster.Settle();
 
-        // Its folder was put back from a copy: what it answered for is gone, and no smaller index is left to try.
+        // Its data directory was restored from a copy: what it acknowledged is gone, and no smaller index is left to
+        // try.
         cluster[2].Crash();
         cluster[2].Disk.Entries.Clear();
         cluster[2].Disk.Applied.Clear();

@@ -4,7 +4,7 @@ namespace HarmonyDB.Raft.Tests;
 
 /// <summary>
 /// Disks on which a flush takes longer than an election timeout, but not so long that they count as stalled (R38): the
-/// cluster is slow, and goes on.
+/// cluster is slow, and continues.
 /// </summary>
 public sealed class SlowDiskTests
 {

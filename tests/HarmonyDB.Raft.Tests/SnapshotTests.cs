@@ -127,7 +127,7 @@ public sealed class SnapshotTests
         leader.Pump();
         cluster.Settle();
 
-        // The joining member asks for everything; the answer from the disk comes when the log was compacted already.
+        // The joining member asks for everything; the response from the disk comes when the log was compacted already.
         leader.Node.Step(new AppendEntriesResponse(
             new MemberId(3), One, leader.Node.Term, false, new LogIndex(4), LogIndex.Zero, Term.Zero));
         var read = Assert.Single(leader.Node.TakeReady().LogReads);

@@ -10,7 +10,9 @@ using Xunit;
 
 namespace HarmonyDB.Remoting.Tests;
 
-/// <summary><c>harmony.peer.tls</c>: who is a peer, and that no failed handshake stops a node.</summary>
+/// <summary>
+/// <c>harmony.peer.tls</c>: which nodes are accepted as peers, and that no failed handshake stops a node.
+/// </summary>
 public sealed class PeerTlsTests : NodeSystems
 {
     private const string AllowedNames = "allowed-names = [n1, \"*.db.test\"]";

@@ -43,8 +43,8 @@ public sealed class ReconnectTests : Akka.TestKit.Xunit2.TestKit
             });
     }
 
-    // Strangers that say something and go; a peer that is started again and again at one address; questions to it while
-    // it is down.
+    // Unknown clients that send something and leave; a peer that restarts repeatedly at one address; requests to it
+    // while it is down.
     private async Task ComeAndGoAsync(int port, int strangers, int restarts, int questions)
     {
         for (var i = 0; i < strangers; i++)
@@ -68,7 +68,7 @@ public sealed class ReconnectTests : Akka.TestKit.Xunit2.TestKit
             var selection = Sys.ActorSelection(RemoteSystem.PathOf(peer, "/system/probe"));
             await AwaitAssertAsync(async () =>
             {
-                // One may be lost with the connection to the peer before. The answer to any counts, however late.
+                // One may be lost with the connection to the peer before. The response to any counts, however late.
                 selection.Tell(new Identify("probe"), TestActor);
                 await FishForMessageAsync<ActorIdentity>(
                     identity => identity.Subject?.Path.Uid == probe.Path.Uid, TimeSpan.FromMilliseconds(200));

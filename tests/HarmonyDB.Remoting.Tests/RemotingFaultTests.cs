@@ -119,7 +119,7 @@ public sealed class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
         var slow = Sys.ActorSelection(RemoteSystem.PathOf(peer, "/user/slow"));
         try
         {
-            // More than the sockets on the way hold, so that a reader that waits for the consumer stands still with it.
+            // More than the sockets on the way hold, so that a reader that waits for the consumer stalls with it.
             var load = new string('x', 4_000);
             for (var i = 0; i < Waiting; i++)
             {

@@ -37,7 +37,7 @@ internal static class TestCertificates
     /// <summary>The settings of a system whose certificate is in order and for the given host.</summary>
     public static string For(string host, string more = "") => Settings(Issue(Trusted, host), more);
 
-    /// <summary>The settings of a system that takes everybody, and itself should not be taken.</summary>
+    /// <summary>The settings of a system that accepts every peer, and should itself be rejected.</summary>
     /// <param name="fault">What is wrong with its certificate.</param>
     public static string Bad(string fault) => fault switch
     {

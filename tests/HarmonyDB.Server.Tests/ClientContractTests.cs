@@ -462,7 +462,7 @@ public sealed class RemoteClientTests : ClientContractTests
         HarmonyException failed;
         do
         {
-            // On a machine that stands still for a moment the time may be over before anything is sent.
+            // On a machine that stalls for a moment the time may be over before anything is sent.
             failed = await Assert.ThrowsAnyAsync<HarmonyException>(() => hurried.PutAsync(Bytes("a"), Bytes("1")));
         }
         while (failed is RequestTimeoutException && fake.Requests == 0);
@@ -517,7 +517,7 @@ public sealed class RemoteClientTests : ClientContractTests
             var attempts = 0;
             do
             {
-                // On a machine that stands still for a moment the time may be over before the node has answered.
+                // On a machine that stalls for a moment the time may be over before the node has answered.
                 refused = await Assert.ThrowsAsync<RequestTimeoutException>(async () =>
                     await client.WatchAsync(new WatchRequest(Bytes("a"))).GetAsyncEnumerator().MoveNextAsync());
             }

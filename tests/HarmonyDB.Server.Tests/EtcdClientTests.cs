@@ -284,7 +284,7 @@ public sealed class EtcdClientTests : ServerFixture
     [Fact]
     public async Task Put_FirstEndpointTakesNoConnection_AsksTheNextNode()
     {
-        // With one connection that nobody accepts its queue is full, and the system answers no further ones.
+        // With one connection that is never accepted, its queue is full, and the OS accepts no further ones.
         using var busy = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         busy.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         busy.Listen(0);
@@ -297,8 +297,7 @@ public sealed class EtcdClientTests : ServerFixture
             ConnectTimeout = TimeSpan.FromMilliseconds(500),
         });
 
-        // Connected before: on a machine that stands still for a moment that is too little for a node that is there,
-        // too.
+        // Connected before: on a machine that stalls for a moment that is too little for a node that is there, too.
         var attempts = 0;
         while (await Record.ExceptionAsync(() => client.StatusAsync(Server.Url)) is not null)
         {

@@ -3,7 +3,7 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>A database in memory, alone in its cluster, that can be told to fail or to hang.</summary>
+/// <summary>A database in memory, alone in its cluster, that can be made to fail or to hang.</summary>
 internal sealed class FakeDatabase : IHarmonyDb
 {
     private readonly object _gate = new();

@@ -10,10 +10,10 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>The port: who may have it, what it speaks, what it limits, and how it closes.</summary>
+/// <summary>The server's port: binding, protocols, limits and shutdown.</summary>
 public sealed class HarmonyServerTests : ServerFixture
 {
-    // Of the times in /proc.
+    // The unit of the times in /proc.
     private const int TicksPerSecond = 100;
 
     private static readonly byte[] GetVersion = Encoding.ASCII.GetBytes("GET /version HTTP/1.1\r\nHost: test\r\n\r\n");
@@ -86,7 +86,7 @@ public sealed class HarmonyServerTests : ServerFixture
             "200 [+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n",
             await GetAsync("/readyz?verbose"));
 
-        // No leader: this node can only read by itself.
+        // No leader: this node can only serve local reads.
         Database.Wait = token =>
             Database.LastRange!.Serializable ? Task.CompletedTask : Task.Delay(Timeout.Infinite, token);
         Assert.Equal("200 ok\n", await GetAsync("/livez"));
@@ -95,7 +95,7 @@ public sealed class HarmonyServerTests : ServerFixture
             "503 [-]linearizable_read failed: no linearizable read within 100 ms\n",
             await GetAsync("/readyz/linearizable_read"));
 
-        // The state of another member is wrong, then that of this one.
+        // First another member's state is corrupt, then this member's.
         Database.Alarms.Add(new(8, HarmonyDB.Client.AlarmKind.Corrupt));
         Assert.Equal("200 ok\n", await GetAsync("/readyz/data_corruption"));
         Database.Alarms.Add(new(7, HarmonyDB.Client.AlarmKind.Corrupt));
@@ -105,7 +105,7 @@ public sealed class HarmonyServerTests : ServerFixture
         Assert.Equal("200 ok\n", await GetAsync("/readyz?exclude=linearizable_read&exclude=data_corruption"));
         Assert.StartsWith("404", await GetAsync("/livez/linearizable_read"), StringComparison.Ordinal);
 
-        // The node makes its store anew: a restart would only have it begin again.
+        // The node is rebuilding its store: a restart would only make it start over.
         Database.Alarms.Clear();
         Database.Wait = _ => throw new HarmonyDB.Client.RequestTimeoutException("not now");
         Assert.Equal("200 ok\n", await GetAsync("/livez"));
@@ -248,7 +248,7 @@ public sealed class HarmonyServerTests : ServerFixture
         await socket.SendAsync(GetVersion);
         Assert.NotEqual(0, await socket.ReceiveAsync(new byte[1024]));
 
-        // Until the answer is acknowledged, the connection's timer is the one to send it again.
+        // Until the response is acknowledged, the connection runs the retransmission timer.
         const string SendsAgain = "01", KeepsAlive = "02";
         string[] timer = [];
         await UntilAsync(
@@ -256,7 +256,7 @@ public sealed class HarmonyServerTests : ServerFixture
         Assert.Equal(KeepsAlive, timer[0]);
         Assert.InRange(Convert.ToInt32(timer[1], fromBase: 16), 0, 30 * TicksPerSecond);
 
-        // Of a connection in the system's table: which timer runs, and how many ticks it has left.
+        // Looks up a connection in the kernel's table: which timer runs, and how many ticks it has left.
         static string[] Timer(int port, int peerPort) => File.ReadLines("/proc/net/tcp")
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             .Single(columns => columns[1].EndsWith($":{port:X4}", StringComparison.Ordinal)

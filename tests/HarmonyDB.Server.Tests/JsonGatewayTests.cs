@@ -10,7 +10,7 @@ using Xunit;
 namespace HarmonyDB.Server.Tests;
 
 /// <summary>
-/// Etcd's API as JSON over plain HTTP: what is said is etcd's to the letter, since scripts search in it.
+/// The etcd API as JSON over plain HTTP. Responses match etcd's exactly, since scripts search their text.
 /// </summary>
 public sealed class JsonGatewayTests : ServerFixture
 {
@@ -349,7 +349,7 @@ public sealed class JsonGatewayTests : ServerFixture
 
     private Task<HttpResponseMessage> SendAsync(string path, string body)
     {
-        // What curl -d says; the content type is of no account.
+        // The request as curl -d sends it; the content type is ignored.
         var content = new StringContent(body);
         content.Headers.ContentType = new MediaTypeHeaderValue("application/x-www-form-urlencoded");
         return Http.PostAsync(path, content);

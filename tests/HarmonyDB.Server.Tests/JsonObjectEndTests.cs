@@ -18,7 +18,7 @@ public sealed class JsonObjectEndTests
             Assert.False(end.TryFind(new ReadOnlySequence<byte>(text, 0, first), out _));
             Assert.Equal(first > 1, end.IsInside);
 
-            // Whoever looked there again would find an end. A backslash has to wait for what it stands before.
+            // A rescan of these bytes would find an end. A backslash has to wait for the character that it escapes.
             text.AsSpan(0, Math.Max(0, first - 1)).Fill((byte)'}');
             Assert.True(end.TryFind(new ReadOnlySequence<byte>(text), out var found));
             Assert.Equal(Object.Length, found.GetInteger());

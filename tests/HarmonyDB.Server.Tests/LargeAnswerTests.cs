@@ -17,7 +17,7 @@ using Db = HarmonyDB.Client;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>Answers that are large, against a whole node: they wait for room, or are sent in pieces.</summary>
+/// <summary>Large responses, against a whole node: they wait for budget, or are sent in pieces.</summary>
 public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
 {
     private const int TestTimeoutMilliseconds = 60_000;
@@ -286,7 +286,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
         await body.ReadExactlyAsync(new byte[1]);
         var taken = answers.Bytes;
 
-        // Somebody who asks for less, and later, is cut off first.
+        // A later client that requests less is disconnected first.
         using var stopped = await AskAsync(server, EtcdMethods.Range, smaller);
         await UntilFreeAsync(answers, taken);
         await body.ReadExactlyAsync(new byte[valueBytes]);

@@ -80,7 +80,7 @@ public sealed class LeaderRequirementTests : ServerFixture
         Database.Watch = (_, cancellation) => ForeverAsync(cancellation);
         using var careful = await OpenAsync("true");
 
-        // Its folder is closed, and then open again, without a leader yet.
+        // Its directory is closed, and then open again, without a leader yet.
         Database.StatusFailure = notServing;
         Assert.Equal(anew, await EndAsync(careful));
         Assert.Equal(anew, await EndAsync(await OpenAsync("true")));

@@ -65,7 +65,7 @@ public sealed class LeaderlessClientTests : ServerFixture
         EtcdException failed;
         do
         {
-            // On a machine that stands still for a moment one may be under way at the deadline.
+            // On a machine that stalls for a moment one may be in flight at the deadline.
             failed = await Assert.ThrowsAsync<EtcdException>(() => client.PutAsync(new Wire.PutRequest { Key = Key }));
         }
         while (failed.StatusCode == GrpcStatusCode.DeadlineExceeded);

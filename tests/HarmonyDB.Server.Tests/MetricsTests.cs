@@ -7,7 +7,7 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>What a node tells of itself in numbers.</summary>
+/// <summary>The metrics that a node reports.</summary>
 public sealed class MetricsTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("harmony-metrics-").FullName;
@@ -43,7 +43,7 @@ public sealed class MetricsTests : IDisposable
         Assert.Contains("# TYPE harmonydb_raft_leader_changes_total counter", lines);
         Assert.DoesNotContain("harmonydb_store_apply_duration_seconds_count 0", lines);
 
-        // What was counted at the start counts, too, though nobody asked yet.
+        // What was counted at the start counts, too, though nothing has read the metrics yet.
         Assert.Contains(
             lines, l => l.StartsWith("harmonydb_damage_quarantined_total{part=\"store\"} ", StringComparison.Ordinal));
         Assert.Contains(lines, l => l.StartsWith("harmonydb_log_cut_bytes_total ", StringComparison.Ordinal));
@@ -51,7 +51,7 @@ public sealed class MetricsTests : IDisposable
             lines, l => l.StartsWith("harmonydb_store_apply_duration_seconds_count ", StringComparison.Ordinal));
 
         var documented = File.ReadAllText(Path.Combine(FindRoot(), "docs", "monitoring.md"));
-        var names = new ConcurrentBag<string>(); // Other tests' nodes tell it of theirs, on their own threads.
+        var names = new ConcurrentBag<string>(); // Other tests' nodes add theirs, on their own threads.
         using var listener = new MeterListener
         {
             InstrumentPublished = (instrument, _) =>

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>What a node's server has to log is in the node's log: its clients are told to look there.</summary>
+/// <summary>What a node's server has to log is in the node's log: its clients are directed to look there.</summary>
 public sealed class NodeLoggingTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("harmony-logging-").FullName;

@@ -28,7 +28,7 @@ public sealed class RpcInvokerTests
         await invoker.AnswerAsync(call, Path);
         Assert.Equal(GrpcStatus.Ok, call.End);
 
-        // Others are told after it.
+        // Other listeners are notified after it.
         requirement.OnUnmet!(new GrpcStatus(GrpcStatusCode.Unavailable, "It is lost."));
     }
 

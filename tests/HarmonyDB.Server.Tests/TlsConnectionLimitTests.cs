@@ -4,7 +4,7 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>Who has a place on a port with TLS, and that it is given back.</summary>
+/// <summary>Connection slots on a port with TLS, and their release.</summary>
 public sealed class TlsConnectionLimitTests : IDisposable
 {
     private readonly RecordingLoggerFactory _log = new();

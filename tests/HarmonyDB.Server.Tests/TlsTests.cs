@@ -12,7 +12,9 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>The port with TLS: who gets in, who does not, and that everything else is as in clear text.</summary>
+/// <summary>
+/// The port with TLS: which clients are accepted or rejected, and that everything else is as in clear text.
+/// </summary>
 public sealed class TlsTests : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -114,7 +116,7 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task TlsBelow12_IsRefusedForItsVersion(byte minorVersion, byte[] answer)
     {
         // A ClientHello (RFC 5246, section 7.4.1.2) with a suite for each version, and the curve and signatures of our
-        // certificates. The answer is the alert protocol_version, or a ServerHello.
+        // certificates. The response is the alert protocol_version, or a ServerHello.
         byte[] suites = [0, 4, 0xC0, 0x2B, 0xC0, 0x09];
         byte[] extensions = [0, 16, 0, 10, 0, 4, 0, 2, 0, 23, 0, 13, 0, 4, 0, 2, 4, 3];
         byte[] hello = [3, minorVersion, .. new byte[32], 0, .. suites, 1, 0, .. extensions];
@@ -255,7 +257,7 @@ public sealed class TlsTests : IAsyncLifetime
         await using var server = await HarmonyServer.StartAsync(
             _database, new HarmonyServerOptions { Port = 0, Tls = _authority.Server("server below") });
 
-        // By name and twice: only then does a client ask to go on with the session that it had.
+        // By name and twice: only then does a client ask to resume its session.
         for (var i = 0; i < 2; i++)
         {
             using var client = Connect(_authority.Client("client below"), server, "localhost");

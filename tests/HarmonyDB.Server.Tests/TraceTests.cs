@@ -49,7 +49,7 @@ public sealed class TraceTests : ServerFixture
             Assert.False(answer.IsSuccessStatusCode);
         }
 
-        // The answer may be here before its activity has ended.
+        // The response may be here before its activity has ended.
         while (ended.Count < 2)
         {
             await Task.Yield();

@@ -54,7 +54,7 @@ public sealed class WaiterQueueTests
         var turns = new WaiterQueue(database);
         var place = await turns.JoinAsync(Name, Own.Lease, default, default);
 
-        // The second request finds nobody before it; the third takes its time.
+        // The second request finds an empty queue; the third takes its time.
         var written = new TaskCompletionSource();
         var touched = Own with { ModRevision = 4 };
         database.TxnAnswer = header => Joined(header, touched, touched, Own);
@@ -164,7 +164,7 @@ public sealed class WaiterQueueTests
         Assert.Equal("v"u8.ToArray(), place.Own.Value.ToArray());
     }
 
-    // There, whatever waits for a task goes on before the one that completes it does.
+    // There, a task's continuation runs before the code that completes it continues.
     private static Task WithoutContextAsync(Func<Task> test) => Task.Run(test);
 
     /// <summary>

@@ -70,7 +70,7 @@ public sealed class WatchCallerTests
             .GetAsyncEnumerator();
 
     /// <summary>
-    /// As etcd it answers nothing, not even with headers, before it has read a message. Then it says that the watch is
+    /// Like etcd, it sends nothing, not even headers, before it has read a message. Then it says that the watch is
     /// created, and breaks off.
     /// </summary>
     /// <param name="clusters">Of which cluster it is at each call.</param>
@@ -79,7 +79,7 @@ public sealed class WatchCallerTests
         /// <summary>What each call asked for.</summary>
         public List<long> StartRevisions { get; } = [];
 
-        /// <summary>Whether it also says how far it is, to those who want to know.</summary>
+        /// <summary>Whether it also sends progress notifications to watches that request them.</summary>
         public bool TellsProgress { get; init; }
 
         protected override async Task<HttpResponseMessage> SendAsync(

@@ -8,9 +8,7 @@ using Wire = HarmonyDB.Server.Etcd;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>
-/// Who asks a watch over the network how far it is gets an answer, whatever becomes of the connection.
-/// </summary>
+/// <summary>A progress request on a remote watch gets a response, whatever happens to the connection.</summary>
 public sealed class WatchProgressTests : ServerFixture
 {
     private const int TestTimeoutMilliseconds = 60_000;

@@ -9,7 +9,7 @@ using Wire = HarmonyDB.Server.Etcd;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>The watches of a stream: what is asked for, what is told, in which order, and how they end.</summary>
+/// <summary>The watches of a stream: requests, responses, their order, and how watches end.</summary>
 public sealed class WatchServiceTests : ServerFixture
 {
     private readonly Dictionary<string, Channel<WatchResponse>> _told = [];

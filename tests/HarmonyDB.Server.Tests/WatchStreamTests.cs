@@ -51,12 +51,12 @@ public sealed class WatchStreamTests : ServerFixture
         _happens.SetResult();
         await UntilAsync(() => _begun == streams * watchesOfEach && _gathered >= atATime);
 
-        // Whoever does not wait has asked for more by the end of this.
+        // A caller that does not wait has requested more by the end of this.
         await Client.StatusAsync(Server.Url);
         Assert.Equal(atATime, _gathered);
         _ends.SetResult();
 
-        // All at the same time: whoever waits for a place gets it when another one has read.
+        // All at once: a watch that waits for a slot gets it when another has finished reading.
         await Task.WhenAll(callers.Select(async caller =>
         {
             for (var i = 0; i < watchesOfEach; i++)

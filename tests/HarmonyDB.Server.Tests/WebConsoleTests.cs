@@ -3,7 +3,9 @@ using Xunit;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>Who gets the console and its API. The pages themselves are tested in a browser, in tests/console.</summary>
+/// <summary>
+/// Access to the console and its API. The pages themselves are tested in a browser, in tests/console.
+/// </summary>
 public sealed class WebConsoleTests
 {
     [Theory]

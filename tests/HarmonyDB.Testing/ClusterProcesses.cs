@@ -6,8 +6,8 @@ using HarmonyDB.Server.Etcd;
 namespace HarmonyDB.Testing;
 
 /// <summary>
-/// A cluster of node processes on this machine, over the loopback or a network of namespaces, in a folder of its own
-/// that is deleted at the end.
+/// A cluster of node processes on this machine, over the loopback or a network of namespaces, in its own directory that
+/// is deleted at the end.
 /// </summary>
 public sealed class ClusterProcesses : IAsyncDisposable
 {
@@ -56,7 +56,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
         await LeaderAsync(Nodes, cancellationToken);
     }
 
-    /// <summary>A client of some of the nodes. The caller disposes it.</summary>
+    /// <summary>A client for some of the nodes. The caller disposes it.</summary>
     public static EtcdClient Client(TimeSpan requestTimeout, params ReadOnlySpan<NodeProcess> nodes)
     {
         var endpoints = new List<string>();
@@ -65,13 +65,13 @@ public sealed class ClusterProcesses : IAsyncDisposable
             endpoints.Add(node.Endpoint.ToString());
         }
 
-        // Where there is no other node to go to, nothing is won by giving up a connection sooner than the call.
+        // With no other node to fail over to, a connect timeout shorter than the call's gains nothing.
         var options = new EtcdClientOptions { Endpoints = endpoints, RequestTimeout = requestTimeout };
         return new EtcdClient(nodes.Length == 1 ? options with { ConnectTimeout = requestTimeout } : options);
     }
 
     /// <summary>
-    /// Waits until all of some nodes name the same leader, and that leader is one of them and says so itself.
+    /// Waits until all given nodes name the same leader, and that leader is one of them and reports itself as leader.
     /// </summary>
     /// <exception cref="TimeoutException">
     /// They did not within <see cref="ClusterProcessesOptions.ReadyTimeout"/>.
@@ -104,7 +104,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
         async () => await TryStatusAsync(node, cancellationToken) is { } status && status.Header.Revision >= revision,
         cancellationToken);
 
-    /// <summary>What a node says of itself; null when it gives no answer.</summary>
+    /// <summary>Gets a node's status; null if it does not respond.</summary>
     public async Task<StatusResponse?> TryStatusAsync(NodeProcess node, CancellationToken cancellationToken)
     {
         try
@@ -113,7 +113,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
         }
         catch (EtcdException)
         {
-            // Not up yet, or just killed: the caller asks again until its own deadline.
+            // Not up yet, or just killed: the caller retries until its own deadline.
             return null;
         }
     }
@@ -121,7 +121,7 @@ public sealed class ClusterProcesses : IAsyncDisposable
     /// <summary>
     /// Prepares a node that joins once it is started; its raft address must have been added to the cluster by then.
     /// </summary>
-    /// <param name="members">Whom it is told of: members by the time it starts.</param>
+    /// <param name="members">The peers in its configuration; they must be members by the time it starts.</param>
     /// <exception cref="InvalidOperationException">
     /// There were <see cref="ClusterProcessesOptions.JoiningNodes"/> already.
     /// </exception>
@@ -137,10 +137,10 @@ public sealed class ClusterProcesses : IAsyncDisposable
         return _joining[^1];
     }
 
-    /// <summary>From now on it is no surprise if a node ends: it was removed.</summary>
+    /// <summary>Allows a node to exit from now on, because it was removed.</summary>
     public void MayEnd(NodeProcess node) => _mayEnd.Add(node);
 
-    /// <summary>A node's place in the order of their names, from 0.</summary>
+    /// <summary>A node's index in name order, from 0.</summary>
     public static int PositionOf(NodeProcess node) => int.Parse(node.Name.AsSpan(1), CultureInfo.InvariantCulture) - 1;
 
     /// <summary>Where a node's remoting listens.</summary>
@@ -216,8 +216,8 @@ public sealed class ClusterProcesses : IAsyncDisposable
             _options.ProgramFolder, wrapper);
     }
 
-    // As in an application that has a cluster already. A member is missed soon, so that whoever took that for a reason
-    // to vote without it would be seen to.
+    // As in an application that already has a cluster. Failure detection is fast, so that the test would expose any
+    // code that drops an unreachable member from the quorum.
     private string AkkaCluster() => $$"""
         harmony.cluster {
           members-from-akka-cluster = on

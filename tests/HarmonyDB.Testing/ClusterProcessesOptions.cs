@@ -10,13 +10,13 @@ public sealed record ClusterProcessesOptions
     public int JoiningNodes { get; init; }
 
     /// <summary>
-    /// A folder on the disk that is to be used; null for the system's temporary folder. What is created in it is
+    /// A directory on the disk that is to be used; null for the system's temporary directory. What is created in it is
     /// deleted at the end.
     /// </summary>
     public string? ParentFolder { get; init; }
 
     /// <summary>
-    /// The folder with the build of <c>harmony</c> that is run; by default the one that was built with this program.
+    /// The directory with the build of <c>harmony</c> that is run; by default the one that was built with this program.
     /// </summary>
     public string ProgramFolder { get; init; } = AppContext.BaseDirectory;
 
@@ -24,19 +24,19 @@ public sealed record ClusterProcessesOptions
     public string ExtraConfiguration { get; init; } = "";
 
     /// <summary>
-    /// A command and its arguments that each node is run under, for the folder of that node; none by default.
+    /// A command and its arguments that each node is run under, for the directory of that node; none by default.
     /// </summary>
     public Func<string, IReadOnlyList<string>> Wrapper { get; init; } = _ => [];
 
     /// <summary>
-    /// The data folder of a node, by its name; null for a folder <c>data</c> in the node's own. Whoever chooses it also
-    /// deletes it.
+    /// The data directory of a node, by its name; null for a directory <c>data</c> in the node's own. The caller that
+    /// chooses it also deletes it.
     /// </summary>
     public Func<string, string>? DataFolder { get; init; }
 
     /// <summary>
-    /// A network that each node gets a namespace of, joining ones too; null for the loopback. Whoever made it disposes
-    /// it, after the cluster.
+    /// A network that each node gets a namespace of, joining ones too; null for the loopback. Its creator disposes it,
+    /// after the cluster.
     /// </summary>
     public NetworkNamespaces? Network { get; init; }
 

@@ -3,8 +3,7 @@ using System.Globalization;
 namespace HarmonyDB.Testing;
 
 /// <summary>
-/// What a program measured: first a table for people, then a line <c>figure NAME VALUE UNIT</c> each for whoever
-/// collects them.
+/// What a program measured: first a table for people, then a line <c>figure NAME VALUE UNIT</c> each for scripts.
 /// </summary>
 public sealed class Figures
 {

@@ -76,7 +76,7 @@ public sealed class LoopFileSystem : IDisposable
 
     /// <summary>Makes a new file system and mounts it.</summary>
     /// <param name="imageFile">The file to create; it is sparse.</param>
-    /// <param name="mountPoint">A folder to create.</param>
+    /// <param name="mountPoint">A directory to create.</param>
     /// <param name="lengthBytes">Its size.</param>
     /// <param name="makeFileSystem">What makes the file system, without the image file.</param>
     /// <exception cref="InvalidOperationException">The system refused.</exception>
@@ -93,10 +93,11 @@ public sealed class LoopFileSystem : IDisposable
     }
 
     /// <summary>
-    /// Mounts an image that has a file system already; what was going on in it when it was copied is recovered by that.
+    /// Mounts an image that has a file system already; mounting recovers the operations that were in progress when it
+    /// was copied.
     /// </summary>
     /// <param name="imageFile">The image.</param>
-    /// <param name="mountPoint">A folder, created if missing.</param>
+    /// <param name="mountPoint">A directory, created if missing.</param>
     /// <param name="options">More mount options, such as <c>nouuid</c>.</param>
     /// <exception cref="InvalidOperationException">The system refused.</exception>
     public static LoopFileSystem Mount(string imageFile, string mountPoint, params IReadOnlyList<string> options)
@@ -107,8 +108,8 @@ public sealed class LoopFileSystem : IDisposable
     }
 
     /// <summary>
-    /// Freezes it for a time: whoever writes or flushes waits in the kernel until it is over. The thaw does not depend
-    /// on this process.
+    /// Freezes it for a time: writes and flushes block in the kernel until it is over. The thaw does not depend on this
+    /// process.
     /// </summary>
     /// <param name="duration">For how long.</param>
     /// <param name="cancellationToken">Thaws it at once.</param>
@@ -144,7 +145,7 @@ public sealed class LoopFileSystem : IDisposable
     }
 
     /// <summary>
-    /// The device cannot read, from now on, what lies behind its first part. Nothing can be written any more, and the
+    /// The device cannot read, from now on, anything beyond its first region. Nothing can be written any more, and the
     /// system has forgotten what it had read.
     /// </summary>
     /// <param name="readableBytes">How much of it is left.</param>

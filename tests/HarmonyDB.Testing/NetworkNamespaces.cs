@@ -4,34 +4,30 @@ using System.Globalization;
 namespace HarmonyDB.Testing;
 
 /// <summary>
-/// A small network of its own on this machine, that can be cut: a network namespace for each node, with two interfaces.
-/// One leads to the other nodes, over a switch (a bridge) from which it can be unplugged; one leads here, and is never
-/// cut, so that clients reach both sides of a partition. Needs root and iproute2.
+/// A small private network on this machine that can be partitioned: a network namespace for each node, with two
+/// interfaces. One connects to the other nodes over a switch (a bridge), from which it can be unplugged. The other
+/// connects to the host and is never cut, so that clients reach both sides of a partition. Needs root and iproute2.
 /// </summary>
 /// <remarks>
-/// <para>
-/// For one thread. A partition drops what is sent across it in silence, as a failed switch does: connections stay open
-/// and learn of it by their time-outs. Cut and whole again are in force when the method returns; what was on its way
-/// already may still arrive.
-/// </para>
-/// <para>
-/// Everything it makes has a name that begins with <see cref="Prefix"/> and goes away by that name when it is disposed:
-/// end the processes in it before. Should this process end without that, even by SIGKILL, a guard (a shell that waits
-/// for the end of its input) does the same; and whatever an earlier process left behind all the same is removed by the
-/// next <see cref="Create"/>.
-/// </para>
+/// <para>Not thread-safe. A partition silently drops traffic, as a failed switch does: connections stay open and notice
+/// only through their timeouts. Partitioning and healing are in effect when the method returns; packets already in
+/// flight may still arrive.</para>
+/// <para>Everything it creates has a name that begins with <see cref="Prefix"/>, and is removed by that name on
+/// disposal: stop the processes in it first. If this process exits without disposing, even by SIGKILL, a guard (a shell
+/// that waits for the end of its input) removes it. Anything that an earlier process still left behind is removed by
+/// the next <see cref="Create"/>.</para>
 /// </remarks>
 public sealed class NetworkNamespaces : IDisposable
 {
-    /// <summary>Most nodes in one network.</summary>
+    /// <summary>The maximum number of nodes in one network.</summary>
     public const int NodesMaximum = 9;
 
     private const int FirstNetwork = 200;
     private const int LastNetwork = 254;
     private const string CommandSeconds = "20";
 
-    // Whatever begins with the prefix: namespaces, then links. Deleting one end of a pair deletes the other, so a
-    // second deletion may find nothing.
+    // Removes everything that begins with the prefix: namespaces, then links. Deleting one end of a pair deletes the
+    // other, so a second deletion may find nothing.
     private const string RemoveScript = """
         for n in $(ip netns list | cut -d' ' -f1 | grep "^$0"); do ip netns del "$n"; done
         for l in $(ip -o link | cut -d: -f2 | tr -d ' ' | cut -d@ -f1 | grep "^$0"); do
@@ -40,7 +36,7 @@ public sealed class NetworkNamespaces : IDisposable
         exit 0
         """;
 
-    // The signals a terminal sends to the group are not for it: it must live as long as what it guards.
+    // The guard ignores the signals that a terminal sends to the group: it must live as long as the process it guards.
     private const string GuardScript =
         $"trap '' INT TERM HUP; read -r done; [ \"$done\" = done ] || sleep 1; {RemoveScript}";
 
@@ -71,7 +67,7 @@ public sealed class NetworkNamespaces : IDisposable
     /// <summary>Number of nodes.</summary>
     public int Count { get; }
 
-    /// <summary>Why this machine cannot make one; null if it can. Tries all of it.</summary>
+    /// <summary>Why this machine cannot create such a network; null if it can. Tries every step.</summary>
     public static string? Obstacle()
     {
         if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
@@ -96,7 +92,7 @@ public sealed class NetworkNamespaces : IDisposable
 
     /// <summary>Makes a network; all nodes reach each other.</summary>
     /// <param name="nodes">How many, 1 to <see cref="NodesMaximum"/>.</param>
-    /// <exception cref="InvalidOperationException">The system refused; nothing is left behind.</exception>
+    /// <exception cref="InvalidOperationException">The OS rejected a step; nothing is left behind.</exception>
     public static NetworkNamespaces Create(int nodes)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(nodes, 1);
@@ -120,21 +116,18 @@ public sealed class NetworkNamespaces : IDisposable
     /// <summary>Name of a node's namespace, for <c>ip netns exec</c>.</summary>
     public string Name(int node) => string.Create(CultureInfo.InvariantCulture, $"{Prefix}n{node + 1}");
 
-    /// <summary>A node's address as the other nodes see it; not to be reached from here.</summary>
+    /// <summary>A node's address as the other nodes see it; unreachable from the host.</summary>
     public string PeerAddress(int node) => string.Create(CultureInfo.InvariantCulture, $"10.{_network}.0.{node + 1}");
 
     /// <summary>A node's address as clients on this machine see it; never cut.</summary>
     public string ClientAddress(int node) => string.Create(CultureInfo.InvariantCulture, $"10.{_network}.1.{node + 1}");
 
-    /// <summary>
-    /// The command that a program and its arguments are put after, to run in a node's namespace under the same process
-    /// id.
-    /// </summary>
+    /// <summary>The command prefix that runs a program in a node's namespace under the same process id.</summary>
     public IReadOnlyList<string> Wrapper(int node) => ["ip", "netns", "exec", Name(node)];
 
     /// <summary>
-    /// Nodes of one group reach each other and nobody else; nodes in no group reach nobody. Replaces the partition
-    /// before it. One-way cuts stay.
+    /// Nodes of one group reach only each other; nodes in no group are isolated. Replaces the previous partition.
+    /// One-way cuts remain.
     /// </summary>
     /// <param name="groups">Disjoint groups of positions, counted from 0.</param>
     public void Partition(params IReadOnlyList<IReadOnlyList<int>> groups)
@@ -153,7 +146,7 @@ public sealed class NetworkNamespaces : IDisposable
             }
         }
 
-        // First everything is unplugged: in between, nodes of different groups must not meet in one switch.
+        // Unplug everything first: nodes of different groups must not share a switch in between.
         for (var node = 0; node < Count; node++)
         {
             Ip("link", "set", PeerCable(node), "nomaster");
@@ -172,12 +165,12 @@ public sealed class NetworkNamespaces : IDisposable
     public void Isolate(params IReadOnlyList<int> nodes) => Partition([.. Enumerable.Range(0, Count).Except(nodes)]);
 
     /// <summary>
-    /// Takes a node's link to the others down, so that its kernel sees it (no carrier): connections learn of it sooner
-    /// than of a partition.
+    /// Takes a node's link to the others down, so that its kernel sees it (no carrier): connections notice it sooner
+    /// than a partition.
     /// </summary>
     public void TakeLinkDown(int node) => Ip("link", "set", PeerCable(node), "down");
 
-    /// <summary>Drops what one node sends to another; the other way goes on.</summary>
+    /// <summary>Drops what one node sends to another; the other direction keeps working.</summary>
     public void CutOneWay(int from, int to)
     {
         if (_oneWayCuts.Add((from, to)))
@@ -186,7 +179,7 @@ public sealed class NetworkNamespaces : IDisposable
         }
     }
 
-    /// <summary>Makes the network whole again.</summary>
+    /// <summary>Restores all connectivity.</summary>
     public void Heal()
     {
         foreach (var (from, to) in _oneWayCuts)
@@ -262,7 +255,7 @@ public sealed class NetworkNamespaces : IDisposable
         var count = LastNetwork - FirstNetwork + 1;
         for (var i = 0; i < count; i++)
         {
-            // Two runs that begin together do not begin at the same number.
+            // Two concurrent runs start at different numbers.
             var candidate = FirstNetwork + ((Environment.ProcessId + i) % count);
             if (!taken.Contains(
                 string.Create(CultureInfo.InvariantCulture, $"10.{candidate}."), StringComparison.Ordinal))
@@ -275,7 +268,8 @@ public sealed class NetworkNamespaces : IDisposable
             $"Every network from 10.{FirstNetwork} to 10.{LastNetwork} has a route already.");
     }
 
-    // Those of processes that are gone. A process id that was given anew keeps them for as long as that one lives.
+    // Removes the networks of processes that have exited. If a process id was reused, its network stays until that
+    // process exits.
     private static void RemoveOrphans()
     {
         foreach (var line in SystemCommand.Run("timeout", CommandSeconds, "ip", "netns", "list")

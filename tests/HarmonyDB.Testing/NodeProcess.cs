@@ -2,7 +2,7 @@ namespace HarmonyDB.Testing;
 
 /// <summary>
 /// A node that runs as a process of its own: <c>harmony start --config FILE</c>. It can be killed and started again
-/// over the same folder.
+/// over the same directory.
 /// </summary>
 /// <remarks>For one thread. Disposing it kills the process if it runs; never any other.</remarks>
 public sealed class NodeProcess : IDisposable
@@ -39,13 +39,13 @@ public sealed class NodeProcess : IDisposable
     /// <summary>The node's configured name.</summary>
     public string Name { get; }
 
-    /// <summary>Folder with its configuration and what it printed.</summary>
+    /// <summary>Directory with its configuration and what it printed.</summary>
     public string Folder { get; }
 
     /// <summary>Its settings.</summary>
     public string ConfigurationFile { get; }
 
-    /// <summary>Its data folder.</summary>
+    /// <summary>Its data directory.</summary>
     public string DataFolder { get; }
 
     /// <summary>The address at which it serves clients: the loopback, unless it has a network of its own.</summary>

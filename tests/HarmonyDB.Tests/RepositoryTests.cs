@@ -3,7 +3,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests;
 
-/// <summary>What the repository promises of itself, checked on its own text.</summary>
+/// <summary>The repository's own conventions, checked on its files.</summary>
 public sealed partial class RepositoryTests
 {
     /// <summary>The root directory of the repository.</summary>

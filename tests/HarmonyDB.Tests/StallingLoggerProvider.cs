@@ -11,7 +11,7 @@ internal sealed class StallingLoggerProvider(string eventName) : ILoggerProvider
     /// <summary>Ends when the thread is held.</summary>
     public Task HasBegun => _begun.Task;
 
-    /// <summary>Lets the thread go on.</summary>
+    /// <summary>Releases the thread.</summary>
     public void End() => _ended.Set();
 
     public ILogger CreateLogger(string categoryName) => this;
@@ -37,6 +37,6 @@ internal sealed class StallingLoggerProvider(string eventName) : ILoggerProvider
         }
     }
 
-    // Of the host, or of the test: either way nobody waits for ever.
+    // Of the host, or of the test: either way no thread waits for ever.
     public void Dispose() => _ended.Set();
 }

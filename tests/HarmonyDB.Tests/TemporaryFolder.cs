@@ -1,6 +1,6 @@
 namespace HarmonyDB.Tests;
 
-/// <summary>A folder on the machine's disk, for this user alone, that is deleted at the end.</summary>
+/// <summary>A directory on the machine's disk, for this user alone, that is deleted at the end.</summary>
 public sealed class TemporaryFolder : IDisposable
 {
     public string FullPath { get; } = Directory.CreateTempSubdirectory("harmony-test-").FullName;

@@ -15,7 +15,7 @@ public sealed class WeaveMutants : Task
     [Required]
     public string Bank { get; set; }
 
-    /// <summary>The folder that the paths in the bank begin at.</summary>
+    /// <summary>The directory that the paths in the bank begin at.</summary>
     [Required]
     public string Root { get; set; }
 
@@ -92,7 +92,7 @@ public sealed class WeaveMutants : Task
             }
             if (line[0] == '-' || line[0] == '+')
             {
-                // A text to be replaced begins a new edit, unless it goes on from the line before.
+                // A text to be replaced begins a new edit, unless it continues from the line before.
                 if (line[0] == '-' && (edit == null || edit.New != null))
                 {
                     edit = new Edit { Id = id, File = file };

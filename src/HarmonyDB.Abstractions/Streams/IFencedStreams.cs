@@ -3,12 +3,14 @@ namespace HarmonyDB.Client;
 /// <summary>The streams of a node, with what the persistence plugins need to fence an actor. Thread-safe.</summary>
 internal interface IFencedStreams : IEventStreams
 {
-    /// <summary>A stream's version, and the cluster that has served it: 0 if the member does not say.</summary>
+    /// <summary>
+    /// Gets a stream's version, and the id of the cluster that served it: 0 if the member does not report it.
+    /// </summary>
     Task<(StreamVersion Version, ulong ClusterId)> GetVersionAndClusterAsync(
         string stream, CancellationToken cancellationToken);
 
     /// <summary>
-    /// The newest matching snapshot, and the cluster that has served it: 0 if the member does not say.
+    /// The newest matching snapshot, and the id of the cluster that served it: 0 if the member does not report it.
     /// </summary>
     Task<(StreamSnapshot? Snapshot, ulong ClusterId)> LoadSnapshotAndClusterAsync(
         string stream, SnapshotCriteria criteria, CancellationToken cancellationToken);

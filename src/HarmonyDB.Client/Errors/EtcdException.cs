@@ -22,10 +22,10 @@ public sealed class EtcdException : Exception
     /// </summary>
     public GrpcStatusCode StatusCode { get; }
 
-    /// <summary>The node's own words.</summary>
+    /// <summary>The node's error message, verbatim.</summary>
     public string Detail { get; }
 
-    /// <summary>The node that was asked last.</summary>
+    /// <summary>The node that was tried last.</summary>
     public Uri Endpoint { get; }
 
     /// <summary>False when it is certain that nothing was written. Always false for reads.</summary>
@@ -35,8 +35,8 @@ public sealed class EtcdException : Exception
     public bool IsTransient => StatusCode != GrpcStatusCode.Cancelled && RemoteFailures.Of(this).IsTransient;
 
     /// <summary>
-    /// Whether the node said that it knows no leader, or makes its store anew. Another does better, or it does itself
-    /// in a moment.
+    /// Whether the node reported that it knows no leader, or is rebuilding its store. Another node may succeed, or the
+    /// same one shortly.
     /// </summary>
     internal bool IsWithoutLeader =>
         StatusCode == GrpcStatusCode.Unavailable

@@ -4,7 +4,7 @@ using HarmonyDB.Server.Grpc;
 namespace HarmonyDB.Server.Client;
 
 /// <summary>
-/// From what a node said of a failed call to the exception that it had: the way of <see cref="EtcdErrors"/> back.
+/// Maps a node's error response back to the original exception: the inverse of <see cref="EtcdErrors"/>.
 /// </summary>
 internal static class RemoteFailures
 {
@@ -44,13 +44,16 @@ internal static class RemoteFailures
         };
     }
 
-    /// <summary>For work on a node's own store. Of anything else etcd says the same when there is no quorum.</summary>
+    /// <summary>
+    /// Maps a failure of an operation on a node's own store. For other operations etcd returns the same error when
+    /// there is no quorum.
+    /// </summary>
     public static HarmonyException OfOwnStore(EtcdException failure) =>
         !failure.MayHaveHappened && failure.Detail == EtcdErrors.TimedOut.Message
             ? new NodeTimeoutException(failure.Message, failure)
             : Of(failure);
 
-    /// <summary>For a watch that a node does not take, or ends.</summary>
+    /// <summary>Maps the reason of a watch that a node rejects or cancels.</summary>
     public static HarmonyException OfCancelledWatch(string reason) =>
         ByText.TryGetValue(reason, out var create)
             ? create(reason, new InvalidOperationException(reason))
@@ -71,7 +74,7 @@ internal static class RemoteFailures
             [EtcdErrors.FutureRevision.Message] = (message, cause) => new FutureRevisionException(message, cause),
         };
 
-        // The texts of Malformed and KeyTooLarge vary, and Busy has that of too many requests.
+        // The messages of Malformed and KeyTooLarge vary, and Busy uses the message for too many requests.
         foreach (var reason in Enum.GetValues<InvalidRequestReason>()
             .Where(r => r is not InvalidRequestReason.Malformed and not InvalidRequestReason.KeyTooLarge))
         {

@@ -19,7 +19,7 @@ namespace HarmonyDB.Server.Client;
 /// </remarks>
 public sealed partial class EtcdClient : IDisposable
 {
-    // For what reads or moves all that a node has.
+    // For operations on a node's whole store.
     private static readonly TimeSpan MaintenanceTimeout = TimeSpan.FromDays(1);
 
     private readonly HttpClient _http;
@@ -29,7 +29,7 @@ public sealed partial class EtcdClient : IDisposable
     private readonly bool _ownsConnections = true;
     private readonly CancellationTokenSource _disposed;
 
-    // Shared by all clients over the same connections: what one learns of a node they all know.
+    // Shared by all clients over the same connections, so that a failover by one applies to all.
     private readonly StrongBox<int> _current;
 
     /// <summary>Creates a client. Connections are made when the first call needs them.</summary>
@@ -70,7 +70,7 @@ public sealed partial class EtcdClient : IDisposable
     /// <summary>The nodes, in the order given.</summary>
     public IReadOnlyList<Uri> Endpoints { get; }
 
-    /// <summary>The node that answered last, or the one to be asked next.</summary>
+    /// <summary>The node that responded last, or the one to be asked next.</summary>
     internal Uri Current => Endpoints[Volatile.Read(ref _current.Value)];
 
     /// <summary>For the calls of services other than etcd's.</summary>
@@ -80,8 +80,8 @@ public sealed partial class EtcdClient : IDisposable
     internal TimeSpan RequestTimeout => _timeout;
 
     /// <summary>
-    /// A client over the same connections that gives each call another deadline, but for those that take as long as
-    /// they take. Nothing to dispose.
+    /// Returns a client over the same connections with another deadline for each call, except for long-running calls.
+    /// It needs no disposal.
     /// </summary>
     /// <param name="timeout">How long a call may take in all: over 0, at most a day.</param>
     public EtcdClient WithTimeout(TimeSpan timeout)
@@ -92,7 +92,7 @@ public sealed partial class EtcdClient : IDisposable
     }
 
     /// <summary>Reads a key or a range.</summary>
-    /// <exception cref="EtcdException">The call failed on every node that could be asked.</exception>
+    /// <exception cref="EtcdException">The call failed on every node that could be tried.</exception>
     public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken = default)
         => CallAsync(
             EtcdMethods.Range,
@@ -102,14 +102,14 @@ public sealed partial class EtcdClient : IDisposable
             needsLeader: request is { Serializable: false },
             cancellationToken);
 
-    /// <summary>Stores a value under a key. Cancelling leaves the outcome open.</summary>
+    /// <summary>Stores a value under a key. Cancelling leaves the outcome unknown.</summary>
     /// <exception cref="EtcdException">
     /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether the write may have taken effect.
     /// </exception>
     public Task<PutResponse> PutAsync(PutRequest request, CancellationToken cancellationToken = default)
         => WriteAsync(EtcdMethods.Put, request, PutResponse.Parser, cancellationToken);
 
-    /// <summary>Deletes a key or a range. Cancelling leaves the outcome open.</summary>
+    /// <summary>Deletes a key or a range. Cancelling leaves the outcome unknown.</summary>
     /// <exception cref="EtcdException">
     /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether the delete may have taken effect.
     /// </exception>
@@ -117,13 +117,13 @@ public sealed partial class EtcdClient : IDisposable
         DeleteRangeRequest request, CancellationToken cancellationToken = default) =>
         WriteAsync(EtcdMethods.DeleteRange, request, DeleteRangeResponse.Parser, cancellationToken);
 
-    /// <summary>Creates a lease. Cancelling leaves the outcome open.</summary>
+    /// <summary>Creates a lease. Cancelling leaves the outcome unknown.</summary>
     /// <inheritdoc cref="PutAsync" path="/exception"/>
     public Task<LeaseGrantResponse> LeaseGrantAsync(
         LeaseGrantRequest request, CancellationToken cancellationToken = default) =>
         WriteAsync(EtcdMethods.LeaseGrant, request, LeaseGrantResponse.Parser, cancellationToken);
 
-    /// <summary>Ends a lease, and deletes its keys. Cancelling leaves the outcome open.</summary>
+    /// <summary>Revokes a lease, and deletes its keys. Cancelling leaves the outcome unknown.</summary>
     /// <inheritdoc cref="PutAsync" path="/exception"/>
     public Task<LeaseRevokeResponse> LeaseRevokeAsync(
         LeaseRevokeRequest request, CancellationToken cancellationToken = default) =>
@@ -190,7 +190,7 @@ public sealed partial class EtcdClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(request);
 
-        // As in etcd, reads that all do without a quorum do so together, too.
+        // As in etcd, a transaction whose reads are all serializable is serializable too.
         var isLocal = request.Success.Count + request.Failure.Count > 0
             && request.Success.Concat(request.Failure).All(o => o.RequestRange is { Serializable: true });
         return CallAsync(
@@ -202,7 +202,7 @@ public sealed partial class EtcdClient : IDisposable
             cancellationToken);
     }
 
-    /// <summary>Lets the history before a revision go. Cancelling leaves the outcome open.</summary>
+    /// <summary>Compacts the history before a revision. Cancelling leaves the outcome unknown.</summary>
     /// <exception cref="EtcdException">
     /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether it may have taken effect.
     /// </exception>
@@ -217,10 +217,10 @@ public sealed partial class EtcdClient : IDisposable
     /// <param name="request">What to watch.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>
-    /// First that the watch is created; then events, those of one revision together; and how far the watch is, if asked
-    /// for. It ends by itself only after a response that says it is canceled:
-    /// <see cref="WatchResponse.CompactRevision"/> is the oldest revision to watch from then, or
-    /// <see cref="WatchResponse.CancelReason"/> says why.
+    /// First a response that confirms the creation; then events, grouped by revision; and progress notifications, if
+    /// requested. The sequence ends by itself only after a canceled response: then
+    /// <see cref="WatchResponse.CompactRevision"/> is the oldest revision that can be watched, or
+    /// <see cref="WatchResponse.CancelReason"/> gives the reason.
     /// </returns>
     /// <exception cref="EtcdException">
     /// No node was reachable at the start, the watch was rejected, or the endpoints now belong to another cluster, such
@@ -230,7 +230,7 @@ public sealed partial class EtcdClient : IDisposable
         WatchCreateRequest request, CancellationToken cancellationToken = default) =>
         WatchAsync(request, null, cancellationToken);
 
-    /// <summary>The same, with something by which the watch can be asked how far it is.</summary>
+    /// <summary>The same, with a handle for progress requests.</summary>
     internal IAsyncEnumerable<WatchResponse> WatchAsync(
         WatchCreateRequest request, HarmonyDB.Client.WatchProgress? progress, CancellationToken cancellationToken)
     {
@@ -239,7 +239,7 @@ public sealed partial class EtcdClient : IDisposable
     }
 
     /// <summary>The members of the cluster.</summary>
-    /// <exception cref="EtcdException">The call failed on every node that could be asked.</exception>
+    /// <exception cref="EtcdException">The call failed on every node that could be tried.</exception>
     public Task<MemberListResponse> MemberListAsync(
         MemberListRequest request, CancellationToken cancellationToken = default)
         => CallAsync(
@@ -250,7 +250,7 @@ public sealed partial class EtcdClient : IDisposable
             needsLeader: request is { Linearizable: true },
             cancellationToken);
 
-    /// <summary>Adds a member. Cancelling leaves the outcome open.</summary>
+    /// <summary>Adds a member. Cancelling leaves the outcome unknown.</summary>
     /// <exception cref="EtcdException">
     /// The call failed; <see cref="EtcdException.MayHaveHappened"/> says whether the change may have been made.
     /// </exception>
@@ -258,19 +258,19 @@ public sealed partial class EtcdClient : IDisposable
         MemberAddRequest request, CancellationToken cancellationToken = default) =>
         WriteAsync(EtcdMethods.MemberAdd, request, MemberAddResponse.Parser, cancellationToken);
 
-    /// <summary>Removes a member. Cancelling leaves the outcome open.</summary>
+    /// <summary>Removes a member. Cancelling leaves the outcome unknown.</summary>
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
     public Task<MemberRemoveResponse> MemberRemoveAsync(
         MemberRemoveRequest request, CancellationToken cancellationToken = default) =>
         WriteAsync(EtcdMethods.MemberRemove, request, MemberRemoveResponse.Parser, cancellationToken);
 
-    /// <summary>Changes a member's peer URL. Cancelling leaves the outcome open.</summary>
+    /// <summary>Changes a member's peer URL. Cancelling leaves the outcome unknown.</summary>
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
     public Task<MemberUpdateResponse> MemberUpdateAsync(
         MemberUpdateRequest request, CancellationToken cancellationToken = default) =>
         WriteAsync(EtcdMethods.MemberUpdate, request, MemberUpdateResponse.Parser, cancellationToken);
 
-    /// <summary>Gives a learner a vote. Cancelling leaves the outcome open.</summary>
+    /// <summary>Promotes a learner to a voter. Cancelling leaves the outcome unknown.</summary>
     /// <inheritdoc cref="MemberAddAsync" path="/exception"/>
     public Task<MemberPromoteResponse> MemberPromoteAsync(
         MemberPromoteRequest request, CancellationToken cancellationToken = default) =>
@@ -286,7 +286,7 @@ public sealed partial class EtcdClient : IDisposable
             leader, EtcdMethods.MoveLeader, request, MoveLeaderResponse.Parser, isWrite: true, deadline);
     }
 
-    /// <summary>What one node says of itself. Asks no other in its place.</summary>
+    /// <summary>The status of one node, without failover.</summary>
     /// <exception cref="EtcdException">The call failed.</exception>
     public async Task<StatusResponse> StatusAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
@@ -307,7 +307,7 @@ public sealed partial class EtcdClient : IDisposable
             cancellationToken);
 
     /// <summary>
-    /// The alarms of all members, as one node knows them, or a change of one. Asks no other in its place.
+    /// Lists the alarms of all members as one node knows them, or raises or clears one. It does not fail over.
     /// </summary>
     /// <exception cref="EtcdException">The call failed.</exception>
     public async Task<AlarmResponse> AlarmAsync(
@@ -334,9 +334,7 @@ public sealed partial class EtcdClient : IDisposable
             EtcdMethods.Alarm, request, AlarmResponse.Parser, isWrite, needsLeader: isWrite, cancellationToken);
     }
 
-    /// <summary>
-    /// Makes the store file of one node shorter. Asks no other in its place. Takes as long as it takes, up to a day.
-    /// </summary>
+    /// <summary>Shrinks the store file of one node. It does not fail over, and may take up to a day.</summary>
     /// <exception cref="EtcdException">The call failed.</exception>
     public async Task<DefragmentResponse> DefragmentAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
@@ -350,7 +348,7 @@ public sealed partial class EtcdClient : IDisposable
             deadline);
     }
 
-    /// <summary>The hash of all that is replicated, on one node. Asks no other in its place.</summary>
+    /// <summary>The hash of one node's replicated state, without failover.</summary>
     /// <exception cref="EtcdException">The call failed.</exception>
     public async Task<HashResponse> HashAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
@@ -360,8 +358,8 @@ public sealed partial class EtcdClient : IDisposable
     }
 
     /// <summary>
-    /// The hash of what one node can read at a revision, 0 for its newest. Asks no other in its place. It reads
-    /// everything: takes as long as it takes, up to a day.
+    /// Gets the hash of one node's keyspace at a revision, 0 for its newest. It does not fail over. It reads
+    /// everything, and may take up to a day.
     /// </summary>
     /// <exception cref="EtcdException">The call failed.</exception>
     public async Task<HashKVResponse> HashKVAsync(
@@ -374,12 +372,12 @@ public sealed partial class EtcdClient : IDisposable
     }
 
     /// <summary>
-    /// A snapshot of one node, part by part; the last part is the SHA-256 of all others, and has no bytes remaining.
-    /// Asks no other in its place.
+    /// Streams a snapshot of one node in chunks. The last chunk is the SHA-256 of all others, and has no bytes
+    /// remaining. It does not fail over.
     /// </summary>
     /// <param name="endpoint">The node.</param>
-    /// <param name="cancellationToken">Ends it; what came by then is no snapshot.</param>
-    /// <exception cref="EtcdException">The call failed, or broke off.</exception>
+    /// <param name="cancellationToken">Cancels the stream; the chunks received so far are not a valid snapshot.</param>
+    /// <exception cref="EtcdException">The call failed or was interrupted.</exception>
     public async IAsyncEnumerable<SnapshotResponse> SnapshotAsync(
         Uri endpoint, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -393,7 +391,7 @@ public sealed partial class EtcdClient : IDisposable
     }
 
     /// <summary>
-    /// Asks one node's <c>/health</c>. A node that cannot be reached is one that is not healthy, with the reason.
+    /// Asks one node's <c>/health</c>. A node that cannot be reached is reported as unhealthy, with the reason.
     /// </summary>
     public async Task<NodeHealth> HealthAsync(Uri endpoint, CancellationToken cancellationToken = default)
     {
@@ -501,8 +499,8 @@ public sealed partial class EtcdClient : IDisposable
                 Volatile.Write(ref _current.Value, (index + 1) % Endpoints.Count);
                 isWithoutLeader |= exception.IsWithoutLeader;
 
-                // An election is waited out, in turns of all nodes. What the deadline cuts off may have happened: so as
-                // to be certain, nothing begins shortly before it.
+                // Wait out an election by trying all nodes in rounds. A call that the deadline interrupts has an
+                // unknown outcome, so no attempt starts shortly before the deadline.
                 var isTurnOver = (attempt + 1) % Endpoints.Count == 0;
                 if (!CanAskAnother(exception) || deadline.IsOver || (isTurnOver && !isWithoutLeader)
                     || (isWithoutLeader && deadline.Remaining < _timeout / 10))
@@ -520,14 +518,14 @@ public sealed partial class EtcdClient : IDisposable
             }
             catch (ObjectDisposedException exception) when (attempt > 0)
             {
-                // Between two attempts: this call was under way, too.
+                // Between two attempts: this call was in progress, too.
                 throw CallFailure.Disposed(exception).ToException(Endpoints[index]);
             }
         }
     }
 
     /// <summary>
-    /// A write that may have happened is never sent again: the caller must know that the outcome is open.
+    /// A write that may have taken effect is never resent: the caller must learn that the outcome is unknown.
     /// </summary>
     private static bool CanAskAnother(EtcdException exception) =>
         exception.StatusCode == GrpcStatusCode.Unavailable && !exception.MayHaveHappened;

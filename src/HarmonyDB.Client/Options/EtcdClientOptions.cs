@@ -1,6 +1,6 @@
 namespace HarmonyDB.Server.Client;
 
-/// <summary>Whom an <see cref="EtcdClient"/> asks, and how long it waits.</summary>
+/// <summary>The endpoints and timeouts of an <see cref="EtcdClient"/>.</summary>
 public sealed record EtcdClientOptions
 {
     /// <summary>
@@ -10,7 +10,7 @@ public sealed record EtcdClientOptions
     public IReadOnlyList<string> Endpoints { get; init; } = ["127.0.0.1:2379"];
 
     /// <summary>
-    /// Whom to trust, and what to show, where an endpoint has TLS; null for what this machine trusts and no
+    /// The trust anchors and the client certificate for endpoints with TLS; null for this machine's trust store and no
     /// certificate. Default: null.
     /// </summary>
     public TlsClientOptions? Tls { get; init; }
@@ -22,8 +22,8 @@ public sealed record EtcdClientOptions
     public UserCredentials? Credentials { get; init; }
 
     /// <summary>
-    /// How long a call may take in all, failover included; those that read or move all that a node has may take a day.
-    /// Over 0 and up to 1 day. Default: 5 s.
+    /// How long a call may take in all, failover included; operations on a node's whole store may take a day. Over 0
+    /// and up to 1 day. Default: 5 s.
     /// </summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
@@ -42,7 +42,7 @@ public sealed record EtcdClientOptions
     /// <summary>The largest response accepted, in bytes, at least 1. Default: 1 GiB.</summary>
     public int MaxResponseBytes { get; init; } = 1024 * 1024 * 1024;
 
-    /// <exception cref="ArgumentException">An option is out of its range, or an endpoint is none.</exception>
+    /// <exception cref="ArgumentException">An option is out of its range, or an endpoint is invalid.</exception>
     internal IReadOnlyList<Uri> Validate()
     {
         ThrowUnlessTimeout(RequestTimeout, nameof(RequestTimeout));

@@ -13,7 +13,7 @@ public sealed record TlsClientOptions
     public string? TrustedCaFile { get; init; }
 
     /// <summary>
-    /// File with the certificate to show, and after it those that lead to its CA; null for none. Default: null.
+    /// File with the client certificate, followed by its intermediate certificates; null for none. Default: null.
     /// </summary>
     public string? CertificateFile { get; init; }
 

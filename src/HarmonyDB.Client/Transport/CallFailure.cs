@@ -46,7 +46,7 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
                 new(new(GrpcStatusCode.Unavailable, ReasonOf(cause)), IsClearTextRejected(cause), cause),
             (_, not null) => Local(GrpcStatusCode.Internal, $"grpc: the response is invalid: {cause.Message}", cause),
 
-            // Only their texts tell these two from a node's status. Both come after the request was executed.
+            // Only their texts distinguish these two from a node's status. Both come after the request was executed.
             (StatusCode.ResourceExhausted, _) when Starts("Received message exceeds") => Local(
                 GrpcStatusCode.ResourceExhausted, "grpc: received message larger than max (MaxResponseBytes)", null),
             (StatusCode.Cancelled, _) when Starts("No grpc-status") || Starts("Bad gRPC response") =>
@@ -120,7 +120,8 @@ internal readonly record struct CallFailure(GrpcStatus Status, bool IsRejection,
 
     private static CallFailure FromNode(GrpcStatus status) => new(status, Rejects(status), Cause: null);
 
-    // Only its text tells .NET's exception for a connection without the server's first HTTP/2 frame from others.
+    // Only its text distinguishes .NET's exception for a connection without the server's first HTTP/2 frame from
+    // others.
     private static bool IsClosedBeforeResponse(Exception? failure) =>
         Chain(failure).Any(e => e.Message.Contains("HTTP/2 handshake", StringComparison.Ordinal));
 

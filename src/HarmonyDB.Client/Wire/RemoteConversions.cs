@@ -5,8 +5,8 @@ using HarmonyDB.Client;
 namespace HarmonyDB.Server.Client;
 
 /// <summary>
-/// Between the database's requests and results and etcd's messages, on the caller's side. Keys and values are handed
-/// over without a copy.
+/// Between the database's requests and results and etcd's messages, on the caller's side. Keys and values are passed on
+/// without a copy.
 /// </summary>
 internal static class RemoteConversions
 {
@@ -73,13 +73,11 @@ internal static class RemoteConversions
         return wire;
     }
 
-    /// <summary>What etcd has for the address at which a member's remoting listens.</summary>
+    /// <summary>The etcd peer URL for a member's remoting address.</summary>
     public static string PeerUrl(string raftAddress) =>
         raftAddress.Split("://", 2) is ["http" or "https", _] ? raftAddress : $"tcp://{raftAddress}";
 
-    /// <summary>
-    /// The header; one of zeros where etcd sends none, as with what <c>Defragment</c> and <c>Snapshot</c> answer.
-    /// </summary>
+    /// <summary>The header; all zeros where etcd sends none, as for <c>Defragment</c> and <c>Snapshot</c>.</summary>
     public static ResponseHeader ToHeader(this Etcd.ResponseHeader? header) =>
         header is null
             ? default
@@ -140,7 +138,7 @@ internal static class RemoteConversions
             m.Snapshot is { } s ? new SnapshotProgress(s.Sender, s.Index, s.ReceivedBytes, s.TotalBytes) : null)),
     ];
 
-    // The answer has them only as text; what is none, such as that there is no leader, is passed over.
+    // The response has alarms only as text. Other errors, such as a missing leader, are skipped.
     private static IEnumerable<Alarm> ToAlarms(string error)
     {
         const string Head = "memberID:";
@@ -162,7 +160,7 @@ internal static class RemoteConversions
     private static RangeResult ToResult(this Etcd.RangeResponse response, ResponseHeader header) =>
         new(header, [.. response.Kvs.Select(ToKeyValue)], response.More, response.Count);
 
-    // The answers inside have only the revision in their headers, and those of transactions not even that.
+    // The nested responses have only the revision in their headers, and nested transactions not even that.
     private static TxnResult ToResult(this Etcd.TxnResponse response, ResponseHeader header) => new(
         header, response.Succeeded, [.. response.Responses.Select(operation => operation.ToOperationResult(header))]);
 
@@ -246,6 +244,6 @@ internal static class RemoteConversions
         return wire;
     }
 
-    // Copied: the caller's memory is its own again when it has its task, and a request may be sent more than once.
+    // Copy the bytes: the caller may reuse its memory once it has the task, and a request may be sent more than once.
     private static ByteString Bytes(ReadOnlyMemory<byte> bytes) => ByteString.CopyFrom(bytes.Span);
 }

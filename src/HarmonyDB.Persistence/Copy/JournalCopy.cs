@@ -131,7 +131,7 @@ public sealed class JournalCopy
     internal static ParallelOptions InParallel(CancellationToken cancellationToken) =>
         new() { MaxDegreeOfParallelism = IdsAtOnce, CancellationToken = cancellationToken };
 
-    // Events that the application wrote here would take the place of the source's.
+    // Events that the application wrote here would replace the source's.
     private async Task CheckTargetAsync(CopySource source, CancellationToken cancellationToken)
     {
         if (await FindAsync(new EventQuery { Last = 1 }, cancellationToken).ConfigureAwait(false) is not { } last)

@@ -60,7 +60,7 @@ internal sealed class EventFeed : IAsyncDisposable
         _stop.Dispose();
     }
 
-    // The empty page wakes the consumer. If there is no room for it, the consumer is not waiting.
+    // The empty page wakes the consumer. If there is no capacity for it, the consumer is not waiting.
     private void NoteMissed(long position)
     {
         if (position > MissedPosition)

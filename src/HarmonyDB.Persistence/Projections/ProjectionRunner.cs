@@ -3,7 +3,9 @@ using HarmonyDB.Client;
 
 namespace HarmonyDB.Persistence;
 
-/// <summary>One node's part in a projection: campaigns for the owner key, and runs a worker while it has it.</summary>
+/// <summary>
+/// Runs a projection on one node: campaigns for the owner key, and runs a worker while it holds the key.
+/// </summary>
 internal sealed class ProjectionRunner(ProjectionContext context, OwnerLease lease)
 {
     private const int DelayPerOwnedMilliseconds = 20;

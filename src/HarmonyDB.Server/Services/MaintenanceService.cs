@@ -15,7 +15,7 @@ internal sealed class MaintenanceService
     private readonly Func<CancellationToken, Task> _requireLogin;
 
     /// <param name="database">What it serves.</param>
-    /// <param name="sendTimeout">How long a caller may take nothing of a snapshot before it is cut off.</param>
+    /// <param name="sendTimeout">How long a caller may read nothing of a snapshot before the call is aborted.</param>
     /// <param name="quotaBytes">The quota of the store's file; 0 for none.</param>
     /// <param name="requireLogin">See <see cref="AccessControl.RequireLoginAsync"/>.</param>
     public MaintenanceService(
@@ -70,15 +70,15 @@ internal sealed class MaintenanceService
             response.Errors.Add(EtcdErrors.NoLeader.Message);
         }
 
-        // As etcd words an alarm there, with the space at the end.
+        // Formatted as etcd formats an alarm there, including the trailing space.
         response.Errors.AddRange(status.Alarms.Select(alarm =>
             $"memberID:{alarm.MemberId} alarm:{(alarm.Kind == Db.AlarmKind.NoSpace ? "NOSPACE" : "CORRUPT")} "));
         return response;
     }
 
     /// <summary>
-    /// The alarms of all members; or one that is raised or taken back for all. Without a kind, a change is none, as in
-    /// etcd.
+    /// Lists the alarms of all members, or raises or clears one for all. As in etcd, a change without a kind does
+    /// nothing.
     /// </summary>
     public async Task<AlarmResponse> AlarmAsync(AlarmRequest request, CancellationToken cancellationToken)
     {
@@ -102,7 +102,7 @@ internal sealed class MaintenanceService
         return response;
     }
 
-    /// <summary>Makes the store's file shorter, while the node goes on serving.</summary>
+    /// <summary>Shrinks the store's file while the node keeps serving.</summary>
     public async Task<DefragmentResponse> DefragmentAsync(
         DefragmentRequest request, CancellationToken cancellationToken)
     {
@@ -111,7 +111,7 @@ internal sealed class MaintenanceService
     }
 
     /// <summary>
-    /// The hash of all that is replicated: to be compared only between members that have applied as much.
+    /// The hash of the whole replicated state. It is comparable only between members at the same applied index.
     /// </summary>
     public async Task<HashResponse> HashAsync(HashRequest request, CancellationToken cancellationToken)
     {
@@ -122,7 +122,7 @@ internal sealed class MaintenanceService
     /// <summary>The hash of what can be read at a revision.</summary>
     public async Task<HashKVResponse> HashKVAsync(HashKVRequest request, CancellationToken cancellationToken)
     {
-        // In etcd a revision below zero is as none.
+        // In etcd a revision below zero means none.
         var result = await _database.HashKeyspaceAsync(Math.Max(0, request.Revision), cancellationToken);
         return new HashKVResponse
         {
@@ -134,8 +134,8 @@ internal sealed class MaintenanceService
     }
 
     /// <summary>
-    /// Sends the node's state, and at last the SHA-256 of it. A caller that does not read makes it wait, and is cut off
-    /// in time: few snapshots are made at a time.
+    /// Sends the node's state, followed by its SHA-256. A caller that does not read blocks it and is aborted after a
+    /// timeout, since only few snapshots can run at a time.
     /// </summary>
     public async Task SnapshotAsync(SnapshotRequest request, RpcStream<SnapshotRequest, SnapshotResponse> stream)
     {
@@ -152,7 +152,7 @@ internal sealed class MaintenanceService
         }
     }
 
-    // Etcd's field has half the bits. Clients take 0, which a state without keys has, for a missing hash.
+    // etcd's field has 32 bits. Clients treat 0, the hash of an empty state, as a missing hash.
     private static uint Fold(ulong hash) => Math.Max(1, (uint)hash ^ (uint)(hash >> 32));
 
     public async Task<MoveLeaderResponse> MoveLeaderAsync(

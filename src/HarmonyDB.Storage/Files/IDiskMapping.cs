@@ -20,8 +20,8 @@ public unsafe interface IDiskMapping : IDisposable
     bool HasRecentCacheMisses => false;
 
     /// <summary>
-    /// Has the kernel read a part of the file before its first access. Accessing it would kill the process if the
-    /// device cannot read it or the file is shorter.
+    /// Prefetches a range of the file before its first access. Accessing it would kill the process if the device cannot
+    /// read it or the file is shorter.
     /// </summary>
     /// <param name="offset">Where the part begins in the file.</param>
     /// <param name="lengthBytes">How long it is.</param>

@@ -10,7 +10,7 @@ namespace HarmonyDB.Storage.Files;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SteadyWriter
 {
-    /// <summary>After so many bytes it flushes: a device writes them in some hundredths of a second.</summary>
+    /// <summary>The flush interval in bytes. A device writes this much in tens of milliseconds.</summary>
     public const int StepBytes = 4 << 20;
 
     // A larger file is dropped from the page cache as it is written, so that it does not displace data in use.
@@ -20,7 +20,7 @@ public sealed class SteadyWriter
     private readonly int _stepBytes;
     private long _unflushedBytes;
 
-    /// <summary>Creates it for a file, which stays its owner's.</summary>
+    /// <summary>Creates a writer for a file, which the caller still owns.</summary>
     public SteadyWriter(IDiskFile file)
         : this(file, StepBytes)
     {
@@ -34,7 +34,7 @@ public sealed class SteadyWriter
     }
 
     /// <summary>
-    /// Writes all of <paramref name="source"/>. Durable after the owner's next <see cref="IDiskFile.Flush"/>, as ever.
+    /// Writes all of <paramref name="source"/>. Durable after the owner's next <see cref="IDiskFile.Flush"/>, as usual.
     /// </summary>
     /// <exception cref="DiskFullException">No space is left.</exception>
     /// <exception cref="DeviceFailedException">The disk is latched, or the write or a flush failed.</exception>

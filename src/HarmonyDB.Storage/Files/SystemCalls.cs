@@ -9,8 +9,7 @@ namespace HarmonyDB.Storage.Files;
 /// lock can be switched off (N8).
 /// </summary>
 /// <remarks>
-/// All return 0 or the system's error number; the generated stub reads <c>errno</c> before anything can overwrite it
-/// (N9).
+/// All return 0 or the OS's error number; the generated stub reads <c>errno</c> before anything can overwrite it (N9).
 /// </remarks>
 internal static partial class SystemCalls
 {
@@ -62,10 +61,10 @@ internal static partial class SystemCalls
     private const int WindowsHandleDiskFull = unchecked((int)0x80070027);
     private const int WindowsDiskFull = unchecked((int)0x80070070);
 
-    // Linux does it for a process's own memory since 6.14.
+    // Linux supports this for a process's own memory since 6.14.
     private static bool _cannotAdviseTogether;
 
-    // Linux does it since 5.14.
+    // Linux supports this since 5.14.
     private static bool _cannotReadAhead;
 
     /// <summary>Flushes a file's data, and the metadata needed to read it back, to the device itself.</summary>
@@ -99,7 +98,7 @@ internal static partial class SystemCalls
         return FileSync(directory) == -1 ? Marshal.GetLastPInvokeError() : 0;
     }
 
-    /// <summary>Allocates blocks for a part of a file, which becomes as long as that reaches.</summary>
+    /// <summary>Allocates blocks for a range of a file, and extends the file to its end.</summary>
     /// <returns>False when this system or file system cannot, so that the caller fills with zeros instead.</returns>
     public static bool TryAllocate(SafeFileHandle file, long offset, long lengthBytes, out int errorNumber)
     {
@@ -119,7 +118,7 @@ internal static partial class SystemCalls
     }
 
     /// <summary>
-    /// Takes an exclusive lock that belongs to the open file, so that a second holder in this process is refused too.
+    /// Takes an exclusive lock that belongs to the open file, so that a second holder in this process is rejected too.
     /// </summary>
     public static int Lock(SafeFileHandle file)
     {
@@ -129,10 +128,7 @@ internal static partial class SystemCalls
             : Marshal.GetLastPInvokeError();
     }
 
-    /// <summary>
-    /// Asks the system to forget what it has cached of a file and what is written already. Does nothing where it has no
-    /// such call.
-    /// </summary>
+    /// <summary>Asks the OS to drop a file's clean cached pages. Does nothing where there is no such call.</summary>
     public static void DropCache(SafeFileHandle file)
     {
         if (OperatingSystem.IsLinux())
@@ -141,12 +137,10 @@ internal static partial class SystemCalls
         }
     }
 
-    /// <summary>
-    /// Has the system begin to write what it has cached of a part of a file. Does nothing where there is no such call.
-    /// </summary>
+    /// <summary>Starts the writeback of a range of a file. Does nothing where there is no such call.</summary>
     /// <remarks>
-    /// What fails on the device later is the next flush's to tell. But a file system that finds no place for the data
-    /// may drop it, and say so here and nowhere else.
+    /// A later device failure is reported by the next flush. But a file system that finds no space for the data may
+    /// drop it, and report that only here.
     /// </remarks>
     public static int StartWriting(SafeFileHandle file, long offset, long lengthBytes)
     {
@@ -156,12 +150,11 @@ internal static partial class SystemCalls
     }
 
     /// <summary>
-    /// Writes what the system has cached of a part of a file to the device, and waits until that has it. Does nothing
-    /// where there is no such call.
+    /// Writes a range's cached data to the device, and waits for that. Does nothing where there is no such call.
     /// </summary>
     /// <remarks>
-    /// What the device does not take is told here, and never again by a flush: the caller must take any error for a
-    /// failed flush.
+    /// A write that the device rejects is reported here, and never again by a flush. The caller must treat any error as
+    /// a failed flush.
     /// </remarks>
     public static int WriteOut(SafeFileHandle file, long offset, long lengthBytes)
     {
@@ -170,14 +163,16 @@ internal static partial class SystemCalls
     }
 
     /// <summary>
-    /// Whether an error number of <see cref="WriteOut"/> says that there is no such call here, or not for such a file.
-    /// Any other one may be the device's for data that is lost: it has many of its own, such as ENODATA for a bad
-    /// medium and ENOLINK for a path that is gone.
+    /// Whether an error of <see cref="WriteOut"/> means that the call is unsupported here or for this file. Any other
+    /// error may be the device's report of lost data, for which there are many codes, such as ENODATA for a bad medium
+    /// and ENOLINK for a lost path.
     /// </summary>
     internal static bool IsRefusalToWriteOut(int error) =>
         error is LinuxNoSuchCall or InvalidArgument or NotPermitted or IllegalSeek;
 
-    /// <summary>Who owns a file or directory, and who this process is. False where the system does not say.</summary>
+    /// <summary>
+    /// The owner of a file or directory, and this process's user. False if the OS does not report them.
+    /// </summary>
     public static unsafe bool TryGetOwner(string path, out uint owner, out uint self)
     {
         (owner, self) = (0, 0);
@@ -198,7 +193,7 @@ internal static partial class SystemCalls
         }
         catch (EntryPointNotFoundException)
         {
-            // An older C library: the mode is checked all the same.
+            // An older C library: the mode is checked anyway.
             return false;
         }
 
@@ -215,8 +210,8 @@ internal static partial class SystemCalls
     }
 
     /// <summary>
-    /// Whether an error number says that the device failed, that the system gave it up and made it read-only, or that
-    /// the file system needs repair.
+    /// Whether an error number says that the device failed, that the OS made it read-only after errors, or that the
+    /// file system needs repair.
     /// </summary>
     public static bool IsDeviceError(int error)
     {
@@ -225,8 +220,8 @@ internal static partial class SystemCalls
     }
 
     /// <summary>
-    /// Whether an error number or HRESULT of a read says that the device, or the file system, cannot give back what is
-    /// there.
+    /// Whether an error number or HRESULT of a read says that the device, or the file system, cannot return the stored
+    /// data.
     /// </summary>
     public static bool IsUnreadable(int error)
     {
@@ -238,7 +233,7 @@ internal static partial class SystemCalls
     public static bool IsOutOfDescriptors(int error) =>
         error is TooManyOpenFiles or TooManyOpenFilesOfAll && !OperatingSystem.IsWindows();
 
-    /// <summary>Whether an error number or HRESULT says that somebody else has the file.</summary>
+    /// <summary>Whether an error number or HRESULT says that another process has locked the file.</summary>
     public static bool IsLocked(int error)
     {
         return error == (OperatingSystem.IsWindows() ? WindowsSharingViolation
@@ -263,26 +258,24 @@ internal static partial class SystemCalls
     }
 
     /// <summary>
-    /// Gives the system the memory of some pages of the heap back. Their addresses stay the caller's, and what is there
-    /// afterwards is undefined.
+    /// Returns the memory of some heap pages to the OS. The caller keeps their addresses, and their content is
+    /// undefined afterwards.
     /// </summary>
     /// <param name="pages">The pages.</param>
     /// <param name="pageBytes">Length of each.</param>
-    /// <returns>False where the system cannot: it may have taken some of them back.</returns>
+    /// <returns>False if the OS cannot. It may have reclaimed some of them.</returns>
     public static bool TryReturnMemory(ReadOnlySpan<nint> pages, int pageBytes) =>
         TryAdvise(pages, pageBytes, AdviceDontNeed);
 
-    /// <summary>
-    /// Has the system give pages of the heap their memory now, for a fraction of what a page fault for each would cost.
-    /// </summary>
-    /// <returns>Whether all have it; the others get it when they are written to.</returns>
+    /// <summary>Prefaults heap pages, for a fraction of the cost of one page fault each.</summary>
+    /// <returns>Whether all were prefaulted. The others fault when they are written.</returns>
     /// <inheritdoc cref="TryReturnMemory" path="/param"/>
     public static bool TryPopulate(ReadOnlySpan<nint> pages, int pageBytes) =>
         TryAdvise(pages, pageBytes, AdvicePopulateWrite);
 
     /// <summary>
-    /// Which pages of a mapping the system has in memory: a bit for each of the first 64, the lowest for the first.
-    /// None where it does not say.
+    /// Which pages of a mapping are resident: a bit for each of the first 64, the lowest for the first. Zero where the
+    /// OS does not report it.
     /// </summary>
     public static unsafe ulong PagesInMemory(nint address, long lengthBytes)
     {
@@ -304,10 +297,9 @@ internal static partial class SystemCalls
     }
 
     /// <summary>
-    /// Has the system read what a mapping shows of its file. Where that fails, touching the mapping would end the
-    /// process (SIGBUS).
+    /// Prefetches a mapping's pages from its file. If that fails, touching the mapping would end the process (SIGBUS).
     /// </summary>
-    /// <returns>False if it would. True also where the system cannot say.</returns>
+    /// <returns>False if it would. True also where the OS cannot tell.</returns>
     public static bool TryReadAhead(nint address, long lengthBytes)
     {
         if (!OperatingSystem.IsLinux() || Volatile.Read(ref _cannotReadAhead))
@@ -332,7 +324,7 @@ internal static partial class SystemCalls
 
     private static unsafe bool TryAdvise(ReadOnlySpan<nint> pages, int pageBytes, int advice)
     {
-        // Systems with larger pages, as on some ARM machines, would take neighbours as well.
+        // Systems with larger pages, as on some ARM machines, would affect neighbouring pages too.
         if (!OperatingSystem.IsLinux() || Environment.SystemPageSize > SmallestPageBytes)
         {
             return false;
@@ -363,7 +355,7 @@ internal static partial class SystemCalls
         return true;
     }
 
-    // One call for many costs a twentieth.
+    // One call for many ranges costs 5 % of separate calls.
     private static unsafe bool TryAdviseTogether(MemoryRange* ranges, int count, long lengthBytes, int advice)
     {
         if (Volatile.Read(ref _cannotAdviseTogether))
@@ -376,7 +368,7 @@ internal static partial class SystemCalls
             var advisedBytes = AdviseProcessMemory(ThisProcess, ranges, (nuint)count, advice, 0);
             if (advisedBytes != -1 || Marshal.GetLastPInvokeError() == OutOfMemory)
             {
-                // It can, though perhaps not for all of them now.
+                // The call is supported, though it may not have covered all ranges this time.
                 return advisedBytes == lengthBytes;
             }
         }
@@ -438,7 +430,7 @@ internal static partial class SystemCalls
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     private static partial int FileAdvise(SafeFileHandle file, long offset, long length, int advice);
 
-    // To wait for what it writes takes errors away from the flush.
+    // Waiting for the writeback consumes errors that the flush would otherwise report.
     [LibraryImport("libc", EntryPoint = "sync_file_range", SetLastError = true)]
     private static partial int FileSyncRange(SafeFileHandle file, long offset, long length, uint flags);
 

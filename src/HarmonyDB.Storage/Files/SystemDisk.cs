@@ -167,7 +167,7 @@ public sealed class SystemDisk : Disk
         SafeFileHandle handle;
         try
         {
-            // Without sharing the runtime takes the same lock while opening, unless it was told not to (N8).
+            // Without sharing the runtime takes the same lock while opening, unless it is configured not to (N8).
             handle = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
         catch (IOException exception) when (SystemCalls.IsLocked(exception.HResult))

@@ -15,9 +15,8 @@ internal sealed unsafe class UnixMapping : IDiskMapping
     private nint _address;
 
     /// <summary>
-    /// Pages of the system that it had in memory when it was asked last, for 64 at a time: to have it read each would
-    /// cost more than to verify what is on it. Null for a file that this process may not write to, for which Linux does
-    /// not say.
+    /// The OS pages that were resident at the last check, 64 to a word. Prefetching each would cost more than verifying
+    /// its content. Null for a file that this process may not write to, for which Linux does not report residency.
     /// </summary>
     private ulong* _inMemory;
 

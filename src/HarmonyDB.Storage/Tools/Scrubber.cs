@@ -97,7 +97,7 @@ public sealed class Scrubber
                 return Report;
             }
 
-            // Paid for by the whole run, not by the step, so that neither rounding nor slow steps change the rate.
+            // The rate applies to the whole run, not to each step, so that neither rounding nor slow steps change it.
             TimeSpan due = TimeSpan.FromSeconds((double)(_bytes - before) / bytesPerSecond)
                 - timeProvider.GetElapsedTime(began);
             if (due > TimeSpan.Zero)
@@ -107,7 +107,7 @@ public sealed class Scrubber
         }
     }
 
-    /// <summary>Finds the tree to go on with: null is the tree of trees, which comes first.</summary>
+    /// <summary>Finds the tree to continue with: null is the tree of trees, which comes first.</summary>
     private bool TryFindTree(ReadTransaction reader, out ulong root)
     {
         root = reader.Snapshot.Root;
@@ -143,7 +143,7 @@ public sealed class Scrubber
     }
 
     /// <summary>
-    /// Verifies the leaf of the key at which to go on, its values, and the branches above it; then moves on to where
+    /// Verifies the leaf of the key at which to continue, its values, and the branches above it; then moves on to where
     /// the next one begins.
     /// </summary>
     private void VerifyLeaf(ReadTransaction reader, ulong root)
@@ -174,7 +174,7 @@ public sealed class Scrubber
             }
             catch (StoreDamagedException damage)
             {
-                // Whatever lies below the damaged page is skipped.
+                // The subtree below the corrupt page is skipped.
                 Add(damage);
             }
         }

@@ -101,7 +101,7 @@ public sealed class BackupReceiver
             _writer.Write((long)page * pageSizeBytes, image);
         }
 
-        // Others may have filled the disk when the store is to delete for the first time.
+        // Allocate the reserve now, since the disk may be full by the store's first delete.
         long kept = Freelist.KeptCount(allPages, used.Count, pageSizeBytes, addsEntries: true);
         _file.Allocate(((long)allPages + kept) * pageSizeBytes);
         var meta = new MetaPage

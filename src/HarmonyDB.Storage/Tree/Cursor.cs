@@ -7,9 +7,7 @@ namespace HarmonyDB.Storage.Tree;
 /// A position in a tree that moves in key order, in both directions. In a write transaction it stays usable while the
 /// tree changes: it continues from its key, even if that was deleted (B10, B11, B12).
 /// </summary>
-/// <remarks>
-/// Dispose it to give its key buffer back; that it is not disposed costs an allocation, nothing else.
-/// </remarks>
+/// <remarks>Dispose it to return its key buffer. Not disposing it only costs an allocation.</remarks>
 public unsafe ref struct Cursor
 {
     private const string BrokenMessage = "An earlier move of the cursor hit corruption. Seek before moving on.";
@@ -197,7 +195,7 @@ public unsafe ref struct Cursor
         return SeekLast();
     }
 
-    /// <summary>Gives the key buffer back. The cursor is on no entry then.</summary>
+    /// <summary>Returns the key buffer. The cursor is on no entry then.</summary>
     public void Dispose()
     {
         if (_keyBuffer is not null)
@@ -415,8 +413,8 @@ public unsafe ref struct Cursor
     }
 
     /// <summary>
-    /// The cursor has arrived on an entry. Over a changing tree the key is copied at once, for the page may not outlive
-    /// it.
+    /// The cursor has arrived on an entry. Over a changing tree the key is copied at once, since the page may not
+    /// outlive it.
     /// </summary>
     private bool Settle()
     {
@@ -455,7 +453,7 @@ public unsafe ref struct Cursor
 
     private void BufferLongKey(int index)
     {
-        // If the run is damaged, the stub must not pass for the key.
+        // If the run is corrupt, the stub must not pass for the key.
         _place = Place.Broken;
         ReadOnlySpan<byte> key = LongKeyAt(index);
         if (key.Length > _keyBuffer!.Length)

@@ -74,7 +74,7 @@ public sealed class ReadTransaction : IDisposable
 
     internal string Path => _store.Path;
 
-    /// <summary>The pages of this state through which every page is verified, even one that was before.</summary>
+    /// <summary>The pages of this state with verification of every page, even those verified before.</summary>
     internal MappedPages CreateVerifyingPages()
     {
         Snapshot snapshot = Snapshot;
@@ -160,8 +160,8 @@ public sealed class ReadTransaction : IDisposable
     }
 
     /// <summary>
-    /// Makes the next use throw. Its pages stay pinned until it is disposed: whoever has this reader may be in the
-    /// middle of a page, or hold a span of one, and no check of ours could stop him from looking at it.
+    /// Makes the next use throw. Its pages stay pinned until it is disposed: its owner may be in the middle of a page,
+    /// or hold a span of one, and no check could prevent that access.
     /// </summary>
     /// <returns>False if that use has ended.</returns>
     internal bool TryOust(long id)
@@ -172,7 +172,7 @@ public sealed class ReadTransaction : IDisposable
                 && (found & ~1L) == generation);
     }
 
-    /// <summary>Throws what says why a use of this reader cannot go on.</summary>
+    /// <summary>Throws the exception that explains why this reader can no longer be used.</summary>
     internal void ThrowEnded(long generation)
     {
         if (Generation == (generation | 1))
@@ -196,8 +196,8 @@ public sealed class ReadTransaction : IDisposable
         _name = name;
         Volatile.Write(ref _startedAt, _time.GetTimestamp());
 
-        // After the time and before the state: whoever is about to oust the use before this one, by what it read while
-        // that ended, finds a number that nobody has.
+        // Written after the time and before the state. A thread that is about to oust the previous use, based on what
+        // it read while that ended, then finds a generation that no use has.
         Volatile.Write(ref _generation, (Generation | 1) + 1);
         do
         {
@@ -216,7 +216,7 @@ public sealed class ReadTransaction : IDisposable
         return _snapshot is not null;
     }
 
-    /// <summary>Gives the slot back.</summary>
+    /// <summary>Releases the slot.</summary>
     internal void Release()
     {
         Volatile.Write(ref _activeTxId, 0);

@@ -5,11 +5,11 @@ namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
 /// An embedded, ordered, transactional key-value store in one memory-mapped file: named copy-on-write B+ trees, one
-/// writer, any number of readers that neither wait nor make anyone wait.
+/// writer, any number of readers that neither wait nor block the writer.
 /// </summary>
 /// <remarks>
-/// Safe for use from several threads. After a failed write or flush writes are rejected with
-/// <see cref="StoreFailedException"/> until the store is reopened, and reads continue.
+/// Thread-safe. After a failed write or flush writes are rejected with <see cref="StoreFailedException"/> until the
+/// store is reopened, and reads continue.
 /// </remarks>
 public sealed partial class Store : IDisposable
 {
@@ -78,9 +78,9 @@ public sealed partial class Store : IDisposable
         };
         if ((metas.IsOtherUnreadable || metas.DiscardedTxId != 0) && !options.ReadOnly)
         {
-            // Before anything is written that the state in it may use: another time it may be readable, and be
-            // believed. A commit that was taken back would become whole if the one page that it lacks were just like
-            // one that the next commit writes there, which has its number: the space map can be.
+            // Do this before writing any page that the rejected state may use, since that state could be readable and
+            // trusted next time. A rolled-back commit would become complete if its one missing page equalled a page
+            // that the next commit, which has the same number, writes there. That can happen with the space map.
             _durable.Confirm();
         }
     }
@@ -121,7 +121,7 @@ public sealed partial class Store : IDisposable
     /// </summary>
     public TxId? DiscardedTxId { get; }
 
-    /// <summary>What the store looks like now.</summary>
+    /// <summary>The store's current statistics.</summary>
     public StoreStatistics Statistics
     {
         get
@@ -167,7 +167,7 @@ public sealed partial class Store : IDisposable
     /// <summary>
     /// Begins to read the newest committed state. Lock-free; allocates nothing once as many readers were open before.
     /// </summary>
-    /// <param name="name">What statistics call this reader.</param>
+    /// <param name="name">The reader's name in the statistics.</param>
     /// <exception cref="TooManyReadersException">All readers are in use.</exception>
     /// <exception cref="ObjectDisposedException">The store was disposed.</exception>
     public ReadTransaction BeginRead(string? name = null)
@@ -243,9 +243,9 @@ public sealed partial class Store : IDisposable
     /// last of them.
     /// </summary>
     /// <remarks>
-    /// Also notes in the file that the last flushed commit is whole, so that later corruption to it is not taken for an
-    /// interrupted commit. An open write transaction ends, after the change or commit that another thread may be at;
-    /// what was read through it, cursors included, must not be used any more.
+    /// Also notes in the file that the last flushed commit is complete, so that later corruption of it is not mistaken
+    /// for an interrupted commit. An open write transaction ends, after the change or commit that another thread may be
+    /// running; what was read through it, cursors included, must not be used any more.
     /// </remarks>
     public void Dispose()
     {
@@ -291,7 +291,7 @@ public sealed partial class Store : IDisposable
     }
 
     /// <summary>
-    /// Publishes a state. No meta page, and no page: a checkpoint writes them, or <see cref="WriteBack"/>.
+    /// Publishes a state. It writes neither pages nor a meta page; a checkpoint or <see cref="WriteBack"/> does.
     /// </summary>
     internal void PublishDeferred(Snapshot state, UncommittedPages pages)
     {
@@ -358,8 +358,8 @@ public sealed partial class Store : IDisposable
 
             try
             {
-                // Of deferred commits in between some pages may be written already, and large values and spilled pages
-                // are not in the list.
+                // Some pages of the deferred commits in between may be written already, and large values and spilled
+                // pages are not in the list.
                 _durable.MakeDurable(step, previous.TxId == _durable.Newest.TxId && !pages.HasWrittenToFile);
             }
             catch (Exception)
@@ -379,7 +379,7 @@ public sealed partial class Store : IDisposable
         }
     }
 
-    /// <summary>Refuses writes from now on if the exception means that it is unknown what the disk holds.</summary>
+    /// <summary>Rejects all further writes if the exception leaves the disk's content unknown.</summary>
     /// <exception cref="StoreFailedException">It does.</exception>
     internal void Latch(Exception exception)
     {
@@ -466,9 +466,9 @@ public sealed partial class Store : IDisposable
     }
 
     /// <summary>
-    /// Reads which pages the older state needs. It is null if that is damaged: a process that was killed after a commit
-    /// had reached the cache only was followed by one that went on from it, and then power was lost, so that a meta
-    /// page returned whose pages were in use again (W17).
+    /// Reads which pages the older state needs; null if that state is corrupt. That can happen if a process was killed
+    /// after a commit had reached only the page cache, its successor continued from that commit, and power was then
+    /// lost: an old meta page reappears whose pages have been reused (W17).
     /// </summary>
     private static SpaceMap? TryReadOlder(StoreFile file, MetaPage? older, ref PageBitmap used)
     {
@@ -505,8 +505,8 @@ public sealed partial class Store : IDisposable
         }
         catch (IOException exception)
         {
-            // Dispose must not throw over an exception on its way up, and need not: both states are on the disk as they
-            // were.
+            // Dispose must not throw while another exception propagates, and need not: both states are on the disk as
+            // they were.
             _failure = exception;
         }
     }

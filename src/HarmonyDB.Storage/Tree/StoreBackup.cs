@@ -14,7 +14,7 @@ public static class StoreBackup
     /// <param name="source">The backup, read up to its end and not beyond.</param>
     /// <param name="path">The file to create.</param>
     /// <param name="disk">The disk it lives on.</param>
-    /// <param name="progress">Called with the number of pages restored so far, now and then.</param>
+    /// <param name="progress">Called with the number of pages restored so far, periodically.</param>
     /// <param name="cancellationToken">Ends the work; no file is left.</param>
     /// <returns>What the backup holds. The store carries the identity of the one that was backed up.</returns>
     /// <exception cref="IOException">There is such a file already.</exception>
@@ -32,14 +32,12 @@ public static class StoreBackup
         CancellationToken cancellationToken = default) =>
         Restore(source, path, disk, null, progress, cancellationToken);
 
-    /// <summary>
-    /// Creates a store from a backup under an identity of its own: a copy that goes its own way from there.
-    /// </summary>
+    /// <summary>Creates a store from a backup with a new identity, as an independent copy.</summary>
     /// <param name="source">The backup, read up to its end and not beyond.</param>
     /// <param name="path">The file to create.</param>
     /// <param name="disk">The disk it lives on.</param>
     /// <param name="storeId">Identity of the store; null for that of the one that was backed up.</param>
-    /// <param name="progress">Called with the number of pages restored so far, now and then.</param>
+    /// <param name="progress">Called with the number of pages restored so far, periodically.</param>
     /// <param name="cancellationToken">Ends the work; no file is left.</param>
     /// <returns>What the backup holds, with the identity of the store that was backed up.</returns>
     /// <inheritdoc cref="Restore(Stream, string, Disk, IProgress{long}, CancellationToken)" path="/exception"/>

@@ -46,7 +46,7 @@ public sealed class StoreOptions
     /// <summary>
     /// Longest the file may become, in bytes; no limit unless set. A commit that would make it longer fails with
     /// <see cref="StoreSizeLimitException"/>. A file that is longer already is not truncated. A store of fewer than 40
-    /// pages may have no room for a single entry.
+    /// pages may have no space for a single entry.
     /// </summary>
     public long MaximumBytes { get; init; } = long.MaxValue;
 

@@ -79,7 +79,7 @@ public readonly struct TreeReader
     /// </summary>
     /// <param name="keys">The keys, in any order.</param>
     /// <param name="values">
-    /// At least as many; receives what <see cref="ValueOf"/> makes a value, valid until the transaction is disposed.
+    /// At least as many; receives the references for <see cref="ValueOf"/>, valid until the transaction is disposed.
     /// </param>
     /// <returns>How many of the keys exist.</returns>
     /// <exception cref="ArgumentException">There are fewer values than keys.</exception>
@@ -93,10 +93,10 @@ public readonly struct TreeReader
     }
 
     /// <summary>Reads the values of many keys of equal length.</summary>
-    /// <param name="keys">The keys, one behind the other, in any order.</param>
+    /// <param name="keys">The keys, packed consecutively, in any order.</param>
     /// <param name="keyBytes">Length of each.</param>
     /// <param name="values">
-    /// At least as many as there are keys; receives what <see cref="ValueOf"/> makes a value.
+    /// At least as many as there are keys; receives the references for <see cref="ValueOf"/>.
     /// </param>
     /// <returns>How many of the keys exist.</returns>
     /// <exception cref="ArgumentException">

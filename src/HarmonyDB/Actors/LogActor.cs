@@ -9,9 +9,9 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Owns the log. Appends what it is told and flushes once for all that has gathered meanwhile (group commit), then
-/// tells RaftActor what is durable. Runs on a thread of its own: a slow disk stops this actor, never a heartbeat. Any
-/// exception stops the node; a full disk is none.
+/// Owns the log. It writes appends, flushes once for all that are pending (group commit), and reports to RaftActor what
+/// is durable. It has its own thread, so a slow disk never delays a heartbeat. Any exception stops the node; a full
+/// disk does not.
 /// </summary>
 internal sealed class LogActor : ReceiveActor, IWithTimers
 {
@@ -25,9 +25,9 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
     private bool _toldFull;
     private IActorRef _raft = ActorRefs.Nobody;
 
-    /// <summary>Creates the actor for an open data folder.</summary>
-    /// <param name="files">The folder.</param>
-    /// <param name="stallThreshold">How long a write or flush may take before it is told.</param>
+    /// <summary>Creates the actor for an open data directory.</summary>
+    /// <param name="files">The directory.</param>
+    /// <param name="stallThreshold">How long a write or flush may take before it is logged.</param>
     public LogActor(NodeFiles files, TimeSpan stallThreshold)
     {
         _files = files;
@@ -78,8 +78,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         }
         else if (!_gathering)
         {
-            // The mailbox is in order: this comes back after every append that is waiting already, and one flush covers
-            // them all.
+            // The mailbox is FIFO, so this marker returns after every queued append, and one flush covers them all.
             _gathering = true;
             Self.Tell(Gathered.Instance);
         }
@@ -96,8 +95,8 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         }
     }
 
-    // On a pool thread: no append waits for the blocks of a new file. While space is short, what there is is for the
-    // appends.
+    // Runs on a pool thread, so that no append waits for a new file's allocation. While space is short, it is left to
+    // the appends.
     private void PrepareNextSegment()
     {
         if (_files.Reserve.IsHeld && _files.Log.PrepareNextSegment() is { } preparation)
@@ -106,8 +105,8 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         }
     }
 
-    // Twice a second. What waits for space is written once there is some, and only then is the reserve filled again:
-    // with it the node takes writes.
+    // Runs twice a second. Waiting appends are written first. Only then is the reserve refilled, which lets the node
+    // accept writes again.
     private void LookForSpace()
     {
         if (_log.IsStalled)
@@ -138,7 +137,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
 
     private void Truncate(TruncateLogEffect truncate)
     {
-        // Deleting flushes them anyway, and takes its time.
+        // A deletion flushes them anyway, and is slow.
         FlushGathered();
         LogIndex? first = null;
         _meter.Time("compaction of the log", () => first = _log.Truncate(truncate));
@@ -146,7 +145,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
         {
             Sender.Tell(new LogTruncated(index));
 
-            // There may be more. It comes after the appends that wait.
+            // More segments may be deletable. Continue after the queued appends.
             Self.Tell(truncate, Sender);
         }
     }

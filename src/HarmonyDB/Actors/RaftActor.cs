@@ -99,7 +99,7 @@ internal sealed class RaftActor : ReceiveActor
         RejectLeaderWork();
     }
 
-    /// <summary>Takes proposals, membership changes and leadership transfers, and sends snapshots.</summary>
+    /// <summary>Accepts proposals, membership changes and leadership transfers, and sends snapshots.</summary>
     private void Leader()
     {
         CommitNoticeDelay notices = _notices = new CommitNoticeDelay(_peers, Self, _settings.CommitNoticeDelay);
@@ -159,7 +159,7 @@ internal sealed class RaftActor : ReceiveActor
     private void RejectReads() =>
         Receive<AskReadIndex>(ask => _parts.Client.Tell(new AnswerReadEffect(ask.RequestId, Confirmed: false)));
 
-    // Requests go back to their senders for the next leader. What an ended leadership left behind is dropped.
+    // Requests are returned to their senders for the next leader. Leftover messages of an ended leadership are dropped.
     private void RejectLeaderWork()
     {
         Receive<ProposeBatch>(
@@ -203,7 +203,7 @@ internal sealed class RaftActor : ReceiveActor
         _replica.Receive(message, address);
     }
 
-    // LeaseActor is told first, so it knows of a change before any client learns that the change was applied.
+    // LeaseActor is notified first, so it knows of a change before any client learns that the change was applied.
     private void Applied(EntriesApplied applied)
     {
         if (applied.Entries.Any(e => e.LeaseChanges.Count > 0))
@@ -242,7 +242,7 @@ internal sealed class RaftActor : ReceiveActor
 
     private void ExecuteEffects()
     {
-        // The view is published before anything leaves: no peer may learn of a commit that lease reads here do not
+        // The view is published before anything is sent. No peer may learn of a commit that local lease reads do not
         // know of, or be asked to lead while they still trust the lease.
         IReadOnlyList<ReplicaEffect> effects = _replica.TakeEffects();
         ReplicaView view = _replica.View;
@@ -341,14 +341,14 @@ internal sealed class RaftActor : ReceiveActor
 }
 
 /// <summary>What a <see cref="RaftActor"/> needs.</summary>
-/// <param name="CreateReplica">Makes the replica, given the time.</param>
+/// <param name="CreateReplica">Creates the replica, given the time.</param>
 /// <param name="Clock">The monotonic clock.</param>
-/// <param name="TickIntervalMinimum">The least time from one look at it to the next.</param>
+/// <param name="TickIntervalMinimum">The minimum time between two ticks.</param>
 /// <param name="PeerLocator">
 /// Finds the RaftActor at a peer's remoting address by its name. Never watched, so that no peer is quarantined for it.
 /// </param>
 /// <param name="Parts">The other actors of the node.</param>
-/// <param name="Publish">Shows what the replica shows to whoever asks for status.</param>
+/// <param name="Publish">Publishes the replica's view for status queries.</param>
 internal sealed record RaftActorSettings(
     Func<TimeSpan, Replica> CreateReplica,
     Func<TimeSpan> Clock,
@@ -358,10 +358,11 @@ internal sealed record RaftActorSettings(
     Action<ReplicaView> Publish)
 {
     /// <summary>
-    /// How late the timer may ring before that is told: near the shortest election timeout it explains elections.
+    /// How late the timer may fire before that is logged. A delay near the shortest election timeout can explain an
+    /// election.
     /// </summary>
     public TimeSpan LateTickThreshold { get; init; } = TimeSpan.FromMilliseconds(125);
 
-    /// <summary>How long a notice of what is committed may wait for the next entries; null for not at all.</summary>
+    /// <summary>How long a commit notice may wait for the next entries; null for no delay.</summary>
     public TimeSpan? CommitNoticeDelay { get; init; }
 }

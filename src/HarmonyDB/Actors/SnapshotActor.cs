@@ -8,9 +8,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Actors;
 
 /// <summary>
-/// Reads snapshots for other members out of the store, and writes and checks one that comes in, aside of it. On a
-/// thread of its own, so that neither applying nor a heartbeat waits for it. When to do what, the replica decides. Any
-/// exception stops the node.
+/// Reads outgoing snapshots from the store, and stages and verifies an incoming one. It has its own thread, so it
+/// delays neither applying nor heartbeats. The replica makes all decisions. Any exception stops the node.
 /// </summary>
 internal sealed class SnapshotActor : ReceiveActor
 {
@@ -20,12 +19,12 @@ internal sealed class SnapshotActor : ReceiveActor
     private readonly StoreEviction? _eviction;
     private readonly long _started = TimeProvider.System.GetTimestamp();
 
-    /// <summary>Creates the actor for an open data folder.</summary>
-    /// <param name="files">The folder.</param>
+    /// <summary>Creates the actor for an open data directory.</summary>
+    /// <param name="files">The directory.</param>
     /// <param name="stopping">
     /// Cancelled when the actor is to stop, which it can only between two messages: ends a verification.
     /// </param>
-    /// <param name="mayEvict">Whether the store may be given up for a snapshot that has no room beside it.</param>
+    /// <param name="mayEvict">Whether the store may be deleted for a snapshot that does not fit beside it.</param>
     public SnapshotActor(NodeFiles files, bool mayEvict, CancellationToken stopping)
     {
         _eviction = mayEvict ? new StoreEviction() : null;

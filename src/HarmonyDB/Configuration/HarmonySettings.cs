@@ -55,13 +55,13 @@ public sealed partial record HarmonySettings
     /// <summary>Whether this node lets the cluster version rise as soon as all members support a newer one.</summary>
     public bool AutoUpgrade { get; init; } = true;
 
-    /// <summary>How long a snapshot on its way to a member may keep its state of the store.</summary>
+    /// <summary>How long an outgoing snapshot may pin its state of the store without making progress.</summary>
     public required TimeSpan SnapshotPinTimeout { get; init; }
 
-    /// <summary>How often what is left of a lease is replicated.</summary>
+    /// <summary>How often a lease's remaining time is replicated.</summary>
     public required TimeSpan LeaseCheckpointInterval { get; init; }
 
-    /// <summary>How long a session lives that is not used.</summary>
+    /// <summary>How long an unused session lives.</summary>
     public required TimeSpan SessionsExpireAfter { get; init; }
 
     /// <summary><c>harmony.compaction</c>.</summary>
@@ -73,7 +73,7 @@ public sealed partial record HarmonySettings
     /// <summary><c>harmony.backup</c>; null if the node makes no backups.</summary>
     public BackupSettings? Backup { get; init; }
 
-    /// <summary>The log is not made smaller than this, in bytes.</summary>
+    /// <summary>The size below which the log is not truncated, in bytes.</summary>
     public required long LogRetainBytes { get; init; }
 
     /// <summary>The size in bytes up to which the log keeps entries that a live follower lacks.</summary>
@@ -212,10 +212,10 @@ public sealed partial record HarmonySettings
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
 
-    /// <summary>Whether this node may give up its files and rejoin, and knows whom to ask.</summary>
+    /// <summary>Whether this node may discard its files and rejoin, and knows which peers to contact.</summary>
     internal bool CanRejoin => RejoinsWhenDamaged && (Members.Count > 1 || Discovery.IsOn);
 
-    /// <summary>What the replica takes of them.</summary>
+    /// <summary>The settings that the replica needs.</summary>
     internal ReplicaOptions ToReplicaOptions() => new(
         [.. Members.Select(m => new NodeIdentity(m.Name, m.RaftAddress, m.ClientUrls, default, 0, 0))],
         BirthProbeInterval,
@@ -252,7 +252,7 @@ public sealed partial record HarmonySettings
         AnswersByLease = Raft.LeaseReads == LeaseReadMode.On,
     };
 
-    // What Akka.NET takes as the name of an ActorSystem.
+    // The names that Akka.NET accepts for an ActorSystem.
     [GeneratedRegex("^[a-zA-Z0-9][a-zA-Z0-9-_]*$")]
     private static partial Regex ActorSystemNamePattern();
 

@@ -1,15 +1,15 @@
 namespace HarmonyDB.Configuration;
 
-/// <summary><c>harmony.hash-check</c>: how often members compare their states, and read their stores through.</summary>
+/// <summary><c>harmony.hash-check</c>: how often members compare their states, and scan their stores.</summary>
 public sealed record HashCheckSettings
 {
     /// <summary>Whether they do.</summary>
     public required bool Enabled { get; init; }
 
-    /// <summary>Time between two comparisons, at the least.</summary>
+    /// <summary>The minimum time between two comparisons.</summary>
     public required TimeSpan Interval { get; init; }
 
-    /// <summary>Time between two readings of the whole store.</summary>
+    /// <summary>The time between two scans of the whole store.</summary>
     public required TimeSpan ScanInterval { get; init; }
 
     /// <summary>A store with more bytes in use than this is not read through periodically.</summary>

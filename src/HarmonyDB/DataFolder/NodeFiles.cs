@@ -12,7 +12,7 @@ using HarmonyDB.Watches;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// An open data folder: <c>lock</c>, <c>identity</c>, <c>log/</c>, <c>store.hdb</c> and <c>reserve</c>.
+/// An open data directory: <c>lock</c>, <c>identity</c>, <c>log/</c>, <c>store.hdb</c> and <c>reserve</c>.
 /// </summary>
 /// <remarks>
 /// The log belongs to LogActor's thread and the store's writer to StorageActor's from the moment the node runs; reads
@@ -52,19 +52,19 @@ internal sealed class NodeFiles : IDisposable
         DeleteReplacedStores();
     }
 
-    /// <summary>Whose folder it is, as it was opened.</summary>
+    /// <summary>The directory's identity when it was opened.</summary>
     public FolderIdentity Identity { get; private set; }
 
     /// <summary>The log.</summary>
     public SegmentedLog Log { get; }
 
-    /// <summary>Space kept back for when the disk is full.</summary>
+    /// <summary>Space reserved for when the disk is full.</summary>
     public SpaceReserve Reserve { get; }
 
-    /// <summary>Whether the store lacks what the cluster has, also after a restart.</summary>
+    /// <summary>Marks a store that is behind the cluster, across restarts.</summary>
     public CatchUpMark CatchUp { get; }
 
-    /// <summary>What compactions took out of the store and watchers have still to be told.</summary>
+    /// <summary>Compacted history that watchers have not received yet.</summary>
     public UnreadHistory UnreadHistory { get; } = new();
 
     /// <summary>Wakes the live queries of the event streams.</summary>
@@ -73,9 +73,7 @@ internal sealed class NodeFiles : IDisposable
     /// <summary>Learns of logins, and of changes of users and roles. Set before the actors start.</summary>
     public IAuthObserver? AuthObserver { get; set; }
 
-    /// <summary>
-    /// The store. Another one once a snapshot has taken its place; for reads use <see cref="BeginRead"/>.
-    /// </summary>
+    /// <summary>The store. A snapshot installation replaces it, so use <see cref="BeginRead"/> for reads.</summary>
     public Store Store => Volatile.Read(ref _open).Store;
 
     /// <summary>The keyspace in the store.</summary>
@@ -84,18 +82,18 @@ internal sealed class NodeFiles : IDisposable
     /// <summary>The failure of the device after which nothing more is written; null while there was none.</summary>
     public DeviceFailedException? DeviceFailure => _disk.Failure;
 
-    /// <summary>Opens the folder, creating what a new one lacks.</summary>
-    /// <param name="settings">Names the folder and the node.</param>
+    /// <summary>Opens the directory, and creates the files that a new one lacks.</summary>
+    /// <param name="settings">Names the directory and the node.</param>
     /// <param name="disk">The disk.</param>
-    /// <param name="newBirthId">Makes a birth id for a new folder.</param>
+    /// <param name="newBirthId">Creates a birth id for a new directory.</param>
     /// <param name="tell">
-    /// Takes what an operator should read: what was cut, set aside, or takes long. Null for nobody.
+    /// Receives messages for the operator about truncation, quarantine and slow progress. May be null.
     /// </param>
     /// <exception cref="DataFolderException">
-    /// It is another node's, damaged, open to others, or cannot be read.
+    /// It belongs to another node, is corrupt, is open to other users, or cannot be read.
     /// </exception>
-    /// <exception cref="FileLockedException">Another process has it.</exception>
-    /// <exception cref="DiskFullException">There is no space for what a new folder needs, or a repair.</exception>
+    /// <exception cref="FileLockedException">Another process has locked it.</exception>
+    /// <exception cref="DiskFullException">There is no space for a new directory's files, or for a repair.</exception>
     public static NodeFiles Open(
         HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string>? tell = null)
     {
@@ -106,7 +104,7 @@ internal sealed class NodeFiles : IDisposable
         }
         catch (DiskFullException) when (SpaceReserve.GiveUp(disk, settings.DataDirectory))
         {
-            // What was kept back is for this: to start and to repair on a full disk (W22).
+            // This is what the reserve is for: starting and repairing on a full disk (W22).
             return TryOpen(settings, disk, newBirthId, tell);
         }
     }
@@ -130,15 +128,15 @@ internal sealed class NodeFiles : IDisposable
             FolderIdentity identity = OpenIdentity(settings, disk, directory, newBirthId);
             FolderChecks.RefuseRemoved(identity, settings);
 
-            // Under the name that tools look for, but held by the folder: a snapshot that takes the store's place must
-            // not have to wait for readers.
+            // The lock has the name that tools look for, but the directory holds it: a snapshot that replaces the store
+            // must not wait for readers.
             storeLock = disk.Lock(StorePath(directory) + ".lock");
             var recovery = new FolderRecovery(settings, disk, newBirthId, tell);
             (log, OpenStore open) = recovery.Open(ref identity);
             store = open.Store;
             if (identity.ClusterId != 0 && open.Keyspace.AppliedIndex == 0)
             {
-                // Made anew, or never durable. What comes into it is an old state at first.
+                // The store was rebuilt, or was never durable. It will hold an old state at first.
                 new CatchUpMark(disk, directory).Set();
             }
 
@@ -165,9 +163,9 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>
-    /// Begins to read the newest committed state; what is open goes on when a snapshot takes the store's place.
+    /// Begins to read the newest committed state. An open read continues if a snapshot replaces the store.
     /// </summary>
-    /// <exception cref="ObjectDisposedException">The folder was closed.</exception>
+    /// <exception cref="ObjectDisposedException">The directory was closed.</exception>
     /// <exception cref="TooManyReadersException">All readers are in use.</exception>
     public ReadTransaction BeginRead()
     {
@@ -186,7 +184,7 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>Measures the store and the space that is left for it.</summary>
-    /// <exception cref="ObjectDisposedException">The folder was closed.</exception>
+    /// <exception cref="ObjectDisposedException">The directory was closed.</exception>
     public StoreSpace MeasureSpace()
     {
         StoreStatistics store = ReadStatistics();
@@ -194,8 +192,8 @@ internal sealed class NodeFiles : IDisposable
         return new StoreSpace(store.FileBytes, store.UsedPageCount * store.PageSizeBytes, free);
     }
 
-    /// <summary>How full the store is; of the new one, when a snapshot takes its place.</summary>
-    /// <exception cref="ObjectDisposedException">The folder was closed.</exception>
+    /// <summary>The store's statistics. If a snapshot replaces the store meanwhile, those of the new one.</summary>
+    /// <exception cref="ObjectDisposedException">The directory was closed.</exception>
     public StoreStatistics ReadStatistics()
     {
         while (true)
@@ -213,8 +211,8 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>
-    /// Keeps the newest committed state for watchers who have not been told all of it: the next one has less of the
-    /// history.
+    /// Keeps the newest committed state for watchers that have not received all its events, since the next state has
+    /// less history.
     /// </summary>
     public void KeepUnreadHistory()
     {
@@ -224,17 +222,17 @@ internal sealed class NodeFiles : IDisposable
         }
         catch (TooManyReadersException)
         {
-            // A watcher that is behind just now finds out that it has lost something.
+            // A watcher that is behind at this moment will detect that it has lost events.
         }
     }
 
-    /// <summary>Where snapshots come in.</summary>
+    /// <summary>Creates the staging area for incoming snapshots.</summary>
     public IncomingSnapshot CreateIncomingSnapshot(int flushEveryBytes = SteadyWriter.StepBytes) =>
         new(_disk, _directory, Identity.BirthId, flushEveryBytes);
 
     /// <summary>
-    /// Puts the snapshot that lies aside in the place of the store, durably. The log begins after it already. For the
-    /// store writer's thread, with no write transaction or checkpoint under way. Readers of the old store keep it until
+    /// Durably replaces the store with the staged snapshot. The log must already start after it. Call it on the store
+    /// writer's thread, with no write transaction or checkpoint in progress. Readers of the old store keep it until
     /// they end.
     /// </summary>
     /// <exception cref="DeviceFailedException">
@@ -265,7 +263,7 @@ internal sealed class NodeFiles : IDisposable
     {
         IReadOnlyList<(LogIndex Index, ClusterConfiguration Configuration)> configurations = ReadConfigurations();
         ClusterConfiguration? configuration = configurations.Count == 0 ? null : configurations[^1].Configuration;
-        // One that joined and has no entry yet has at least a term.
+        // A member that has joined and has no entry yet has at least a term.
         if (Identity.ClusterId != 0 && Log.LastIndex == 0 && (Log.HardState.Term == 0 || configuration is not null))
         {
             throw new DataFolderException(
@@ -276,7 +274,8 @@ internal sealed class NodeFiles : IDisposable
 
         if (configuration is not null && Identity.ClusterId == 0)
         {
-            // A crash between the first log entry and the identity file: the log is the truth, say it again.
+            // A crash between the first log entry and the identity file. The log is authoritative, so write the
+            // identity again.
             ClusterMember member = configuration.Find(Identity.BirthId)
                 ?? throw new DataFolderException($"The log in '{_directory}' belongs to another data directory. Put "
                     + "the original files back.");
@@ -299,8 +298,8 @@ internal sealed class NodeFiles : IDisposable
         LogHardState hard = Log.HardState;
         if (configuration is not null && Log.LastIndex < hard.Commit)
         {
-            // It is written only once the entries are durable (R58); but for the first one, which may be torn off while
-            // there is no member yet.
+            // The commit index is written only once its entries are durable (R58). The exception is the first entry,
+            // which may be torn off before the directory is a member's.
             throw new DataFolderException(
                 $"The log in '{_directory}' says that entry {hard.Commit} is committed, but ends at {Log.LastIndex}: "
                     + "part of the directory was lost. "
@@ -331,14 +330,14 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>
-    /// Records, durably, which cluster and member the folder belongs to, or that this member was removed: then it is
-    /// never opened again.
+    /// Durably records the directory's cluster and member, or that the member was removed. A removed member's directory
+    /// is never opened again.
     /// </summary>
     public void SaveIdentity(ulong clusterId, ulong memberId, bool isRemoved = false)
     {
         if (Identity.ClusterId == 0 && Log.LastIndex == 0)
         {
-            // It joins a cluster that was there before it.
+            // It joins an existing cluster.
             CatchUp.Set();
         }
 
@@ -349,20 +348,20 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>
-    /// Notes, durably, what the next start has to know of the failure that stops the node: that a page of the store is
-    /// damaged, or its content wrong, and the store to be set aside.
+    /// Durably records what the next start must know of the failure that stops the node: if a page of the store is
+    /// corrupt or its state has diverged, the store must be quarantined.
     /// </summary>
-    /// <param name="failure">What stopped it, if anything did.</param>
+    /// <param name="failure">The failure that stopped the node, if any.</param>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     /// <exception cref="DiskFullException">
-    /// There is no space: the next start finds the damage itself, or the next touch does.
+    /// There is no space. The next start, or the next access, finds the corruption again.
     /// </exception>
     public void NoteFailure(Exception? failure)
     {
         for (Exception? cause = failure; cause is not null; cause = cause.InnerException)
         {
-            // Once a snapshot has taken the store's place, a page found damaged may be one of the old store, which is
-            // gone. One of this is found again.
+            // After a snapshot has replaced the store, a corrupt page may belong to the old store. Corruption in the
+            // new one will be found again.
             if (cause is StateDivergedException || (cause is StoreDamagedException && !Volatile.Read(ref _wasSwapped)))
             {
                 Quarantine.MarkStore(
@@ -375,8 +374,8 @@ internal sealed class NodeFiles : IDisposable
     }
 
     /// <summary>
-    /// Ends cleanly: makes the store durable and vouches for all of the log, so that the next start has nothing to
-    /// replay and nothing to doubt. On a full disk it leaves that to the next start.
+    /// Shuts down cleanly: checkpoints the store and marks the whole log as durable, so that the next start replays
+    /// nothing and suspects no torn tail. On a full disk that is left to the next start.
     /// </summary>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public void Close()
@@ -402,11 +401,11 @@ internal sealed class NodeFiles : IDisposable
         }
         catch (DiskFullException)
         {
-            // All of the log is durable; only its last batch will be doubted at the next start.
+            // The whole log is durable. The next start only treats its last batch as possibly torn.
         }
     }
 
-    /// <summary>Lets go of store and log without writing, and gives the folder free.</summary>
+    /// <summary>Closes store and log without writing, and unlocks the directory.</summary>
     public void Dispose()
     {
         try
@@ -423,10 +422,10 @@ internal sealed class NodeFiles : IDisposable
         }
     }
 
-    /// <summary>The store's file in a data folder.</summary>
+    /// <summary>The store's file in a data directory.</summary>
     internal static string StorePath(string directory) => Path.Combine(directory, "store.hdb");
 
-    /// <summary>The log's folder in a data folder.</summary>
+    /// <summary>The log's directory within a data directory.</summary>
     internal static string LogPath(string directory) => Path.Combine(directory, "log");
 
     private static FolderIdentity OpenIdentity(
@@ -441,7 +440,7 @@ internal sealed class NodeFiles : IDisposable
 
         if (identity is null)
         {
-            // The identity is the first thing a new folder gets: whatever else is there came after it.
+            // The identity is the first file of a new directory, so any other file was created after it.
             string log = LogPath(directory);
             if (disk.FileExists(StorePath(directory)) || (disk.DirectoryExists(log) && disk.ListFiles(log).Count > 0))
             {
@@ -458,7 +457,7 @@ internal sealed class NodeFiles : IDisposable
         return identity;
     }
 
-    // Without the term of the entry before the first one nothing could be compared with it (R42).
+    // Includes the term of the entry before the first one, which log matching needs (R42).
     private List<(LogIndex FirstIndex, Term Term)> TermBoundaries()
     {
         ulong baseIndex = Log.FirstIndex - 1;
@@ -474,8 +473,8 @@ internal sealed class NodeFiles : IDisposable
         return boundaries;
     }
 
-    // The store has the newest configuration that it applied, in the commit that applied it; the log, which may begin
-    // later, has those after (R3, R46).
+    // The store holds the newest applied configuration, written in the commit that applied it. The log, which may start
+    // later, holds the newer ones (R3, R46).
     private List<(LogIndex Index, ClusterConfiguration Configuration)> ReadConfigurations()
     {
         var found = new List<(LogIndex Index, ClusterConfiguration Configuration)>();

@@ -7,7 +7,7 @@ namespace HarmonyDB.DataFolder;
 /// store can apply what is committed and leave the log room for a compaction. Until both are held again the node
 /// accepts no new data. The file's content means nothing, and is not flushed.
 /// </summary>
-/// <remarks>Safe for use from any thread: the log and the store give it up, each from its own.</remarks>
+/// <remarks>Thread-safe: the log and the store release it from their own threads.</remarks>
 internal sealed class SpaceReserve : IDisposable
 {
     /// <summary>The number of shares.</summary>
@@ -16,15 +16,15 @@ internal sealed class SpaceReserve : IDisposable
     private readonly Lock _gate = new();
     private readonly IDiskFile _file;
 
-    // Asked for with every append, which is no time to ask the file system. What is below the size wanted counts as
-    // nothing.
+    // Cached, since every append checks it and must not query the file system. A partly held reserve counts as not
+    // held.
     private volatile bool _isHeld;
 
-    /// <summary>Opens it; takes nothing yet.</summary>
+    /// <summary>Opens the file without allocating space.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="directory">The data folder, which the caller has locked.</param>
+    /// <param name="directory">The data directory, which the caller has locked.</param>
     /// <param name="shareBytes">The size of one share: what a log segment needs.</param>
-    /// <exception cref="DiskFullException">There is not even room for the name of the file.</exception>
+    /// <exception cref="DiskFullException">There is no space even for the file's directory entry.</exception>
     public SpaceReserve(Disk disk, string directory, long shareBytes)
     {
         _file = disk.Open(PathIn(directory), DiskFileMode.OpenOrCreate);
@@ -50,7 +50,7 @@ internal sealed class SpaceReserve : IDisposable
         }
     }
 
-    /// <summary>Takes as many shares as fit.</summary>
+    /// <summary>Allocates as many shares as fit.</summary>
     /// <returns>False while the disk is too full.</returns>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public bool TryTake()
@@ -82,7 +82,7 @@ internal sealed class SpaceReserve : IDisposable
     }
 
     /// <summary>Releases one share.</summary>
-    /// <returns>Whether there was any: only then is it worth trying again.</returns>
+    /// <returns>Whether any space was released. Only then is a retry worthwhile.</returns>
     /// <exception cref="DeviceFailedException">The device failed.</exception>
     public bool GiveUp()
     {
@@ -99,7 +99,7 @@ internal sealed class SpaceReserve : IDisposable
     /// Releases all the space of a data directory that is not open. The caller has locked it, or is the one that failed
     /// to open it.
     /// </summary>
-    /// <returns>Whether there was any.</returns>
+    /// <returns>Whether any space was released.</returns>
     public static bool GiveUp(Disk disk, string directory)
     {
         if (!disk.FileExists(PathIn(directory)))

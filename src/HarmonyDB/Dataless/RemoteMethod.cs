@@ -21,7 +21,7 @@ internal enum RemoteEffect
     /// <summary>The replicated state.</summary>
     Changes,
 
-    /// <summary>Who leads. Only the leader can serve it.</summary>
+    /// <summary>Identifies the leader. Only the leader can serve it.</summary>
     ChangesLeader,
 }
 

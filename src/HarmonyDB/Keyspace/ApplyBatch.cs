@@ -44,7 +44,7 @@ internal sealed class ApplyBatch : IDisposable
     /// <summary>Hash of the content as of the last entry applied, committed or not.</summary>
     public StateHash StateHash => _writer.State.Hash;
 
-    /// <summary>What the entries so far did to leases, in order.</summary>
+    /// <summary>The lease changes of the entries so far, in order.</summary>
     public List<LeaseChange> LeaseChanges => _writer.LeaseChanges;
 
     /// <summary>The topics of the event streams that the entries so far have added to; null for none.</summary>

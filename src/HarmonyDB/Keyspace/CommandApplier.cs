@@ -131,7 +131,7 @@ internal sealed class CommandApplier(
         writer.Sessions.EndEntry(index);
         writer.Streams?.EndEntry();
 
-        // After the entry, not after the batch: how far a compaction is must not depend on how entries are grouped.
+        // After the entry, not after the batch: a compaction's progress must not depend on how entries are grouped.
         writer.Sweep(SweptPerEntry + (SweptPerCommand * commandCount));
         if (_checksHash)
         {

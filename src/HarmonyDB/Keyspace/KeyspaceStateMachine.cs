@@ -4,7 +4,7 @@ namespace HarmonyDB.Keyspace;
 
 /// <summary>
 /// The replicated state: etcd's key space over the store. The same entries in the same order give the same state and
-/// the same answers on every node, however they are batched: it has no clock, no randomness, no setting and no I/O but
+/// the same results on every node, however they are batched: it has no clock, no randomness, no setting and no I/O but
 /// the store's transactions.
 /// </summary>
 /// <remarks>
@@ -22,10 +22,10 @@ internal sealed class KeyspaceStateMachine
     private DeferredIndex _deferredIndex;
     private bool _hasUncommittedEntries;
 
-    /// <summary>Takes up the state that the store has.</summary>
-    /// <param name="store">The store; stays its owner's, and must outlive this.</param>
+    /// <summary>Resumes from the store's state.</summary>
+    /// <param name="store">The store. The caller still owns it, and it must outlive this object.</param>
     /// <exception cref="KeyspaceCorruptException">
-    /// The store holds another layout, or its state record is missing or damaged.
+    /// The store holds another layout, or its state record is missing or corrupt.
     /// </exception>
     public KeyspaceStateMachine(Store store)
     {
@@ -85,8 +85,7 @@ internal sealed class KeyspaceStateMachine
     public StateHash StateHash => _state.Hash;
 
     /// <summary>
-    /// What the keyspace says of itself at <see cref="AppliedIndex"/>. For the applying thread; others read it from a
-    /// snapshot.
+    /// The keyspace's state at <see cref="AppliedIndex"/>. For the applying thread; others read it from a snapshot.
     /// </summary>
     public KeyspaceState State => _state;
 
@@ -94,7 +93,7 @@ internal sealed class KeyspaceStateMachine
     /// The newest configuration in the state: the index of its log entry and the entry's payload; index 0 when there is
     /// none yet.
     /// </summary>
-    /// <exception cref="KeyspaceCorruptException">The record is damaged.</exception>
+    /// <exception cref="KeyspaceCorruptException">The record is corrupt.</exception>
     public (ulong Index, byte[] Payload) Configuration
     {
         get
@@ -129,8 +128,8 @@ internal sealed class KeyspaceStateMachine
     }
 
     /// <summary>
-    /// Called by the batch once its transaction is committed; before that nothing here changes, so that a refused
-    /// commit can be repeated.
+    /// Called by the batch once its transaction is committed; before that nothing here changes, so that a failed commit
+    /// can be repeated.
     /// </summary>
     internal void Committed(ulong appliedIndex, KeyspaceState state, AlarmSet alarms, AuthState auth)
     {

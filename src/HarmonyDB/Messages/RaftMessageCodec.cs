@@ -9,7 +9,7 @@ namespace HarmonyDB.Messages;
 /// </summary>
 internal static class RaftMessageCodec
 {
-    /// <summary>The wire form of a frame.</summary>
+    /// <summary>Encodes a frame.</summary>
     public static PeerFrameMessage ToWire(PeerFrame frame)
     {
         RaftMessage message = frame.Message;
@@ -106,8 +106,8 @@ internal static class RaftMessageCodec
         return wire;
     }
 
-    /// <summary>The frame of a wire form.</summary>
-    /// <exception cref="MalformedMessageException">It is no message this version knows.</exception>
+    /// <summary>Decodes a frame.</summary>
+    /// <exception cref="MalformedMessageException">Its kind is unknown to this version.</exception>
     public static PeerFrame FromWire(PeerFrameMessage wire)
     {
         var from = new MemberId(wire.From);

@@ -4,11 +4,11 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Messages;
 
 /// <summary>
-/// Parts of snapshots in their wire form. The data is wrapped on the way out and sliced on the way in, not copied.
+/// Snapshot chunks in their wire form. The data is wrapped on the way out and sliced on the way in, not copied.
 /// </summary>
 internal static class SnapshotCodec
 {
-    /// <summary>The wire form of a part.</summary>
+    /// <summary>Encodes a chunk.</summary>
     public static SnapshotChunkMessage ToWire(SnapshotChunk chunk) => new()
     {
         ClusterId = chunk.ClusterId,
@@ -30,9 +30,9 @@ internal static class SnapshotCodec
         TotalBytes = (ulong)chunk.TotalBytes,
     };
 
-    /// <summary>The part of a wire form.</summary>
+    /// <summary>Decodes a chunk.</summary>
     /// <exception cref="MalformedMessageException">
-    /// It does not say of which snapshot, has no sound configuration, or lies beyond any file.
+    /// It names no snapshot, has an invalid configuration, or has an impossible offset.
     /// </exception>
     public static SnapshotChunk FromWire(SnapshotChunkMessage wire) => new(
         wire.ClusterId,
@@ -49,7 +49,7 @@ internal static class SnapshotCodec
         TotalBytes = Length(wire.TotalBytes),
     };
 
-    /// <summary>The wire form of an answer.</summary>
+    /// <summary>Encodes a response.</summary>
     public static SnapshotAnswerMessage ToWire(SnapshotAnswer answer) => new()
     {
         ClusterId = answer.ClusterId,
@@ -63,8 +63,8 @@ internal static class SnapshotCodec
         IsVerifying = answer.IsVerifying,
     };
 
-    /// <summary>The answer of a wire form.</summary>
-    /// <exception cref="MalformedMessageException">Its status is of no kind this version knows.</exception>
+    /// <summary>Decodes a response.</summary>
+    /// <exception cref="MalformedMessageException">Its status is unknown to this version.</exception>
     public static SnapshotAnswer FromWire(SnapshotAnswerMessage wire) => Enum.IsDefined(wire.Status)
         ? new SnapshotAnswer(
             wire.ClusterId, new MemberId(wire.From), new MemberId(wire.To), wire.TransferId,

@@ -7,7 +7,7 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Node;
 
 /// <summary>
-/// Finds the deletes that a full disk has no room for. A delete adds history before a compaction frees its space, and
+/// Finds the deletes that a full disk has no space for. A delete adds history before a compaction frees its space, and
 /// one that cannot be applied would block that compaction.
 /// </summary>
 internal static class DeleteAdmission

@@ -7,7 +7,7 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Node;
 
 /// <summary>What a member gives away before it stops: its vote to a spare, and its leadership.</summary>
-/// <remarks>Thread-safe. After a timeout the node stops all the same, as if it had crashed.</remarks>
+/// <remarks>Thread-safe. After a timeout the node stops anyway, as if it had crashed.</remarks>
 internal sealed class GracefulLeave(LocalNode node)
 {
     // Within the 5 s that Akka.NET gives a phase of the coordinated shutdown.

@@ -8,17 +8,17 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Node;
 
-/// <summary>What is done to a node's own store while it serves: snapshots of it, hashes, a shorter file.</summary>
+/// <summary>Maintenance of a node's own store while it serves: snapshots, hashes and defragmentation.</summary>
 internal sealed class NodeMaintenance
 {
     // Each holds a state of the store, and a thread while it reads.
     private const int ScansMax = 8;
 
-    // A step is a flush for which applying waits; as many pages as that are 4 MiB.
+    // Applying waits for each step's flush. This many pages are 4 MiB.
     private const int PagesPerStep = 1024;
 
-    // Of steps that move nothing, besides those in the middle of a pass over the store: it settles, perhaps anew after
-    // its space map moved, and readers may keep the end of the file.
+    // The most steps that move nothing, not counting those within a pass over the store. The store needs some to
+    // settle, perhaps again after its space map moved, and readers may pin the end of the file.
     private const int IdleStepsMax = 8;
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(1);
@@ -28,10 +28,10 @@ internal sealed class NodeMaintenance
     private readonly TimeProvider _time;
     private int _scans;
 
-    /// <summary>Creates it for a node.</summary>
+    /// <summary>Creates the maintenance API of a node.</summary>
     /// <param name="node">The node.</param>
     /// <param name="header">Makes the header for a revision.</param>
-    /// <param name="time">The clock of patience with those who read snapshots; null for the system's.</param>
+    /// <param name="time">The clock for the timeout of snapshot readers; null for the system's.</param>
     public NodeMaintenance(LocalNode node, Func<long, ResponseHeader> header, TimeProvider? time = null)
     {
         _node = node;
@@ -49,7 +49,7 @@ internal sealed class NodeMaintenance
         using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _time);
         using CancellationTokenRegistration abandon = patience.Token.Register(() =>
         {
-            // Who left without disposing of the enumeration must not keep the turn either.
+            // A reader that left without disposing the enumeration must not keep its slot either.
             source.Dispose();
             turn.Dispose();
         });
@@ -62,8 +62,8 @@ internal sealed class NodeMaintenance
             bool isEnd = false;
             while (!isEnd)
             {
-                // Whoever reads has this long for each part; then the state is let go, whether or not anybody comes
-                // back for the rest.
+                // The reader has this long for each chunk. Then the state is released, even if the reader never
+                // returns.
                 patience.CancelAfter(_node.Settings.SnapshotPinTimeout);
                 (byte[] data, isEnd) = await ReadAsync(source, incarnation, patience.Token, cancellationToken)
                     .ConfigureAwait(false);
@@ -73,8 +73,8 @@ internal sealed class NodeMaintenance
                     header, data, Math.Max(SnapshotTrailer.BytesMin, expectedBytes - sentBytes));
             }
 
-            // The trailer vouches for all of it, so it is not for a state that was found wrong, or whose node stopped,
-            // while the last part was on its way.
+            // The trailer certifies the whole snapshot. Do not send it if the state was found corrupt, or the node
+            // stopped, while the last chunk was in flight.
             if (incarnation.EndOfScans.IsCancellationRequested)
             {
                 throw incarnation.IsOver();
@@ -110,7 +110,7 @@ internal sealed class NodeMaintenance
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, incarnation.EndOfScans);
         try
         {
-            // All of the store is read: not on the thread of one who asks.
+            // This reads the whole store, so it must not run on the caller's thread.
             return await Task.Run(
                 () => _node.Read(incarnation, transaction =>
                 {
@@ -205,7 +205,7 @@ internal sealed class NodeMaintenance
             }
             catch (ObjectDisposedException) when (store != incarnation.Files.Store)
             {
-                // A snapshot of the leader's took its place meanwhile.
+                // A leader's snapshot replaced the store meanwhile.
             }
             catch (ObjectDisposedException e)
             {
@@ -229,7 +229,7 @@ internal sealed class NodeMaintenance
         }
         catch
         {
-            // The store keeps its file for as long as it has a reader, also when another one has taken its place.
+            // The store keeps its file for as long as it has a reader, even after it is replaced.
             state.Dispose();
             throw;
         }

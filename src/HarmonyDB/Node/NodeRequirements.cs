@@ -64,7 +64,7 @@ internal static class NodeRequirements
     public static IReadOnlyList<string> ProblemsOf(ExtendedActorSystem system, DatabaseSetup setup) =>
         [.. setup.Problems.Concat(SystemProblemsOf(system, setup)).Distinct().Select(setup.WithOwnPaths)];
 
-    /// <summary>Tells of the system's settings that a node runs with, but should not.</summary>
+    /// <summary>Warns of ActorSystem settings that work but are inadvisable.</summary>
     public static void Warn(Config config, HarmonySettings settings, NodeLog log)
     {
         foreach (string warning in settings.Warnings)
@@ -104,7 +104,7 @@ internal static class NodeRequirements
 
     /// <summary>
     /// Why a node can have no peers; null when it can. Akka.Remote drops what is larger than a frame, with no more than
-    /// a line in the log, and Raft would send it for ever (A1).
+    /// a line in the log, and Raft would send it forever (A1).
     /// </summary>
     public static string? PeerProblemOf(ExtendedActorSystem system, HarmonySettings settings)
     {

@@ -10,8 +10,8 @@ namespace HarmonyDB.Node;
 internal static class NodeStreams
 {
     /// <summary>
-    /// Runs a query. Its first page is linearizable. Once it has begun it outlasts overload and a rebuild of the
-    /// store: a live query for ever, and any other for its timeout.
+    /// Runs a query. Its first page is linearizable. Once it has begun it outlasts overload and a rebuild of the store:
+    /// a live query forever, and any other for its timeout.
     /// </summary>
     public static async IAsyncEnumerable<StreamPage> ReadAsync(
         LocalNode node, StreamQuery query, TimeSpan timeout,

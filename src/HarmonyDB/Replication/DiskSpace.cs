@@ -120,7 +120,7 @@ internal enum DiskPart
 
 /// <summary>A node's space, in bytes.</summary>
 /// <param name="StoreBytes">The size of its state.</param>
-/// <param name="RoomBytes">What its store can still take, with the rest of the reserve.</param>
+/// <param name="RoomBytes">The bytes that its store can still grow by, including the remaining reserve.</param>
 /// <param name="MaxSnapshotBytes">
 /// The largest state that it could receive without its files; 0 if it keeps them.
 /// </param>

@@ -5,14 +5,14 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// The pure conductor of a node: events in, effects out. It decides what must be durable before what, and nothing else
-/// does: RaftActor and the simulator run this same class. No clock, thread or I/O; time comes with
+/// A node's pure state machine: events in, effects out. It alone decides what must be durable before what, and
+/// RaftActor and the simulator run this same class. It has no clock, thread or I/O; time comes from
 /// <see cref="SetTime"/> and <see cref="Tick"/>.
 /// </summary>
 /// <remarks>
-/// Order of effects: votes and append answers wait here until the log reports that what they assert is durable (R26);
-/// only entries that are committed and durable here are handed to the store; a batch is answered after it was applied.
-/// Not thread-safe.
+/// Order of effects: votes and append responses wait here until the log reports that the state they assert is durable
+/// (R26). Only entries that are committed and locally durable are applied. A batch gets its response after it is
+/// applied. Not thread-safe.
 /// </remarks>
 internal sealed partial class Replica
 {
@@ -56,7 +56,7 @@ internal sealed partial class Replica
     private ClusterConfiguration? _configuration;
     private (Role? Role, Term Term, MemberId Leader) _announced;
 
-    /// <summary>Creates a replica from what its data folder says.</summary>
+    /// <summary>Creates a replica from the state in its data directory.</summary>
     public Replica(ReplicaOptions options, ReplicaRestore restore, IRandomSource random, TimeSpan now)
     {
         _options = options;
@@ -94,7 +94,7 @@ internal sealed partial class Replica
         _discovery?.Step(State, now);
     }
 
-    /// <summary>What it shows of itself.</summary>
+    /// <summary>A snapshot of the replica's observable state.</summary>
     public ReplicaView View => new(
         _identity, _node?.Role, _node?.Term ?? default, _node?.Leader ?? MemberId.None, _node?.LastIndex ?? default,
         _node?.Commit ?? default,
@@ -112,7 +112,7 @@ internal sealed partial class Replica
         Routes = _discovery?.Routes.Addresses,
     };
 
-    /// <summary>When the next <see cref="Tick"/> has something to do; one that comes later is safe.</summary>
+    /// <summary>When the next <see cref="Tick"/> is due. A late tick is safe.</summary>
     public TimeSpan NextDeadline
     {
         get
@@ -133,10 +133,10 @@ internal sealed partial class Replica
         }
     }
 
-    /// <summary>The Raft core, for checkers of its invariants to look at; null while the cluster is not born.</summary>
+    /// <summary>The Raft core, for invariant checkers; null before the bootstrap.</summary>
     internal RaftNode? Node => _node;
 
-    // The configuration in force, with the names and addresses that Raft does not look at; the newest in the log,
+    // The configuration in force, including the names and addresses that Raft ignores. It is the newest in the log,
     // committed or not (Raft paper, section 6).
     private ClusterConfiguration? Configuration
     {
@@ -164,13 +164,12 @@ internal sealed partial class Replica
         }
     }
 
-    // Who follows a leader has nothing to ask; who does not may belong to another cluster, or have been removed, unless
-    // it knows that.
+    // Probe peers only while there is no leader: this node may have been removed, or be in the wrong cluster. Stop once
+    // its removal is known.
     private bool Greets => _discovery is null && (_node is null || (_node.Leader.IsNone && !_removal.IsKnown));
 
     /// <summary>
-    /// Takes the effects gathered since the last call, in the order they must be carried out. The list is the caller's
-    /// until the next call.
+    /// Returns the effects since the last call, in execution order. The list is valid until the next call.
     /// </summary>
     public IReadOnlyList<ReplicaEffect> TakeEffects()
     {
@@ -180,8 +179,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Time has come this far, on a monotonic clock. To be called before each other event: a leader just heard must not
-    /// count as heard when the timer last rang.
+    /// Advances the monotonic clock. Call it before every other event, or a leader's message would be dated to the last
+    /// tick.
     /// </summary>
     public void SetTime(TimeSpan now)
     {
@@ -189,7 +188,7 @@ internal sealed partial class Replica
         _node?.SetTime(now);
     }
 
-    /// <summary>Event: the timer for <see cref="NextDeadline"/> rang, at this time on a monotonic clock.</summary>
+    /// <summary>Event: the timer for <see cref="NextDeadline"/> fired, at this time on the monotonic clock.</summary>
     public void Tick(TimeSpan now)
     {
         _now = now;
@@ -223,14 +222,14 @@ internal sealed partial class Replica
             return;
         }
 
-        // A heartbeat interval too late: this node stood still, and what it should have heard may be waiting behind
-        // this event.
+        // A tick that is a heartbeat interval late means that this process was paused. Peers' messages may be queued
+        // behind it.
         bool isLate = now - _node.NextDeadline > _lateAfter;
         _node.Tick(now, isLate);
         _sending.Tick(_node, now);
         if (now >= _peersShownFrom)
         {
-            // Who has fallen silent is a matter of seconds: it need not cost anything with each event.
+            // Peer activity matters on a scale of seconds, so it is not copied on every event.
             (_peersShown, _peersShownFrom) = (_node.Peers, now + PeersShownInterval);
             _fullPeers.Observe(_node, now);
             MeasureDiskIfNeeded();
@@ -256,11 +255,13 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: a peer said something. What does not belong here is refused and told once.</summary>
-    /// <param name="message">What it said.</param>
+    /// <summary>
+    /// Event: a peer's message arrived. A message for another cluster or member is rejected and logged once.
+    /// </summary>
+    /// <param name="message">The message.</param>
     /// <param name="from">
-    /// The address it came from, if the host knows: a member whose configuration is newer, or that was removed, can be
-    /// answered then.
+    /// The sender's address, if the host knows it. It allows a response to a member that has a newer configuration or
+    /// was removed.
     /// </param>
     public void Receive(IPeerMessage message, string? from = null)
     {
@@ -303,8 +304,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Event: the client side has a batch of commands for the log; if it names a term, for the log of this node as its
-    /// leader only, and if it has a place, in that order.
+    /// Event: a batch of commands is proposed. With a term, it is accepted only while this node leads in that term.
+    /// With a position, it is accepted only in that order.
     /// </summary>
     public void Propose(ulong batchId, ReadOnlyMemory<byte> payload, Term onlyIn = default, BatchPlace? place = null)
     {
@@ -312,7 +313,7 @@ internal sealed partial class Replica
             && (_space.IsFull || _fullPeers.QuorumRoom(leader, _now) is not null)
             && !CommandSpace.FitsOnFullDisk(payload.Span))
         {
-            // While it hands over, the next leader can have the batch.
+            // During a leadership transfer, the next leader can accept the batch.
             bool handsOver = !leader.TransferTarget.IsNone || AwaitsFollowers(leader);
             _effects.Add(new AnswerBatchEffect(batchId, handsOver ? BatchOutcome.NotTaken : BatchOutcome.DiskFull, []));
         }
@@ -325,9 +326,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Event: the client side asks from when on reads are linearizable here (ReadIndex, Raft dissertation 6.4), at a
-    /// time on the monotonic clock read after it asked: where lease reads are on, a leader may answer by its lease
-    /// (6.4.1).
+    /// Event: a read index is requested (Raft dissertation, section 6.4). The time is read from the monotonic clock
+    /// after the request arrived: with lease reads on, a leader may respond from its lease (6.4.1).
     /// </summary>
     public void ReadIndex(ulong requestId, TimeSpan now)
     {
@@ -337,7 +337,7 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: someone wants the members changed. Answered with <see cref="AnswerChangeEffect"/>.</summary>
+    /// <summary>Event: a membership change is requested. The response is an <see cref="AnswerChangeEffect"/>.</summary>
     public void ProposeChange(ulong changeId, MemberChange change)
     {
         int commonVersion = Configuration is { } current ? _versions.CommonVersion(_identity, current) : 0;
@@ -346,10 +346,10 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Event: someone wants another member to lead, or none in particular. Answered with
+    /// Event: a leadership transfer is requested, to a given member or to any. The response is an
     /// <see cref="AnswerChangeEffect"/>.
     /// </summary>
-    /// <returns>Whether it is under way; if not, the answer says why.</returns>
+    /// <returns>Whether the transfer has started. If not, the response gives the reason.</returns>
     public bool TransferLeadership(ulong changeId, MemberId target)
     {
         bool isTaken = _changes.TransferLeadership(changeId, target, _node);
@@ -362,7 +362,7 @@ internal sealed partial class Replica
     {
         if (_node is null)
         {
-            // What makes this folder a member is in the log; now the folder may say so.
+            // The log now holds this directory's membership, so the identity file may record it.
             if (_adopted?.Configuration is not { } configuration || number != InitialMembership.AppendNumber)
             {
                 throw new InvalidOperationException($"Append {number} was reported, but only the bootstrap entry is "
@@ -379,7 +379,7 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: the snapshot is the store now.</summary>
+    /// <summary>Event: the snapshot has replaced the store.</summary>
     public void StoreSwapped()
     {
         Persisted(_writes.Swapped(out LogIndex index));
@@ -389,7 +389,9 @@ internal sealed partial class Replica
         Pump();
     }
 
-    /// <summary>Event: the identity file is durable; from here on this node may vote, or never again.</summary>
+    /// <summary>
+    /// Event: the identity file is durable. From now on this node may vote or, if it was removed, never votes again.
+    /// </summary>
     public void IdentitySaved(NodeIdentity identity)
     {
         if (_removal.IsKnown)
@@ -411,7 +413,7 @@ internal sealed partial class Replica
             $"Member {identity.MemberId:x} of cluster {identity.ClusterId:x16} with "
                 + $"{configuration.Members.Count} members."));
 
-        // The others learn of it at once instead of at their next greeting.
+        // Notify the other members now instead of at their next Hello.
         foreach (ClusterMember member in configuration.Members.Where(
             m => InitialMembership.Founds(adopted) && m.BirthId != _identity.BirthId))
         {
@@ -467,7 +469,7 @@ internal sealed partial class Replica
         return admits;
     }
 
-    // Every event ends here: turn what Raft is ready to do into effects, in the order that keeps its promises.
+    // Every event ends here. Turns Raft's Ready into effects, in the order that Raft's guarantees require.
     private void Pump()
     {
         if (_node is not null)
@@ -477,12 +479,12 @@ internal sealed partial class Replica
 
         while (_node is { HasReady: true } && !IsHeld)
         {
-            // A leader that removed itself steps down as it takes this; what it committed until then is done.
+            // A leader that removed itself steps down in the next call, so report its committed changes first.
             _changes.Settle(_node, Configuration);
             Ready ready = _node.TakeReady();
 
-            // What may leave before it is written here goes first: it has the longer way to a disk (Raft dissertation,
-            // section 10.2.1).
+            // Messages that need not wait for the local write go first, since their path to a disk is longer (Raft
+            // dissertation, section 10.2.1).
             Send(ready.Messages);
             if (_writes.Write(ready))
             {
@@ -552,9 +554,9 @@ internal sealed partial class Replica
 
     private void Send(MemberId to, IPeerMessage message)
     {
-        // A configuration that is not committed may have given an id to another folder than the one that has it now. Of
-        // one that is, a leader may have moved since, as others have agreed to.
-        // Who asks for a vote from elsewhere may be an old copy of a member's folder: it is not to get one.
+        // An uncommitted configuration may have assigned an id to another directory than its current holder. With a
+        // committed one, the leader may since have moved with the others' agreement. A vote request from another
+        // address may come from an old copy of a member's directory, which must not get the vote.
         bool isVote = message is PeerFrame { Message: RequestVoteResponse or RequestPreVoteResponse };
         bool isToLeader = _node?.Leader == to
             || message is PeerFrame { Message: AppendEntriesResponse or HeartbeatResponse };

@@ -64,7 +64,7 @@ internal sealed record SwapStoreEffect(LogIndex Index, Term Term) : ReplicaEffec
 internal sealed record OpenSnapshotEffect(ulong TransferId) : ReplicaEffect;
 
 /// <summary>
-/// Read so many chunks of a pinned state's stream, or up to its end. Report <see cref="Replica.SnapshotRead"/> for
+/// Read this many chunks of a pinned state's stream, or up to its end. Report <see cref="Replica.SnapshotRead"/> for
 /// each.
 /// </summary>
 internal sealed record ReadSnapshotEffect(ulong TransferId, int Chunks) : ReplicaEffect;

@@ -5,20 +5,20 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// What became of writes, as it is told: exceptions that say whether they may have happened, and results that fit into
-/// a message.
+/// Reports the outcomes of writes: exceptions that state whether a write may have been applied, and results that fit
+/// into a message.
 /// </summary>
 internal static class WriteOutcomes
 {
-    // What protobuf adds to a result inside an answer, with room to spare.
+    // What protobuf adds to a result inside a response, with room to spare.
     private const int ResultOverheadBytes = 8;
 
-    /// <summary>A leader had it, and nobody knows what became of it.</summary>
+    /// <summary>A leader received the write, and its outcome is unknown.</summary>
     public static OutcomeUnknownException Unknown() => new(
         "The leader failed or did not respond after it received the write: it may or may not have happened. Read to "
             + "find out.");
 
-    /// <summary>It was tried more than once, and what an earlier time did is not remembered any more.</summary>
+    /// <summary>The write was retried, and the result of an earlier attempt is no longer stored.</summary>
     public static OutcomeUnknownException Expired() => new(
         "The leader failed or did not respond after it received the write, and the write's session has expired: it "
             + "may or may not have happened. Read to find out.");
@@ -28,7 +28,7 @@ internal static class WriteOutcomes
         "This node is rebuilding its store from its log or a peer's snapshot and cannot serve requests yet. "
         + "Retry later or use another node.");
 
-    /// <summary>It happened; what it replaced or read may be left out.</summary>
+    /// <summary>The write was applied. The values that it replaced or read may be omitted.</summary>
     public static CommandAnswer Applied(CommandResult result) =>
         result.PreviousLeftOut ? new CommandAnswer(null, LeftOut(result)) : new CommandAnswer(result, null);
 
@@ -50,7 +50,7 @@ internal static class WriteOutcomes
     };
 
     /// <summary>
-    /// Leaves out what is larger than a frame: it would be dropped on the way, and every command of the batch with it
+    /// Omits results that exceed a frame. The response would be dropped in transit, with the results of the whole batch
     /// (A1).
     /// </summary>
     /// <param name="results">The results of a batch.</param>
@@ -60,7 +60,7 @@ internal static class WriteOutcomes
         var fitting = new CommandResult[results.Count];
         long bytes = 0;
 
-        // The smallest first: whoever asked for much does not take the room of the others.
+        // Smallest first, so that a large result does not crowd out the others.
         foreach ((int i, int size) in results.Select((r, i) => (i, r.CalculateSize() + ResultOverheadBytes))
             .OrderBy(r => r.Item2))
         {

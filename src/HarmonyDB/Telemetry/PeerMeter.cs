@@ -5,7 +5,7 @@ namespace HarmonyDB.Telemetry;
 
 /// <summary>
 /// Samples one heartbeat a second for each of a leader's peers. Its response gives the round-trip time. If neither it
-/// nor a later one is answered within that second, it counts as a failed send: Akka.Remote reports none itself.
+/// nor a later one gets a response within that second, it counts as a failed send: Akka.Remote reports none itself.
 /// </summary>
 /// <remarks>For one thread and one term.</remarks>
 internal sealed class PeerMeter(NodeMetrics metrics, Func<TimeSpan> clock)

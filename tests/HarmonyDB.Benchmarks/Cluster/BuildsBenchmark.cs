@@ -26,7 +26,7 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
 
     /// <summary>Runs it.</summary>
     /// <param name="builds">
-    /// Each a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or <c>bare</c>.
+    /// Each a directory with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or <c>bare</c>.
     /// </param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <returns>The exit code: 1 if calls failed.</returns>
@@ -76,7 +76,7 @@ internal sealed class BuildsBenchmark(StandardLoads loads, TimeSpan duration, in
     }
 
     /// <summary>
-    /// The cluster of a build: a folder with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or
+    /// The cluster of a build: a directory with a <c>harmony.dll</c>, or <c>this</c>, <c>auth</c>, <c>etcd</c> or
     /// <c>bare</c>.
     /// </summary>
     /// <exception cref="FormatException">There is no such build.</exception>

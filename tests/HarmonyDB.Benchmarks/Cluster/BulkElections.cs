@@ -85,7 +85,7 @@ internal static class BulkElections
         return failed > 0 ? 1 : exitCode;
     }
 
-    // The term can only grow: whoever stands for election, in vain or not, leaves a trace in it.
+    // The term only grows, so every campaign, successful or not, shows in it.
     private static async Task<(long Revision, double Term)> StatusAsync(
         HarmonyServers cluster, CancellationToken cancellationToken)
     {
@@ -111,7 +111,7 @@ internal static class BulkElections
             }
             catch (EtcdException)
             {
-                // Too busy to answer: asked again.
+                // Too busy to respond: retry.
             }
 
             await Task.Delay(PollInterval, cancellationToken);

@@ -3,7 +3,7 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary>A figure that a cluster is held to. Ratios are of HarmonyDB over etcd in the same run.</summary>
+/// <summary>A performance target for a cluster. Ratios are HarmonyDB over etcd in the same run.</summary>
 /// <param name="Name">What <c>--only</c> takes.</param>
 /// <param name="Verb">The benchmark that measures it.</param>
 /// <param name="Meaning">What is measured.</param>
@@ -44,13 +44,13 @@ internal sealed record ClusterFigure(string Name, string Verb, string Meaning, d
     /// <summary>The limit as text.</summary>
     public string LimitText => string.Create(CultureInfo.InvariantCulture, $"{(IsCeiling ? "<=" : ">=")} {Limit}");
 
-    /// <summary>Whether a part of <c>--only</c> names a figure, or its beginning up to a hyphen.</summary>
+    /// <summary>Whether an item of <c>--only</c> names a figure, or its prefix up to a hyphen.</summary>
     /// <remarks>The first word of the figure's name may be left out.</remarks>
     public static bool Selects(string part, string figure) =>
         $"{figure}-".StartsWith($"{part}-", StringComparison.Ordinal)
         || $"{figure.Split('-', 2)[^1]}-".StartsWith($"{part}-", StringComparison.Ordinal);
 
-    /// <summary>Checks that each part of <c>--only</c> selects a figure.</summary>
+    /// <summary>Checks that each item of <c>--only</c> selects a figure.</summary>
     /// <exception cref="FormatException">One does not.</exception>
     public static void CheckSelection(string[] only, ClusterFigure[] figures)
     {

@@ -11,7 +11,7 @@ internal static class DiskLimit
     private const long FileBytes = 64 << 20;
 
     /// <summary>Runs the loop.</summary>
-    /// <param name="folder">A folder on the disk; a file is created in it and deleted.</param>
+    /// <param name="folder">A directory on the disk; a file is created in it and deleted.</param>
     /// <param name="writeBytes">Bytes in each write.</param>
     /// <param name="duration">How long.</param>
     /// <param name="cancellationToken">Ends it early.</param>

@@ -109,7 +109,7 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
             other.Start();
         }
 
-        // Its log would be about its peers, which stand still while etcd is measured.
+        // Its log would be about its peers, which are suspended while etcd is measured.
         var configuration = ConfigurationFactory.ParseString("akka.loglevel = OFF")
             .WithFallback(ConfigurationFactory.ParseString(
                 await File.ReadAllTextAsync(others.Nodes[0].ConfigurationFile, cancellationToken)));
@@ -156,7 +156,7 @@ internal sealed class EmbeddedBenchmark(EmbeddedBenchmarkOptions options)
                 }
                 catch (HarmonyException)
                 {
-                    // The leader fell, or another move is under way; the status will say.
+                    // The leader failed, or another transfer is in progress; the status will show which.
                     await Task.Delay(PollInterval, cancellationToken);
                 }
             }

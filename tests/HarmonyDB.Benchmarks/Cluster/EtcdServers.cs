@@ -5,7 +5,7 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Benchmarks.Cluster;
 
-/// <summary>Three etcd servers with default settings, in a folder of their own that is deleted at the end.</summary>
+/// <summary>Three etcd servers with default settings, in a directory of their own that is deleted at the end.</summary>
 internal sealed class EtcdServers : IServerCluster
 {
     private const string Program = "etcd";

@@ -23,6 +23,6 @@ internal interface IServerCluster : IAsyncDisposable
     /// </summary>
     void Pause();
 
-    /// <summary>Lets it go on, and waits until it has a leader that all follow.</summary>
+    /// <summary>Resumes it, and waits until it has a leader that all follow.</summary>
     Task ResumeAsync(CancellationToken cancellationToken);
 }

@@ -5,18 +5,17 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
-/// <c>memory</c>: what a node of three keeps in memory of its own after it was given many keys and has gone on writing
-/// for a while. Pages of its file, which the system may take back at any time, are not counted; what is written and not
-/// yet in the file is.
+/// <c>memory</c>: the private memory of one of three nodes after loading many keys and writing for a while. File pages,
+/// which the OS may reclaim at any time, are not counted; data not yet written to the file is.
 /// </summary>
 internal static class MemoryBenchmark
 {
     private const int InFlight = 1_000;
 
     /// <summary>Runs it.</summary>
-    /// <param name="keys">How many there are.</param>
+    /// <param name="keys">The number of keys.</param>
     /// <param name="valueBytes">Bytes of each value.</param>
-    /// <param name="duration">How long it goes on writing over them.</param>
+    /// <param name="duration">How long the keys are overwritten.</param>
     /// <param name="check">Whether a missed limit is a failure.</param>
     /// <param name="cancellationToken">Gives up.</param>
     public static async Task<int> RunAsync(

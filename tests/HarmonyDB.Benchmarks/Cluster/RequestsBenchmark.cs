@@ -6,7 +6,7 @@ namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
 /// <c>requests</c>: three HarmonyDB processes and three of etcd, in turn, under the same load at their leaders. Clients
-/// and servers share this machine's processors; the cluster that is not measured stands still.
+/// and servers share this machine's processors; the cluster that is not measured is suspended.
 /// </summary>
 internal sealed class RequestsBenchmark
 {
@@ -63,8 +63,8 @@ internal sealed class RequestsBenchmark
             $"  {"",-10} {"",-14} {"per second",12} {"per cpu-s",12} {"p50 ms",10} {"p99 ms",10}  failures");
         foreach (var cluster in clusters)
         {
-            // What a server does in its first seconds, while its compiler is at work, is told by itself, and is in no
-            // figure that compares.
+            // A server's first seconds, while the JIT compiler works, are reported separately and excluded from
+            // comparisons.
             await cluster.ResumeAsync(cancellationToken);
             Measure(cluster, FirstPuts, _loads.Puts, LoadRun.WarmUpDuration, round: 0);
             cluster.Pause();

@@ -3,7 +3,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Benchmarks.Cluster;
 
 /// <summary>
-/// Servers that end with this program, also while they stand still, and a folder for them that is deleted at the end.
+/// Servers that end with this program, also while they are suspended, and a directory for them that is deleted at the
+/// end.
 /// </summary>
 /// <param name="name">Whose they are.</param>
 internal sealed class ServerProcesses(string name) : IDisposable

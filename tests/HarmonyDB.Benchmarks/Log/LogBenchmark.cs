@@ -35,7 +35,7 @@ internal static class LogBenchmark
     /// <param name="rounds">
     /// How many; figures are medians, that of appends over ten pairs of short turns in each round.
     /// </param>
-    /// <param name="folder">Where to create a folder for it.</param>
+    /// <param name="folder">Where to create a directory for it.</param>
     /// <param name="replayMebibytes">How much log to open.</param>
     /// <param name="isChecked">Whether a figure that misses its limit fails the run.</param>
     /// <returns>The exit code.</returns>

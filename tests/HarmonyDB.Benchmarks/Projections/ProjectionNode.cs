@@ -90,7 +90,7 @@ internal sealed class ProjectionNode(ActorSystem system)
         return true;
     }
 
-    // Answers with the owner.
+    // Responds with the owner.
     private async Task<string?> WaitAsync(string name)
     {
         await _projections.WaitAsync(name);
@@ -143,7 +143,7 @@ internal sealed class ProjectionNode(ActorSystem system)
     private async Task<string?> WaitForStatusAsync(string name) =>
         (await new ProjectionCatalog(_database).StatusAsync(name, 1)).Owner;
 
-    // From the message to a persistent actor until this node has applied the document's change. Answers p50 and p99.
+    // From the message to a persistent actor until this node has applied the document's change. Returns p50 and p99.
     private async Task<string> LatencyAsync(string name, int events)
     {
         string run = Guid.NewGuid().ToString("N")[..8];

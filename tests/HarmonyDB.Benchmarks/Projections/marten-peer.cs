@@ -83,7 +83,7 @@ async Task<string> CatchUpAsync(string schema, int events)
         : throw new InvalidOperationException($"Marten's documents have {count} of {events} events.");
 }
 
-// From the append's start until the daemon has committed the document. Answers p50 and p99.
+// From the append's start until the daemon has committed the document. Returns p50 and p99.
 async Task<string> LatencyAsync(string schema, int seconds)
 {
     var commits = new CommitListener();

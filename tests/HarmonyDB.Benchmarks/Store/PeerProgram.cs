@@ -4,7 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace HarmonyDB.Benchmarks.Store;
 
-/// <summary>The C program <c>peers.c</c>, compiled now, as a process that carries out one command at a time.</summary>
+/// <summary>The C program <c>peers.c</c>, compiled now, as a process that executes one command at a time.</summary>
 internal sealed class PeerProgram : IDisposable
 {
     private readonly Process _process;
@@ -48,7 +48,7 @@ internal sealed class PeerProgram : IDisposable
         return true;
     }
 
-    /// <summary>Carries out a command.</summary>
+    /// <summary>Executes a command.</summary>
     /// <exception cref="InvalidOperationException">The program says that it failed, or has ended.</exception>
     public Timing Run(FormattableString command)
     {

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Faults.BitFlips;
 
-/// <summary>What came of a file with changed bytes. A wrong answer is none of these, but a failure.</summary>
+/// <summary>The outcome of opening a file with changed bytes. A wrong result is none of these, but a failure.</summary>
 internal enum FlipOutcome
 {
     /// <summary>Refused with an exception or a report that says what is damaged.</summary>

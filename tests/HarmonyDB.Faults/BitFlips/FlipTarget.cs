@@ -18,7 +18,7 @@ internal abstract class FlipTarget
     /// <param name="bytes">The bytes; the target's from now on.</param>
     /// <param name="start">The first byte that may have changed.</param>
     /// <param name="end">The one after the last.</param>
-    /// <exception cref="CrashImages.CrashCheckException">It gave a wrong answer.</exception>
+    /// <exception cref="CrashImages.CrashCheckException">It returned a wrong result.</exception>
     public abstract FlipOutcome Try(byte[] bytes, int start, int end);
 
     /// <summary>

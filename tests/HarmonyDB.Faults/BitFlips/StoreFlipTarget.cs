@@ -4,7 +4,7 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Faults.BitFlips;
 
-/// <summary>A store file with two durable states, disposed in good order or not.</summary>
+/// <summary>A store file with two durable states, disposed gracefully or not.</summary>
 internal sealed class StoreFlipTarget : FlipTarget
 {
     private const int KeyCount = 90;

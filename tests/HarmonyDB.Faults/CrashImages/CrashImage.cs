@@ -4,11 +4,11 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Faults.CrashImages;
 
-/// <summary>All files of a data folder as a crash left them, everything durable.</summary>
+/// <summary>All files of a data directory as a crash left them, everything durable.</summary>
 /// <param name="files">The files by full path, in ordinal order.</param>
 internal sealed class CrashImage(IReadOnlyList<(string Path, byte[] Bytes)> files)
 {
-    /// <summary>The folder of the log; the store lies in the one above.</summary>
+    /// <summary>The log's directory; the store is in its parent.</summary>
     public const string LogFolder = "/data/log";
 
     public const string StoreFolder = "/data";
@@ -17,7 +17,7 @@ internal sealed class CrashImage(IReadOnlyList<(string Path, byte[] Bytes)> file
     /// <summary>Longest file in bytes; histories stay far below.</summary>
     public const long FileBytesMaximum = 1 << 20;
 
-    /// <summary>A folder that was never used.</summary>
+    /// <summary>A directory that was never used.</summary>
     public static CrashImage Empty { get; } = new([]);
 
     public IReadOnlyList<(string Path, byte[] Bytes)> Files => files;

@@ -4,9 +4,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Faults.CrashImages;
 
 /// <summary>
-/// <c>crash-images</c>: histories of log, store and a node's folder, cut after every operation of the disk, with every
-/// subset of the sectors that were not flushed, each old, new, zero, garbage or half. All that was acknowledged must be
-/// there, nothing that never was, and work must go on.
+/// <c>crash-images</c>: histories of log, store and a node's directory, cut after every operation of the disk, with
+/// every subset of the sectors that were not flushed, each old, new, zero, garbage or half. All that was acknowledged
+/// must be there, nothing that never was, and work must continue.
 /// </summary>
 internal static class CrashImagesProgram
 {

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Faults.CrashImages;
 
-/// <summary>What lies in the folder that is crashed.</summary>
+/// <summary>The content of the directory that is crashed.</summary>
 internal enum CrashSubject
 {
     /// <summary>A log alone.</summary>

@@ -7,8 +7,8 @@ namespace HarmonyDB.Faults.CrashImages;
 /// <param name="FirstIndexMaximum">Entries from here on were not given up.</param>
 /// <param name="StoreFloor">The store's state that is durable.</param>
 /// <param name="StoreAttempt">
-/// The newest that is or may be being made durable: a commit that finds no room makes those before it durable. The same
-/// when none is.
+/// The newest that is or may be being made durable: a commit that finds no space makes those before it durable. The
+/// same when none is.
 /// </param>
 internal readonly record struct Expectation(
     int EventCount, int LogFloor, int LogCeiling, ulong FirstIndexMaximum, int StoreFloor, int StoreAttempt);

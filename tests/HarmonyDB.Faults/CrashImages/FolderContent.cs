@@ -4,7 +4,7 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Faults.CrashImages;
 
-/// <summary>What was found in a folder when it was opened.</summary>
+/// <summary>What was found in a directory when it was opened.</summary>
 /// <param name="Log">What its log held, if it has one.</param>
 /// <param name="Store">What its store held, if it has one.</param>
 internal sealed record FolderContent(LogContent? Log, StoreContent? Store)
@@ -21,11 +21,11 @@ internal sealed record FolderContent(LogContent? Log, StoreContent? Store)
         MaxDirtyBytes = maximumUnwrittenBytes / 2,
     };
 
-    /// <summary>Recovers a folder: opens what is in it and reads everything.</summary>
+    /// <summary>Recovers a directory: opens what is in it and reads everything.</summary>
     public static FolderContent Recover(CrashSubject subject, Disk disk) =>
         Recover(subject, disk, goesOn: false).Before;
 
-    /// <summary>Recovers a folder and goes on working with it: an entry, a commit, both flushed.</summary>
+    /// <summary>Recovers a directory and continues working with it: an entry, a commit, both flushed.</summary>
     /// <returns>What was found, and what is there when all of it is durable.</returns>
     public static (FolderContent Before, FolderContent After) RecoverAndGoOn(CrashSubject subject, Disk disk) =>
         Recover(subject, disk, goesOn: true);

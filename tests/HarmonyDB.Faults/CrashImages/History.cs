@@ -3,7 +3,7 @@ using HarmonyDB.Storage.Log;
 namespace HarmonyDB.Faults.CrashImages;
 
 /// <summary>
-/// What was done to a folder, as its disk saw it, and what may be found in it after a crash at any moment.
+/// What was done to a directory, as its disk saw it, and what may be found in it after a crash at any moment.
 /// </summary>
 internal sealed class History
 {

@@ -4,7 +4,7 @@ using HarmonyDB.Storage.Tree;
 
 namespace HarmonyDB.Faults.CrashImages;
 
-/// <summary>Works on a folder as a seed says, and writes down what may be found after a crash.</summary>
+/// <summary>Works on a directory as a seed says, and writes down what may be found after a crash.</summary>
 internal sealed partial class HistoryRecorder : IDisposable
 {
     private const int StepsMinimum = 10;
@@ -19,8 +19,8 @@ internal sealed partial class HistoryRecorder : IDisposable
     /// <summary>Prepares work on a disk.</summary>
     /// <param name="subject">What to work on.</param>
     /// <param name="seed">Decides about the work.</param>
-    /// <param name="disk">The disk, with the folders of <see cref="CrashImage"/> on it.</param>
-    /// <param name="position">Tells how far the disk's record is.</param>
+    /// <param name="disk">The disk, with the directories of <see cref="CrashImage"/> on it.</param>
+    /// <param name="position">Returns the current position in the disk's record.</param>
     public HistoryRecorder(CrashSubject subject, int seed, Disk disk, Func<int> position)
     {
         _subject = subject;
@@ -31,9 +31,7 @@ internal sealed partial class HistoryRecorder : IDisposable
         Note();
     }
 
-    /// <summary>
-    /// Is told that the disk is full, and says whether to try again. The work is stopped unless this is set.
-    /// </summary>
+    /// <summary>Called when the disk is full; returns whether to retry. The work stops unless this is set.</summary>
     public Func<DiskFullException, bool> WhenFull { get; init; } = static _ => false;
 
     /// <summary>The open log, if there is one.</summary>
@@ -74,7 +72,7 @@ internal sealed partial class HistoryRecorder : IDisposable
         Store?.Dispose();
     }
 
-    /// <summary>Opens the folder and works for so many steps.</summary>
+    /// <summary>Opens the directory and works for so many steps.</summary>
     public void Run(int steps)
     {
         Open();
@@ -112,7 +110,7 @@ internal sealed partial class HistoryRecorder : IDisposable
         Note();
     }
 
-    /// <summary>The process ends, in good order or not, and the next one begins.</summary>
+    /// <summary>The process ends, gracefully or not, and the next one begins.</summary>
     private void Reopen()
     {
         if (_random.Next(2) == 0)
@@ -134,7 +132,7 @@ internal sealed partial class HistoryRecorder : IDisposable
     }
 
     /// <summary>
-    /// A log that finds no room for its last mark is closed nevertheless, and everything in it durable.
+    /// A log that finds no space for its last mark is closed nevertheless, and everything in it durable.
     /// </summary>
     private void CloseLog()
     {

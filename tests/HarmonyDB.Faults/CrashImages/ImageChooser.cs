@@ -37,7 +37,7 @@ internal abstract class ImageChooser
             return _choices[_next++].Choice;
         }
 
-        /// <summary>Goes on to the next image.</summary>
+        /// <summary>Advances to the next image.</summary>
         /// <returns>False when there is none.</returns>
         public bool MoveNext()
         {

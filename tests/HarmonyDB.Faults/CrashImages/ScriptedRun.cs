@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace HarmonyDB.Faults.CrashImages;
 
 /// <summary>
-/// Scripted work on a log, a store and a node's folder, done again and again with another of its calls to the disk
+/// Scripted work on a log, a store and a node's directory, done again and again with another of its calls to the disk
 /// failing each time. What throws is a failed case, printed with the options that repeat it alone. Scripts run side by
 /// side.
 /// </summary>
@@ -26,7 +26,7 @@ internal abstract class ScriptedRun(CrashOptions options)
     protected int Failures => _failures;
 
     /// <summary>
-    /// Runs <see cref="CrashOptions.Count"/> scripts for each of log, store and folder, or the one that
+    /// Runs <see cref="CrashOptions.Count"/> scripts for each of log, store and directory, or the one that
     /// <see cref="CrashOptions.History"/> names, and reports.
     /// </summary>
     /// <param name="stopping">Ends it.</param>

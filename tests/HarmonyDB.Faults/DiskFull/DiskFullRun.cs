@@ -6,9 +6,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.DiskFull;
 
 /// <summary>
-/// <c>disk-full</c>: scripted work on log, store and a node's folder that finds the disk full at every write and
-/// allocation in turn. It is told so with an error, reads everything meanwhile, goes on when there is space again, and
-/// nothing is lost then or after a restart.
+/// <c>disk-full</c>: scripted work on log, store and a node's directory that finds the disk full at every write and
+/// allocation in turn. It gets an error, reads everything meanwhile, continues when there is space again, and nothing
+/// is lost then or after a restart.
 /// </summary>
 internal sealed class DiskFullRun(CrashOptions options) : ScriptedRun(options)
 {
@@ -84,8 +84,8 @@ internal sealed class DiskFullRun(CrashOptions options) : ScriptedRun(options)
             }
             catch (StoreFailedException) when (disk.HasRefusedOverwrite)
             {
-                // A meta page lies in allocated blocks. A system that finds no room for it leaves it open what it
-                // holds: the one case that takes a restart.
+                // A meta page is in allocated blocks. If the OS finds no space for it, its content is undefined: the
+                // one case that needs a restart.
                 Interlocked.Increment(ref _stopped);
                 AssertReadable(recorder);
             }

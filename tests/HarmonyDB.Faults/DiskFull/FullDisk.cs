@@ -23,7 +23,7 @@ internal sealed class FullDisk(SimulatedDisk inner, int fullFrom, bool refusesOv
     /// <summary>Whether the first call of all that found no space was a write into allocated blocks.</summary>
     public bool HasRefusedOverwrite { get; private set; }
 
-    /// <summary>Somebody deleted something.</summary>
+    /// <summary>Simulates that files were deleted.</summary>
     public void FreeSpace() => IsFull = false;
 
     protected override void Change(DiskOperationKind kind, string path, Action change)

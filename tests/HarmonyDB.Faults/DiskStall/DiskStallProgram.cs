@@ -8,12 +8,12 @@ namespace HarmonyDB.Faults.DiskStall;
 
 /// <summary>
 /// <c>disk-stall</c>: clients write as fast as they can while, again and again, the file system under a follower is
-/// frozen for three seconds. A follower that waits for its disk still hears heartbeats and answers them: nobody may
-/// stand for election, unless the machine made a node late.
+/// frozen for three seconds. A follower that waits for its disk still hears heartbeats and answers them: no node may
+/// campaign, unless the machine made a node late.
 /// </summary>
 /// <remarks>
-/// Freezing is the kernel's own (FIFREEZE): who writes or flushes there waits, and nothing else is slower for it.
-/// Delaying the calls with strace slows the whole process, and so measured strace.
+/// Freezing is the kernel's own (FIFREEZE): writes and flushes there block, and nothing else is slower for it. Delaying
+/// the calls with strace slows the whole process, and so measured strace.
 /// </remarks>
 internal static class DiskStallProgram
 {
@@ -126,7 +126,8 @@ internal static class DiskStallProgram
         return isGood ? 0 : 1;
     }
 
-    // Who stood, after what silence, and which timer rang late before: enough to tell a slow machine from a fault.
+    // Which node campaigned, after what silence, and which timer fired late before: enough to distinguish a slow
+    // machine from a fault.
     private static void Explain(IEnumerable<NodeProcess> nodes)
     {
         foreach (var node in nodes)
@@ -139,7 +140,7 @@ internal static class DiskStallProgram
         }
     }
 
-    // Each is a heartbeat that was late by an election timeout; the others' answer is no, and no election comes of it.
+    // Each is a heartbeat that was late by an election timeout; the other members reject it, so no election follows.
     private static int PreVotes(NodeProcess node) =>
         File.ReadLines(node.LogFile).Count(l => l.Contains("PreCandidate in term", StringComparison.Ordinal));
 

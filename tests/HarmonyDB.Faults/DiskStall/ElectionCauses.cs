@@ -4,22 +4,19 @@ using HarmonyDB.Faults.LateTicks;
 
 namespace HarmonyDB.Faults.DiskStall;
 
-/// <summary>
-/// Tells the elections that the machine explains, by a timer that rang late on any node, from those that nothing
-/// explains.
-/// </summary>
+/// <summary>Separates the elections that a late timer on any node explains from the unexplained ones.</summary>
 internal static partial class ElectionCauses
 {
     // Two of the longest election timeouts: one until a leader is missed, one for an election that nobody won.
     private static readonly TimeSpan Before = TimeSpan.FromMilliseconds(1200);
 
-    /// <summary>Counts the terms for which no timer that rang late explains that somebody stood.</summary>
+    /// <summary>Counts the terms whose campaign no late timer explains.</summary>
     /// <param name="lines">What all nodes printed, in any order.</param>
     /// <param name="firstTerm">The term that elections are counted from.</param>
     /// <param name="lastTerm">The last term.</param>
     /// <param name="stall">
-    /// For how long a disk stood still. A timer that was late for half of that or more explains nothing, unless its
-    /// thread waited for a processor: the actor waited for the disk.
+    /// For how long a disk stalled. A timer that was late for half of that or more explains nothing, unless its thread
+    /// waited for a processor: the actor waited for the disk.
     /// </param>
     public static int CountUnexplained(IEnumerable<string> lines, long firstTerm, long lastTerm, TimeSpan stall)
     {
@@ -46,7 +43,7 @@ internal static partial class ElectionCauses
         var unexplained = 0;
         for (var term = firstTerm + 1; term <= lastTerm; term++)
         {
-            // A term that nobody told of was over before the next one that somebody did.
+            // A term that no node logged ended before the next logged one.
             var stood =
                 terms.Where(t => t.Term >= term).Select(t => t.At).DefaultIfEmpty(DateTimeOffset.MaxValue).Min();
             unexplained += pauses.Any(p => p.Begin <= stood && p.End >= stood - Before) ? 0 : 1;

@@ -12,10 +12,10 @@ public sealed class ElectionCausesTests
 
     [Theory]
     [InlineData("14:00:09.5000000", 300, 0, 0)] // The one that stood, or the leader, had been late before.
-    [InlineData("14:00:10.2000000", 450, 0, 0)] // The leader was late when another stood, and told it afterwards.
+    [InlineData("14:00:10.2000000", 450, 0, 0)] // The leader was late at a campaign, and logged it afterwards.
     [InlineData("14:00:08.7000000", 300, 290, 1)] // Long before.
     [InlineData("14:00:10.7000000", 300, 290, 1)] // After it.
-    [InlineData("14:00:10.0000000", 2700, 12, 1)] // For as long as the disk stood still: the actor waited for it.
+    [InlineData("14:00:10.0000000", 2700, 12, 1)] // For as long as the disk stalled: the actor waited for it.
     [InlineData("14:00:10.0000000", 2700, 2600, 0)] // As long, but for want of a processor.
     public void CountUnexplained_TimerRangLate_OnlyWhatItCanHaveCaused(
         string time, int lateMilliseconds, int waitedMilliseconds, int expected)

@@ -7,9 +7,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.DiskStall;
 
 /// <summary>
-/// <c>leader-stall</c>: the file system under the leader is frozen for one second, five and half a minute in turn,
-/// under clients. A leader whose write is under way for two of the longest election timeouts hands over; another leads
-/// within two more; and what the old one answers after the thaw must be neither lost nor stale.
+/// <c>leader-stall</c>: freezes the leader's file system for 1, 5 and 30 seconds in turn, under client load. A leader
+/// whose write is in flight for two maximum election timeouts transfers leadership, and another node leads within two
+/// more. What the old leader returns after the thaw must be neither lost nor stale.
 /// </summary>
 internal static class LeaderStallProgram
 {
@@ -17,7 +17,7 @@ internal static class LeaderStallProgram
     private const int StayingWithEach = 4;
     private const int ElectionTimeouts = 4;
 
-    // What the limit of the time is for; fewer rounds tell little where others use the machine too.
+    // The number of rounds that the time limit assumes; fewer rounds are inconclusive on a shared machine.
     private const int RoundsJudged = 3;
     private static readonly TimeSpan ElectionTimeout = TimeSpan.FromMilliseconds(600);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
@@ -110,7 +110,7 @@ internal static class LeaderStallProgram
         TimeSpan? failover = null;
         while (!freezing.IsCompleted && failover is null)
         {
-            // Not the one that stalls: it need not be asked whether it leads.
+            // Skip the stalled node: there is no need to query whether it leads.
             var statuses = await Task.WhenAll(
                 cluster.Nodes.Where(n => n != leader).Select(n => cluster.TryStatusAsync(n, cancellationToken)));
             if (Volatile.Read(ref frozenAt) != 0

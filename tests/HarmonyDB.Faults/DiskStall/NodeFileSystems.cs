@@ -3,7 +3,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.DiskStall;
 
 /// <summary>
-/// A file system of its own for the data folder of each node, which can be frozen. Needs root. Disposing it removes
+/// A file system of its own for the data directory of each node, which can be frozen. Needs root. Disposing it removes
 /// them; the nodes must have ended.
 /// </summary>
 internal sealed class NodeFileSystems : IDisposable
@@ -39,7 +39,7 @@ internal sealed class NodeFileSystems : IDisposable
     /// <summary>The file system of a node.</summary>
     public LoopFileSystem this[string name] => _disks[name];
 
-    /// <summary>The data folder of a node.</summary>
+    /// <summary>The data directory of a node.</summary>
     public string DataFolder(string name) => Path.Combine(_disks[name].MountPoint, "data");
 
     /// <inheritdoc/>

@@ -5,7 +5,7 @@ namespace HarmonyDB.Faults.FlushOrder;
 /// <summary>
 /// Proves from traces that no write was acknowledged before it was durable: for each acknowledged put, the log entry
 /// with its token must have been written and flushed on a majority of the nodes, and on the leader if it is the leader
-/// that answers, before the first byte of the answer was sent.
+/// that answers, before the first byte of the response was sent.
 /// </summary>
 internal static class FlushOrderChecker
 {

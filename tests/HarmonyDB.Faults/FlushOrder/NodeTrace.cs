@@ -27,7 +27,7 @@ internal sealed class NodeTrace
     /// <summary>Takes in the calls of all threads of a node.</summary>
     /// <param name="name">The node's name.</param>
     /// <param name="calls">The calls, in any order.</param>
-    /// <param name="logFolder">The folder of the node's log; writes elsewhere do not make an entry durable.</param>
+    /// <param name="logFolder">The directory of the node's log; writes elsewhere do not make an entry durable.</param>
     /// <param name="clientPort">Where it serves clients; other connections are not looked at.</param>
     public NodeTrace(string name, IEnumerable<TracedCall> calls, string logFolder, int clientPort)
     {
@@ -108,7 +108,8 @@ internal sealed class NodeTrace
     }
 
     /// <summary>
-    /// When this node began to send the answer to the put that had this revision; false when another node answered it.
+    /// When this node began to send the response to the put that had this revision; false when another node answered
+    /// it.
     /// </summary>
     public bool TryGetAnswered(long revision, out long microseconds) =>
         _answers.TryGetValue(revision, out microseconds);
@@ -154,7 +155,7 @@ internal sealed class NodeTrace
     }
 
     /// <summary>
-    /// The answer to a put (without the previous value) is a header and nothing else; a status or a range has more.
+    /// The response to a put (without the previous value) is a header and nothing else; a status or a range has more.
     /// </summary>
     private static bool TryReadPutRevision(byte[] message, out long revision)
     {

@@ -23,7 +23,7 @@ internal static class Tracer
     public static bool IsThere => SystemCommand.TryRun("strace", ["-V"], out _);
 
     /// <summary>The command that a node is run under.</summary>
-    /// <param name="folder">The node's folder, where the trace goes.</param>
+    /// <param name="folder">The node's directory, where the trace goes.</param>
     /// <param name="calls">What to trace beside writes, flushes and answers.</param>
     /// <param name="more">More arguments for strace.</param>
     public static IReadOnlyList<string> Command(string folder, string calls = "", params ReadOnlySpan<string> more) =>
@@ -75,8 +75,8 @@ internal static class Tracer
     }
 
     /// <summary>
-    /// Waits until strace has ended, and with it the writing of the trace. It may stay as a zombie that nobody waits
-    /// for.
+    /// Waits until strace has ended, and with it the writing of the trace. It may stay as a zombie that is never
+    /// reaped.
     /// </summary>
     private static async Task EndedAsync(int tracer, NodeProcess node, CancellationToken cancellationToken)
     {
@@ -101,7 +101,7 @@ internal static class Tracer
         }
         catch (IOException)
         {
-            // The folder went away: so did the process.
+            // The directory is gone, so the process has exited.
             return false;
         }
     }

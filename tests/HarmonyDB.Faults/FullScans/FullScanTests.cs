@@ -7,9 +7,7 @@ using Xunit;
 
 namespace HarmonyDB.Faults.FullScans;
 
-/// <summary>
-/// Many clients that read everything there is at the same moment, from a node in a process of its own.
-/// </summary>
+/// <summary>Many clients that scan the whole keyspace at once, against a node in its own process.</summary>
 public sealed class FullScanTests
 {
     private const int Clients = 100;
@@ -41,7 +39,7 @@ public sealed class FullScanTests
                 });
             }
 
-            // Connected before the node has its hands full.
+            // Connect before the node is under load.
             await Task.WhenAll(
                 clients.Select(c => c.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("none") })));
 
@@ -62,7 +60,7 @@ public sealed class FullScanTests
         Assert.Equal(Values, (await client.RangeAsync(all)).Kvs.Count);
     }
 
-    // The most that the process ever had in memory, with what it had mapped of its files (proc(5)).
+    // The peak resident memory of the process, including mapped files (proc(5)).
     private static long PeakBytes(int processId)
     {
         var line = File.ReadLines($"/proc/{processId}/status")

@@ -3,14 +3,14 @@ using System.Globalization;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// Holds what clients were told against what happened. Strict serializability: the revisions are one order of all
-/// writes, and every answer must be that of its place in this order, which must respect the times of the calls. As the
-/// servers name the places, nothing has to be searched for, and the whole key space is judged at once, transactions on
-/// several keys included. A history that has an order but not the one the servers named is a violation too: of what
-/// their revisions mean.
+/// Checks the clients' responses against the actual history. Strict serializability: the revisions are one order of all
+/// writes, and every response must be that of its position in this order, which must respect the times of the calls. As
+/// the servers report the positions, nothing has to be searched for, and the whole key space is judged at once,
+/// transactions on several keys included. A history that has an order but not the one the servers named is a violation
+/// too: of what their revisions mean.
 /// </summary>
 /// <param name="history">What happened.</param>
-/// <param name="calls">What clients asked and were told.</param>
+/// <param name="calls">The clients' requests and responses.</param>
 internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<RecordedCall> calls)
 {
     private readonly Dictionary<long, long> _revisionOf = [];
@@ -22,7 +22,7 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
     /// <summary>How many reads were compared with what was there.</summary>
     public int ReadsCompared { get; private set; }
 
-    /// <summary>Which revision a call made, whatever it was told; 0 for none.</summary>
+    /// <summary>The revision that a call created, regardless of its response; 0 for none.</summary>
     public long RevisionOf(RecordedCall call) => _revisionOf.GetValueOrDefault(call.Id);
 
     /// <summary>Checks everything.</summary>
@@ -61,7 +61,7 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
         return _problems;
     }
 
-    // The revision whose state a call was told of: one that wrote looked right before it.
+    // The revision whose state a call observed: for a write, the one just before it.
     private static long PlaceOf(RecordedCall call) =>
         call.Wrote ? call.Revision - 1 : call.AsOf != RecordedCall.Newest ? call.AsOf : call.Revision;
 
@@ -93,7 +93,7 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
         }
     }
 
-    // Who made a revision: one call, all of whose effects it has; or the end of a lease, which takes all its keys.
+    // The origin of a revision: one call, all of whose effects it has; or the end of a lease, which takes all its keys.
     private void Explain(long revision, KeyState before)
     {
         var events = history.At(revision);
@@ -186,7 +186,7 @@ internal sealed class CallChecker(RevisionHistory history, IReadOnlyList<Recorde
         }
     }
 
-    // Nobody is told of what had not begun yet, serializable reads included.
+    // No call, not even a serializable read, may observe a write that had not begun.
     private void CheckFuture()
     {
         var beginOf = _revisionOf.ToDictionary(r => r.Value, r => calls[(int)r.Key - 1].Begin);

@@ -10,7 +10,7 @@ internal sealed class CallHistory
     /// <summary>The calls, by their number.</summary>
     public IReadOnlyList<RecordedCall> Calls => _calls;
 
-    /// <summary>How many were answered that may write. Safe while clients are at work.</summary>
+    /// <summary>The number of completed calls that may write. Safe while clients are running.</summary>
     public long AnsweredWrites => Interlocked.Read(ref _answered);
 
     /// <summary>Begins a call.</summary>

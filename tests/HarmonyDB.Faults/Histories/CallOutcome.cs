@@ -3,12 +3,12 @@ namespace HarmonyDB.Faults.Histories;
 /// <summary>How a call ended.</summary>
 internal enum CallOutcome
 {
-    /// <summary>Without an answer: a write may have happened, or may yet.</summary>
+    /// <summary>Without a response: a write may have happened, or may yet.</summary>
     Unknown,
 
     /// <summary>It is certain that it did not happen.</summary>
     Refused,
 
-    /// <summary>With an answer.</summary>
+    /// <summary>With a response.</summary>
     Answered,
 }

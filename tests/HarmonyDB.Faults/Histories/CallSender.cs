@@ -9,7 +9,7 @@ namespace HarmonyDB.Faults.Histories;
 internal sealed class CallSender(CallHistory history)
 {
     /// <summary>Makes a call.</summary>
-    /// <param name="client">Whom to ask.</param>
+    /// <param name="client">The node to send calls to.</param>
     /// <param name="make">Makes it of its number and the time.</param>
     public async Task<RecordedCall> SendAsync(EtcdClient client, Func<long, long, RecordedCall> make)
     {

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace HarmonyDB.Faults.Histories;
 
-/// <summary>Values that tell which call put them.</summary>
+/// <summary>Values that identify the call that put them.</summary>
 internal static class CallValue
 {
     /// <summary>A value.</summary>

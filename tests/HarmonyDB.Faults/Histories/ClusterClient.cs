@@ -8,7 +8,7 @@ namespace HarmonyDB.Faults.Histories;
 /// <param name="members">The members.</param>
 /// <param name="position">Which member it asks first, counted on from the first again where there are fewer.</param>
 /// <param name="stays">Whether it asks no other one.</param>
-/// <param name="timeout">How long it waits for an answer.</param>
+/// <param name="timeout">How long it waits for a response.</param>
 internal sealed class ClusterClient(MemberList members, int position, bool stays, TimeSpan timeout) : IDisposable
 {
     private IReadOnlyList<NodeProcess> _nodes = [];

@@ -5,9 +5,8 @@ using HarmonyDB.Server.Etcd;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// Lets the history go now and then while clients are at work: every other time all of it but the newest revision,
-/// which must cost nobody who keeps up with it. It watches everything itself from the beginning, so that the judges
-/// have what was let go of.
+/// Compacts periodically while clients run, every other time up to the newest revision, which must not affect a watcher
+/// that keeps up. It watches everything from the start, so that the checkers have the compacted history.
 /// </summary>
 internal sealed class Compactor : IAsyncDisposable
 {
@@ -39,7 +38,7 @@ internal sealed class Compactor : IAsyncDisposable
     /// <summary>How many compactions were answered.</summary>
     public int Count { get; private set; }
 
-    /// <summary>What it was told that no watcher who keeps up may be told; null for nothing.</summary>
+    /// <summary>A response that a watcher that keeps up must never receive; null if there was none.</summary>
     public string? Complaint { get; private set; }
 
     /// <summary>The events that members may have no more. To be read once it has stopped.</summary>
@@ -98,7 +97,7 @@ internal sealed class Compactor : IAsyncDisposable
         {
             if (response.Canceled)
             {
-                // Only this compacts, and never what it has not been told.
+                // Only this class compacts, and never beyond the events that it has received.
                 Complaint =
                     $"the watch of who compacts was canceled at revision {_next}, "
                     + $"compacted {response.CompactRevision}: {response.CancelReason}";
@@ -115,7 +114,7 @@ internal sealed class Compactor : IAsyncDisposable
 
             if (nodes != _members.Nodes)
             {
-                // It goes on through the members as they are now.
+                // It continues with the current members.
                 return;
             }
         }

@@ -50,7 +50,7 @@ internal sealed class DataClients : IAsyncDisposable
     /// <summary>How many write.</summary>
     public int Writers => (_members.Nodes.Count * WithEachNode) + RoamingClients + TransferClients;
 
-    /// <summary>A revision that a client was told of, the last of all.</summary>
+    /// <summary>The latest revision that any client received.</summary>
     public long LastRevision => Interlocked.Read(ref _lastRevision);
 
     /// <summary>Puts the first balance into each account.</summary>

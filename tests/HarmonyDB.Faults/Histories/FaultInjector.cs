@@ -7,10 +7,10 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.Histories;
 
-/// <summary>Does one thing at a time to a cluster, and takes it back. For one task.</summary>
+/// <summary>Injects one fault at a time into a cluster, and reverts it. Not thread-safe.</summary>
 /// <param name="cluster">The cluster.</param>
 /// <param name="members">Its members, kept up to date here.</param>
-/// <param name="network">Its network; null if that cannot be cut.</param>
+/// <param name="network">Its network; null if it cannot be partitioned.</param>
 /// <param name="random">Decides.</param>
 internal sealed class FaultInjector(
     ClusterProcesses cluster, MemberList members, NetworkNamespaces? network, Random random)
@@ -24,8 +24,8 @@ internal sealed class FaultInjector(
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Does it, and takes it back.</summary>
-    /// <returns>What was done, for whoever reads along.</returns>
+    /// <summary>Injects a fault, and reverts it.</summary>
+    /// <returns>A description of the fault, for the run's output.</returns>
     public async Task<string> InjectAsync(FaultKind kind, CancellationToken cancellationToken)
     {
         var leader = await TryFindLeaderAsync(cancellationToken);
@@ -41,7 +41,7 @@ internal sealed class FaultInjector(
 
     /// <summary>Waits until all members follow one leader.</summary>
     /// <returns>Its term.</returns>
-    /// <exception cref="InvalidOperationException">A node ended by itself.</exception>
+    /// <exception cref="InvalidOperationException">A node exited unexpectedly.</exception>
     public async Task<ulong> AgreedTermAsync(CancellationToken cancellationToken)
     {
         if (members.Nodes.FirstOrDefault(n => n.HasEnded) is { } ended)
@@ -102,8 +102,7 @@ internal sealed class FaultInjector(
     {
         var sleepers = Victims(leader, twoPercent: 15, allPercent: 5);
 
-        // As many short as long ones, in the sense of a logarithm: around an election timeout the interesting ones are
-        // short.
+        // Durations are log-uniform, because the interesting ones, near an election timeout, are short.
         var duration = TimeSpan.FromSeconds(
             PauseShortestSeconds * Math.Pow(PauseLongestSeconds / PauseShortestSeconds, random.NextDouble()));
         await Task.WhenAll(sleepers.Select(s => s.PauseAsync(duration, cancellationToken)));
@@ -160,7 +159,7 @@ internal sealed class FaultInjector(
         }
     }
 
-    // A learner, a vote, perhaps the lead, and then one of the others goes.
+    // Adds a learner, promotes it, perhaps makes it the leader, and then removes one of the other members.
     private async Task<string> ReplaceAsync(CancellationToken cancellationToken)
     {
         var node = cluster.PrepareJoining(members.Nodes);
@@ -213,8 +212,8 @@ internal sealed class FaultInjector(
         return $"{node.Name} took the place of {Names([old], leader)}{moved}";
     }
 
-    // What is refused because somebody is busy, or lost on the way, is tried again: each step looks first whether it is
-    // done already.
+    // Retries a request that was lost, or rejected because a node was busy. Each step first checks whether it is
+    // already done.
     private async Task UntilAsync(string what, Func<Task<bool>> condition, CancellationToken cancellationToken)
     {
         var waited = Stopwatch.StartNew();

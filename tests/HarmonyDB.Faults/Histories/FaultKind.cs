@@ -6,7 +6,7 @@ internal enum FaultKind
     /// <summary>Processes are killed, and start again.</summary>
     Kill,
 
-    /// <summary>Processes stand still for a while.</summary>
+    /// <summary>Processes are paused for a while.</summary>
     Pause,
 
     /// <summary>The network between members is cut for a while; now and then one of them is killed meanwhile.</summary>

@@ -41,7 +41,7 @@ internal sealed class FaultMix(FaultInjector injector, CallHistory calls, int wr
     /// <summary>What was done, line by line.</summary>
     public List<string> Log { get; } = [];
 
-    /// <summary>Goes on for a time.</summary>
+    /// <summary>Injects faults for a given time.</summary>
     /// <param name="duration">How long.</param>
     /// <param name="mayCut">Whether the network can be cut.</param>
     /// <param name="replacements">How many members can be replaced.</param>
@@ -80,7 +80,7 @@ internal sealed class FaultMix(FaultInjector injector, CallHistory calls, int wr
     }
 
     /// <summary>
-    /// Waits until all follow one leader and more writes were answered than can have been on their way.
+    /// Waits until all follow one leader and more writes were acknowledged than can have been in flight.
     /// </summary>
     /// <returns>The term of the leader.</returns>
     public async Task<ulong> WorksAgainAsync(CancellationToken cancellationToken)

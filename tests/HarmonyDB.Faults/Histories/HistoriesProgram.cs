@@ -7,7 +7,7 @@ namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
 /// <c>histories</c>: faults of all kinds, mixed, under clients that use everything that the database promises something
-/// about. At the end the history is read from every member, revision by revision, and everything that clients were told
+/// about. At the end the history is read from every member, revision by revision, and everything that clients received
 /// must follow from it.
 /// </summary>
 internal static class HistoriesProgram
@@ -26,7 +26,7 @@ internal static class HistoriesProgram
     private static readonly TimeSpan CatchUpMaximum = TimeSpan.FromSeconds(30);
 
     /// <summary>Runs it.</summary>
-    /// <param name="duration">For how long faults go on.</param>
+    /// <param name="duration">For how long faults continue.</param>
     /// <param name="nodes">How many members.</param>
     /// <param name="seed">Decides everything that chance does not.</param>
     /// <param name="cancellationToken">Ends it.</param>
@@ -91,8 +91,8 @@ internal static class HistoriesProgram
             verdict.Save(seed, faults.Log, watches.Watches, leases.Leases));
     }
 
-    // Every member is asked for everything, as it stands and linearizably, and then for its history up to the last
-    // revision that anybody was told of. What is compacted is what the one who did it was told.
+    // Reads everything from every member, locally and linearizably, and then its history up to the last revision that
+    // any client received. The compacted history comes from the compactor's watch.
     private static async Task<(RevisionHistory History, List<string> Differences)> ReadAsync(
         CallSender sender,
         MemberList members,

@@ -22,7 +22,7 @@ internal sealed class KeyState
     /// <summary>The keys of a lease.</summary>
     public IEnumerable<string> OfLease(long lease) => _keys.Values.Where(k => k.Lease == lease).Select(k => k.Key);
 
-    /// <summary>Goes on by one event.</summary>
+    /// <summary>Applies one event.</summary>
     public void Apply(KeyEvent told)
     {
         if (told.IsDelete)

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Faults.Histories;
 
-/// <summary>A key as it was at some revision, with all that the API tells of it.</summary>
+/// <summary>A key as it was at some revision, with all that the API reports about it.</summary>
 internal sealed record KeyVersion(
     string Key, string Value, long CreateRevision, long ModRevision, long Version, long Lease)
 {

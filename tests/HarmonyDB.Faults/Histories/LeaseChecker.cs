@@ -4,17 +4,17 @@ using System.Globalization;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// A lease never ends early: not before its time to live has passed since its last answered renewal began. And it ends
-/// in time: when nothing is done to the cluster and its term stays, it is gone at the latest one time to live and
-/// <see cref="LateMaximum"/> after the calm began or the lease was let go, whichever was later. A new leader may give a
-/// lease all its time again, so that faults that follow each other closely keep one alive: only calm counts.
+/// A lease never ends early: not before its time to live has passed since its last acknowledged renewal began. And it
+/// ends in time: when nothing is done to the cluster and its term stays, it is gone at the latest one time to live and
+/// <see cref="LateMaximum"/> after the calm began or the lease was abandoned, whichever was later. A new leader may
+/// give a lease all its time again, so that faults that follow each other closely keep one alive: only calm counts.
 /// </summary>
 /// <param name="calm">When nothing was done to the cluster.</param>
 internal sealed class LeaseChecker(IReadOnlyList<(long Begin, long End)> calm)
 {
     /// <summary>
     /// How much later a lease may end: the longest election timeout, which a new leader adds, and what a busy machine
-    /// takes to propose, apply and tell it.
+    /// takes to propose, apply and report it.
     /// </summary>
     public static readonly TimeSpan LateMaximum = TimeSpan.FromSeconds(5);
 

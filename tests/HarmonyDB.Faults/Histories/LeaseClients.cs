@@ -41,7 +41,7 @@ internal sealed class LeaseClients : IAsyncDisposable
     /// <summary>All leases that were granted.</summary>
     public IEnumerable<LeaseRecord> Leases => _leases.Values;
 
-    /// <summary>A watcher was told that a key is gone that may be one of a lease.</summary>
+    /// <summary>A watcher saw the deletion of a key that may belong to a lease.</summary>
     public void Miss(string key, long now)
     {
         if (TestKeys.AllLeases.Contains(key) && _leases.TryGetValue(TestKeys.LeaseOf(key), out var lease))
@@ -110,7 +110,7 @@ internal sealed class LeaseClients : IAsyncDisposable
         }
         catch (EtcdException)
         {
-            // Whether it was granted or not: it has no keys, and nobody asks for it.
+            // Whether it was granted or not: it has no keys, and no client queries it.
             return null;
         }
     }

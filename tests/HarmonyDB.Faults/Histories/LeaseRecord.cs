@@ -1,8 +1,8 @@
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// A lease that a client held and then let go. Times are those of <see cref="System.Diagnostics.Stopwatch"/>. For the
-/// one client that holds it, and a watcher of its keys.
+/// A lease that a client held and then abandoned. Times are those of <see cref="System.Diagnostics.Stopwatch"/>. For
+/// the one client that holds it, and a watcher of its keys.
 /// </summary>
 /// <param name="id">The lease.</param>
 /// <param name="timeToLive">What was granted.</param>
@@ -23,7 +23,7 @@ internal sealed class LeaseRecord(long id, TimeSpan timeToLive, long granted, lo
     /// </summary>
     public long Renewed { get; private set; } = granted;
 
-    /// <summary>When the last renewal ended, answered or not: from then on nobody gave it more time.</summary>
+    /// <summary>When the last renewal ended, acknowledged or not: the lease was not extended after that.</summary>
     public long LetGo { get; private set; } = answered;
 
     /// <summary>Renewals that were answered.</summary>
@@ -32,7 +32,7 @@ internal sealed class LeaseRecord(long id, TimeSpan timeToLive, long granted, lo
     /// <summary>Whether its client ended it itself, or tried to.</summary>
     public bool WasRevoked { get; set; }
 
-    /// <summary>When somebody was first told that it is gone; null if nobody was. Whoever is told says so.</summary>
+    /// <summary>When a client first learned that it is gone; null if none did. Set by that client.</summary>
     public long? Gone { get; private set; }
 
     /// <summary>It was renewed.</summary>
@@ -41,7 +41,7 @@ internal sealed class LeaseRecord(long id, TimeSpan timeToLive, long granted, lo
     /// <summary>Renewing it was tried, and may have succeeded.</summary>
     public void TriedToRenew(long end) => LetGo = end;
 
-    /// <summary>Somebody was told that it is gone.</summary>
+    /// <summary>Records that a client learned that it is gone.</summary>
     public void Miss(long now)
     {
         lock (_gate)

@@ -16,7 +16,7 @@ internal sealed class RecordedCall(long id, long begin)
     /// <summary>When it began.</summary>
     public long Begin { get; } = begin;
 
-    /// <summary>When the answer was there; the end of time if none came.</summary>
+    /// <summary>When the response was there; the end of time if none came.</summary>
     public long End { get; private set; } = long.MaxValue;
 
     /// <summary>What it compares.</summary>
@@ -36,7 +36,7 @@ internal sealed class RecordedCall(long id, long begin)
     /// <summary>The revision that it asks for, or <see cref="Newest"/>.</summary>
     public long AsOf { get; init; }
 
-    /// <summary>Whether it may be told what was so a while ago. A read of an old revision never is more.</summary>
+    /// <summary>Whether it may return stale data. A read of an old revision never promises more.</summary>
     public bool IsSerializable { get; init; }
 
     /// <summary><see cref="AsOf"/> of a call that wants what there is now.</summary>
@@ -48,10 +48,10 @@ internal sealed class RecordedCall(long id, long begin)
     /// <summary>Whether all comparisons held.</summary>
     public bool Succeeded { get; private set; }
 
-    /// <summary>The revision in the header of the answer.</summary>
+    /// <summary>The revision in the header of the response.</summary>
     public long Revision { get; private set; }
 
-    /// <summary>What it was told of <see cref="Reads"/>.</summary>
+    /// <summary>Its results for <see cref="Reads"/>.</summary>
     public IReadOnlyList<KeyVersion> Seen { get; private set; } = [];
 
     /// <summary>Whether it changes anything when its comparisons hold.</summary>

@@ -7,7 +7,7 @@ namespace HarmonyDB.Faults.Histories;
 /// The calls on single keys as operations on registers, for the search of <see cref="LinearizabilityChecker"/>, which
 /// knows nothing of revisions: a second opinion, that does not take the servers' word for the order. A transaction that
 /// compares is a write that saw what it compares with; one whose comparison does not hold is a read. Comparisons name
-/// revisions; the value that goes with one is what a client was told of it.
+/// revisions; the value that goes with one is the one that a client received for it.
 /// </summary>
 internal static class RegisterProjection
 {

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// What really happened, revision by revision, as a member tells it at the end to a watch of all keys from the first
-/// revision on. Everything that clients were told meanwhile is held against it.
+/// The actual history, revision by revision, as a member delivers it at the end to a watch of all keys from the first
+/// revision. All responses that clients received are checked against it.
 /// </summary>
 internal sealed class RevisionHistory
 {
@@ -30,7 +30,7 @@ internal sealed class RevisionHistory
     public IReadOnlyList<KeyEvent> At(long revision) => _revisions[(int)(revision - Empty - 1)];
 
     /// <summary>Builds it of the events of all keys.</summary>
-    /// <param name="events">From the first revision on, in the order in which they were told.</param>
+    /// <param name="events">From the first revision on, in the order in which they were delivered.</param>
     public static RevisionHistory Of(IEnumerable<KeyEvent> events)
     {
         var history = new RevisionHistory();

@@ -35,9 +35,7 @@ internal static class TestKeys
     /// <summary>An account.</summary>
     public static string Account(int number) => string.Create(CultureInfo.InvariantCulture, $"h/account/{number}");
 
-    /// <summary>
-    /// A key that whoever deletes puts in the same transaction, so that its revision tells who made it.
-    /// </summary>
+    /// <summary>A key that each deleting transaction also puts, so that its revision identifies the call.</summary>
     public static string Deleter(int client) => string.Create(CultureInfo.InvariantCulture, $"h/deleter/{client}");
 
     /// <summary>A key of a lease.</summary>

@@ -3,9 +3,9 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.Histories;
 
-/// <summary>Judges a run: everything that clients were told, against what happened.</summary>
+/// <summary>Judges a run: checks all responses that clients received against the actual history.</summary>
 /// <param name="history">What happened.</param>
-/// <param name="calls">What clients asked and were told.</param>
+/// <param name="calls">The clients' requests and responses.</param>
 internal sealed class Verdict(RevisionHistory history, CallHistory calls)
 {
     private readonly List<string> _problems = [];
@@ -14,7 +14,7 @@ internal sealed class Verdict(RevisionHistory history, CallHistory calls)
     /// <summary>What is wrong.</summary>
     public IReadOnlyList<string> Problems => _problems;
 
-    /// <summary>Events that watchers were told.</summary>
+    /// <summary>Events that watchers received.</summary>
     public int WatchEvents { get; private set; }
 
     /// <summary>Notices of how far a watch is.</summary>
@@ -23,7 +23,7 @@ internal sealed class Verdict(RevisionHistory history, CallHistory calls)
     /// <summary>Watches that rightly ended with a compaction.</summary>
     public int LostWatches { get; private set; }
 
-    /// <summary>Leases that ended because nobody renewed them.</summary>
+    /// <summary>Leases that ended because they were not renewed.</summary>
     public int LeasesExpired { get; private set; }
 
     /// <summary>Reads that were compared with what was there.</summary>
@@ -51,7 +51,7 @@ internal sealed class Verdict(RevisionHistory history, CallHistory calls)
 
     /// <summary>Judges the watchers.</summary>
     /// <param name="watches">All of them.</param>
-    /// <param name="running">Those that must have been told everything.</param>
+    /// <param name="running">The watchers that must have received everything.</param>
     /// <param name="calm">When nothing was done to the cluster.</param>
     public void JudgeWatches(
         IReadOnlyList<WatchRecord> watches,
@@ -94,7 +94,7 @@ internal sealed class Verdict(RevisionHistory history, CallHistory calls)
         LatestLease = checker.Latest;
     }
 
-    /// <summary>Writes all that is known into a file, for whoever must find out.</summary>
+    /// <summary>Writes all that is known into a file, for diagnosis.</summary>
     /// <returns>Its name.</returns>
     public string Save(
         int seed, IEnumerable<string> faults, IEnumerable<WatchRecord> watches, IEnumerable<LeaseRecord> leases)

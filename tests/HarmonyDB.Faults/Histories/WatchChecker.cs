@@ -3,18 +3,18 @@ using System.Globalization;
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// Holds what a watcher was told against what happened. The six guarantees of etcd's watches: <em>ordered</em>, by
-/// revision; <em>unique</em>, no event twice; <em>reliable</em>, none left out; <em>atomic</em>, a revision comes
-/// whole; <em>resumable</em>, a watch that begins after the last revision of another goes on where it ended;
-/// <em>bookmarkable</em>, when told that it is at a revision nothing up to it is still to come. And each event is as it
-/// was.
+/// Checks what a watcher received against the actual history. The six guarantees of etcd's watches: <em>ordered</em>,
+/// by revision; <em>unique</em>, no event twice; <em>reliable</em>, none left out; <em>atomic</em>, a revision comes
+/// whole; <em>resumable</em>, a watch that begins after the last revision of another continues where it ended;
+/// <em>bookmarkable</em>, after a progress notification for a revision nothing up to it is still to come. And each
+/// event is as it was.
 /// </summary>
 internal static class WatchChecker
 {
     /// <summary>Checks a watcher.</summary>
     /// <param name="history">What happened.</param>
-    /// <param name="watch">What it was told.</param>
-    /// <param name="until">The revision up to which it must have been told everything by now.</param>
+    /// <param name="watch">What it received.</param>
+    /// <param name="until">The revision up to which it must have received everything by now.</param>
     /// <returns>
     /// What is wrong, each with the guarantee that is broken; at most one of each, as one fault may show many times.
     /// </returns>
@@ -40,11 +40,11 @@ internal static class WatchChecker
     }
 
     /// <summary>
-    /// Checks how a watcher lost its place to a compaction. Who comes from the past, or was cut off, may; but not who
-    /// was being told of what happens while nothing was done to the cluster, however near to the newest revision the
-    /// history was compacted.
+    /// Checks a watch that a compaction canceled. That is allowed for a watcher that is catching up or was
+    /// disconnected, but not for one that was receiving live events without any fault, however close to the newest
+    /// revision the compaction was.
     /// </summary>
-    /// <param name="watch">What it was told.</param>
+    /// <param name="watch">What it received.</param>
     /// <param name="calm">When nothing was done to the cluster.</param>
     /// <returns>What is wrong; null for nothing.</returns>
     public static string? CheckLoss(WatchRecord watch, IReadOnlyList<(long Begin, long End)> calm) =>
@@ -124,8 +124,7 @@ internal static class WatchChecker
         }
     }
 
-    // What is left out is laid at the door of whoever went past it: a progress notice, another connection, or the same
-    // one.
+    // Attributes a gap to what skipped it: a progress notification, another connection, or the same one.
     private static void CheckMissing(
         RevisionHistory history, WatchRecord watch, long until, Action<string, string> report)
     {

@@ -7,9 +7,8 @@ namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
 /// Watchers. Some watch everything from the beginning of the run to its end; others watch this or that, from now or
-/// from the past, and make way for another after a while. Each breaks its connection now and then and goes on at
-/// another member, after all that it was told. Between that, the client itself goes on elsewhere when a connection is
-/// lost.
+/// from the past, and make way for another after a while. Each breaks its connection now and then and resumes at
+/// another member, after its last event. Between that, the client itself fails over when a connection is lost.
 /// </summary>
 internal sealed class WatchClients : IAsyncDisposable
 {
@@ -44,7 +43,7 @@ internal sealed class WatchClients : IAsyncDisposable
         }
     }
 
-    /// <summary>What each was told; to be read once they have stopped.</summary>
+    /// <summary>What each received; to be read once they have stopped.</summary>
     public IReadOnlyList<WatchRecord> Watches => _watches;
 
     /// <summary>Those that watched until they were stopped.</summary>
@@ -52,7 +51,7 @@ internal sealed class WatchClients : IAsyncDisposable
 
     /// <summary>Waits until each that still watches was told the last of its events up to a revision.</summary>
     /// <param name="history">All events.</param>
-    /// <param name="longest">How long; whoever is not there by then is found out when it is judged.</param>
+    /// <param name="longest">The timeout; a watcher that is still behind then fails the later check.</param>
     /// <param name="cancellationToken">Ends it.</param>
     public async Task CatchUpAsync(RevisionHistory history, TimeSpan longest, CancellationToken cancellationToken)
     {
@@ -118,7 +117,7 @@ internal sealed class WatchClients : IAsyncDisposable
                 : Stopwatch.GetTimestamp()
                     + (long)(LifeMaximum.TotalSeconds * random.NextDouble() * Stopwatch.Frequency);
 
-            // Once the run ends, whoever watches then goes on until it has seen everything.
+            // Once the run ends, each active watcher continues until it has seen everything.
             while (!_stopping.IsCancellationRequested && watch.Lost is null
                 && (_lastLives.IsCancellationRequested || Stopwatch.GetTimestamp() < ends))
             {

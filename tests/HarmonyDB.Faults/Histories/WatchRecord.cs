@@ -1,7 +1,7 @@
 namespace HarmonyDB.Faults.Histories;
 
 /// <summary>
-/// All that one watcher was told, over all its connections. For the one task that watches; the end it has reached may
+/// All that one watcher received, over all its connections. For the one task that watches; the end it has reached may
 /// be read by others.
 /// </summary>
 /// <param name="name">Its name.</param>
@@ -35,17 +35,16 @@ internal sealed class WatchRecord(string name, KeyRange range, long startRevisio
     /// <summary>Connections that were made.</summary>
     public int Connections { get; private set; }
 
-    /// <summary>The revision to begin the next connection with: after all that it was told.</summary>
+    /// <summary>The revision to begin the next connection with: after all that it received.</summary>
     public long NextRevision => Interlocked.Read(ref _next);
 
     /// <summary>
-    /// How it ended with a compaction: when; when it had last been told something that happened after its connection
-    /// was there, 0 if it was still reading what came before; and the oldest revision that was left. Null if it did
-    /// not.
+    /// How a compaction ended it: when; when it last received a live event, 0 if it was still catching up; and the
+    /// oldest remaining revision. Null if no compaction ended it.
     /// </summary>
     public (long At, long ToldAt, long Oldest)? Lost { get; private set; }
 
-    /// <summary>What a node told it that no watch of this run may be told; null for nothing.</summary>
+    /// <summary>A response that no watch of this run may receive; null if there was none.</summary>
     public string? Complaint { get; set; }
 
     /// <summary>A connection is there.</summary>
@@ -64,7 +63,7 @@ internal sealed class WatchRecord(string name, KeyRange range, long startRevisio
         }
     }
 
-    /// <summary>It was told that what it wants next is compacted, and ends.</summary>
+    /// <summary>Records that its next revision is compacted, which ends it.</summary>
     /// <param name="oldest">The oldest revision that is left.</param>
     /// <param name="now">When.</param>
     public void Lose(long oldest, long now) => Lost = (now, _reportedAt, oldest);

@@ -52,7 +52,7 @@ internal sealed class ErrorRun
             await WriteAsync(cancellationToken);
         }
 
-        // What failed may take a moment to end the node; one that goes on is ended here.
+        // What failed may take a moment to end the node; one that keeps running is stopped here.
         var stopped = _error.MustStop ? await HasStoppedAsync(cancellationToken) : _node.HasEnded;
         var calls = await Tracer.StopAndReadAsync(_node, tracer, cancellationToken);
         var injected = calls.Count(c => c.Name == _error.Call && c.Result < 0 && IsOfNode(c));
@@ -88,7 +88,7 @@ internal sealed class ErrorRun
             return _error.MustStop ? "WENT ON after an error that it cannot know the consequences of" : null;
         }
 
-        // Whoever finds it stopped must find the reason, too: the file at least.
+        // An operator who finds it stopped must also find the reason: at least the file.
         return output.Contains(_node.Folder, StringComparison.Ordinal)
             ? null
             : $"STOPPED without naming the file: {output}";

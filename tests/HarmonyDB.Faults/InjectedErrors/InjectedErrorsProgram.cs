@@ -11,7 +11,7 @@ namespace HarmonyDB.Faults.InjectedErrors;
 /// </summary>
 internal static class InjectedErrorsProgram
 {
-    // Around 200 lies past the start and some group commits; what fails at the start must be survived, too.
+    // Around 200 is past the start and some group commits; what fails at the start must be survived, too.
     private const int IndexMaximum = 200;
 
     private static readonly (string Call, string Error)[] Errors =

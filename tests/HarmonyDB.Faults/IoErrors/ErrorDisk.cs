@@ -3,9 +3,9 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Faults.IoErrors;
 
 /// <summary>
-/// A disk of which one call fails, with what <see cref="SystemDisk"/> makes of the error: lack of space is told and can
-/// pass; whatever else a write or flush answers latches the disk; signals and short counts are dealt with by going on,
-/// except in a flush, of which nobody can say what it did.
+/// A disk of which one call fails, with what <see cref="SystemDisk"/> makes of the error: lack of space is reported and
+/// may be temporary; any other error of a write or flush latches the disk; signals and short counts are retried, except
+/// in a flush, whose effect is unknown.
 /// </summary>
 /// <param name="inner">The disk behind it.</param>
 /// <param name="failingCall">Number of the call that fails, from 1; 0 for none.</param>

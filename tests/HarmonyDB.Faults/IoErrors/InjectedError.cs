@@ -1,6 +1,6 @@
 namespace HarmonyDB.Faults.IoErrors;
 
-/// <summary>What a system call answers instead of doing what it was asked. The numbers are Linux's.</summary>
+/// <summary>The error that a system call returns instead of executing. The numbers are Linux's.</summary>
 internal enum InjectedError
 {
     /// <summary>The call did a part and says how much.</summary>

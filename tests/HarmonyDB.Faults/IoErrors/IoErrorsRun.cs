@@ -7,9 +7,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.IoErrors;
 
 /// <summary>
-/// <c>io-errors</c>: scripted work on log, store and a node's folder, of which every system call fails in turn in six
-/// ways. After a failed flush nothing is acknowledged, reads go on, and a restart of the process or of the machine
-/// finds all that was acknowledged.
+/// <c>io-errors</c>: runs scripts on the log, the store and a node's data directory, and fails each system call in turn
+/// in six ways. After a failed flush nothing is acknowledged, reads continue, and a restart of the process or of the
+/// machine recovers all that was acknowledged.
 /// </summary>
 internal sealed class IoErrorsRun(CrashOptions options) : ScriptedRun(options)
 {
@@ -117,10 +117,10 @@ internal sealed class IoErrorsRun(CrashOptions options) : ScriptedRun(options)
         }
     }
 
-    /// <summary>Only the end of a store, which tells of no failure, can be the last thing of a script.</summary>
+    /// <summary>Only a store's disposal, which reports no failure, can be the last step of a script.</summary>
     private static bool IsDisposal(HistoryRecorder recorder) => recorder.Store is null && recorder.Log is null;
 
-    /// <summary>Nothing is acknowledged any more, and reads go on.</summary>
+    /// <summary>Nothing is acknowledged any more, and reads continue.</summary>
     private static void AssertStopped(CrashSubject subject, HistoryRecorder recorder, ErrorDisk disk)
     {
         if (disk.HasFlushedAfterFailure)
@@ -128,7 +128,7 @@ internal sealed class IoErrorsRun(CrashOptions options) : ScriptedRun(options)
             throw new CrashCheckException("something was flushed after the device had failed");
         }
 
-        // A store that finds no room for its meta page stops alone; the device goes on.
+        // If there is no space for the meta page, only the store stops; the device keeps working.
         if (disk.Failure is not null && recorder.Log is { } log)
         {
             AssertRefused("the log", () =>

@@ -175,7 +175,7 @@ internal static class JournalNode
             }
             catch (HarmonyException)
             {
-                // No member answers at the moment.
+                // No member responds at the moment.
             }
         }
     }

@@ -5,7 +5,7 @@ using HarmonyDB.Testing;
 
 namespace HarmonyDB.Faults.KillLeader;
 
-/// <summary>Compares what nodes have with what clients were told, and with each other.</summary>
+/// <summary>Compares what nodes have with what clients received, and with each other.</summary>
 internal static class Comparison
 {
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(60);
@@ -14,7 +14,7 @@ internal static class Comparison
     /// <summary>Reads every node, as it stands and linearizably.</summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="nodes">All its members.</param>
-    /// <param name="history">What clients were told.</param>
+    /// <param name="history">What clients received.</param>
     /// <param name="cancellationToken">Ends the reading.</param>
     /// <param name="isQuiet">Whether to print only what is not as it should be.</param>
     public static async Task<(int Lost, int Wrong, int DistinctChecksums)> RunAsync(
@@ -68,7 +68,7 @@ internal static class Comparison
         return (await client.RangeAsync(new RangeRequest { Key = first }, cancellationToken)).Header.Revision;
     }
 
-    // A node that does not answer is to say how it stands before its folder is gone.
+    // Collect the state of an unresponsive node before its directory is deleted.
     private static async Task<KeySpaceContent> ReadAsync(
         EtcdClient client,
         NodeProcess node,

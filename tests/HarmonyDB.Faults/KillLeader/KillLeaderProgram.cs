@@ -16,7 +16,7 @@ internal static class KillLeaderProgram
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LeaderlessTimeout = TimeSpan.FromSeconds(60);
 
-    // What the limits are for; fewer rounds tell little where others use the machine too.
+    // The number of rounds that the limits assume; fewer are inconclusive on a shared machine.
     private const int RoundsJudged = 30;
 
     // With default settings: half a second without a leader's heartbeat at most, then an election, or two if the votes

@@ -2,9 +2,7 @@ using System.Collections.Concurrent;
 
 namespace HarmonyDB.Faults.KillLeader;
 
-/// <summary>
-/// What clients wrote, each key once, and what they were told about it. Safe for use from several threads.
-/// </summary>
+/// <summary>What clients wrote, each key once, and the responses. Safe for use from several threads.</summary>
 internal sealed class WriteHistory
 {
     /// <summary>What the keys begin with that others write, again and again: nothing is said about them here.</summary>
@@ -18,11 +16,11 @@ internal sealed class WriteHistory
     /// <summary>Number of writes that were acknowledged.</summary>
     public int AcknowledgedCount => Volatile.Read(ref _acknowledged);
 
-    /// <summary>Number of writes that may or may not have happened, those under way among them.</summary>
+    /// <summary>Number of writes that may or may not have happened, those in flight among them.</summary>
     public int UnknownCount =>
         Volatile.Read(ref _begun) - Volatile.Read(ref _refused) - Volatile.Read(ref _acknowledged);
 
-    /// <summary>Records a write before it is sent: unknown until the answer is there.</summary>
+    /// <summary>Records a write before it is sent: unknown until the response is there.</summary>
     public void Begin(string key, string value)
     {
         if (!_writes.TryAdd(key, new Write(value, WriteOutcome.Unknown, 0)))
@@ -67,7 +65,7 @@ internal sealed class WriteHistory
         }
     }
 
-    /// <summary>Compares what a node has with what clients were told.</summary>
+    /// <summary>Compares what a node has with what clients received.</summary>
     public Verdict Judge(IReadOnlyDictionary<string, StoredKey> stored)
     {
         var lost = _writes.Where(w => w.Value.Outcome == WriteOutcome.Acknowledged && !IsThere(stored, w.Key, w.Value))

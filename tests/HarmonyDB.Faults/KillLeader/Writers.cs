@@ -7,7 +7,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.KillLeader;
 
 /// <summary>
-/// Clients that write new keys, one after the other, to whichever node answers, until they are stopped.
+/// Clients that write new keys, one after the other, to whichever node responds, until they are stopped.
 /// </summary>
 internal sealed class Writers : IAsyncDisposable
 {
@@ -26,7 +26,7 @@ internal sealed class Writers : IAsyncDisposable
     private long _unrecorded;
 
     /// <summary>Starts them.</summary>
-    /// <param name="history">Where each notes what it wrote and was told.</param>
+    /// <param name="history">Where each records its writes and their responses.</param>
     /// <param name="nodes">The nodes they write through; each begins with another.</param>
     /// <param name="count">How many.</param>
     /// <param name="pause">How long each waits after a write; not at all by default.</param>
@@ -103,7 +103,7 @@ internal sealed class Writers : IAsyncDisposable
         using var client = ClusterProcesses.Client(RequestTimeout, nodes);
         for (var i = 0; !_stopping.IsCancellationRequested; i++)
         {
-            // What was recorded must fit in memory; load goes on.
+            // What was recorded must fit in memory; load continues.
             var isRecorded = i % _recordedOneIn == 0 && Interlocked.Increment(ref _writes) <= WritesMax;
             var key = $"{name}/{i.ToString("D8", CultureInfo.InvariantCulture)}";
             var isAcknowledged = isRecorded

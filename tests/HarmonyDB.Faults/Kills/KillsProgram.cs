@@ -9,7 +9,7 @@ namespace HarmonyDB.Faults.Kills;
 /// <summary>
 /// <c>kills</c>: SIGKILL to the leader, to followers, to two at once or to all, again and again, under clients. A
 /// killed node is started again at once, and may be killed again while it recovers. Now and then all must catch up. At
-/// the end every acknowledged write must be there, and all that clients were told about registers must be linearizable.
+/// the end every acknowledged write must be there, and all register calls must be linearizable.
 /// </summary>
 internal static class KillsProgram
 {

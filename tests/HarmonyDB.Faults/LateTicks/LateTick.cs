@@ -5,10 +5,10 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.LateTicks;
 
 /// <summary>
-/// A timer that rang late, as a node told it: what to look at first when an election was held that nobody needed.
+/// A timer that fired late, as a node logged it: the first thing to check after an unnecessary election.
 /// </summary>
 /// <param name="Late">By how much.</param>
-/// <param name="CollectorPauses">For how long the collector had paused the process since the timer rang before.</param>
+/// <param name="CollectorPauses">How long the GC had paused the process since the timer last fired.</param>
 /// <param name="RunDelay">For how long the thread had waited for a processor since then.</param>
 internal sealed partial record LateTick(TimeSpan Late, TimeSpan CollectorPauses, TimeSpan RunDelay)
 {
@@ -19,7 +19,7 @@ internal sealed partial record LateTick(TimeSpan Late, TimeSpan CollectorPauses,
         .Select(match =>
             new LateTick(Milliseconds(match, "late"), Milliseconds(match, "paused"), Milliseconds(match, "waited")));
 
-    /// <summary>Adds what the nodes told to the figures.</summary>
+    /// <summary>Adds what the nodes logged to the figures.</summary>
     public static void AddTo(Figures figures, IEnumerable<NodeProcess> nodes)
     {
         List<LateTick> ticks = [.. nodes.SelectMany(n => Read(File.ReadLines(n.LogFile)))];

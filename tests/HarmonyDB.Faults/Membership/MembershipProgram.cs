@@ -84,8 +84,7 @@ internal static class MembershipProgram
         return (node, added.Member.ID);
     }
 
-    // The leader that is removed falls with its own removal: whoever asked may be told that it is not known what became
-    // of it, and looks.
+    // A leader steps down with its own removal, so the caller may get an unknown outcome, and must check.
     private static Task RemoveAsync(EtcdClient client, ulong id, CancellationToken cancellationToken) =>
         UntilAsync($"member {id} is removed", async () =>
         {
@@ -125,7 +124,7 @@ internal static class MembershipProgram
             }
             catch (EtcdException)
             {
-                // It may have lost leadership meanwhile, or the target was not ready: whoever leads now is asked.
+                // It may have lost leadership meanwhile, or the target was not ready: ask the current leader.
             }
 
             return false;

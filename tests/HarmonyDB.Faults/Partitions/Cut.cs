@@ -3,7 +3,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Partitions;
 
 /// <summary>A way to cut the network of a cluster.</summary>
-/// <param name="Name">What it is, for whoever reads along.</param>
+/// <param name="Name">A description, for the run's output.</param>
 /// <param name="Lonely">The nodes, by position, that reach no majority.</param>
 /// <param name="Make">Cuts it.</param>
 internal sealed record Cut(string Name, IReadOnlyList<int> Lonely, Action<NetworkNamespaces> Make)
@@ -16,7 +16,7 @@ internal sealed record Cut(string Name, IReadOnlyList<int> Lonely, Action<Networ
     /// <param name="random">Decides.</param>
     /// <param name="members">The positions of the nodes that are members.</param>
     /// <param name="leader">
-    /// The position of the leader, which is cut off more often than not; null when nobody leads.
+    /// The position of the leader, which is cut off more often than not; null when there is no leader.
     /// </param>
     public static Cut Draw(Random random, IReadOnlyList<int> members, int? leader)
     {

@@ -10,8 +10,8 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Partitions;
 
 /// <summary>
-/// Asks a node that reaches no majority what it must refuse, and what it need not. Whatever it is asked begins and ends
-/// while the network is cut, so that no answer can owe anything to a quorum.
+/// Sends a node without a majority requests that it must reject, and others that it may serve. Each begins and ends
+/// during the partition, so no response can depend on a quorum.
 /// </summary>
 internal sealed class LonelyNode
 {
@@ -27,7 +27,7 @@ internal sealed class LonelyNode
     private static readonly TimeSpan StepDownLimit = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    // Once it may be the machine that stood still; a node without a deadline of its own is late each time.
+    // One late response may be a stall of the machine; a node without its own deadline is late every time.
     private const int Attempts = 3;
 
     private readonly ClusterProcesses _cluster;
@@ -55,7 +55,7 @@ internal sealed class LonelyNode
     /// <param name="history">
     /// Where the write that it must not acknowledge is noted: it may come through after all, once the network is whole.
     /// </param>
-    /// <param name="key">A key that nobody else writes.</param>
+    /// <param name="key">A key that no other client writes.</param>
     /// <param name="cancellationToken">Ends it.</param>
     public async Task AskAsync(WriteHistory history, string key, CancellationToken cancellationToken)
     {

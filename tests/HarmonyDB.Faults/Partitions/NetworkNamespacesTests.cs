@@ -63,7 +63,8 @@ public sealed class NetworkNamespacesTests
         network.Heal();
         Assert.True(ReachesSoon(network, 0, 1));
 
-        // What leads here is never cut: the other side refuses at once, which only one that is reached can do.
+        // The link to this host is never cut: the connection is refused at once, which proves that the peer is
+        // reachable.
         network.Partition();
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         var refused = Assert.Throws<SocketException>(
@@ -75,7 +76,7 @@ public sealed class NetworkNamespacesTests
     private static bool ReachesSoon(NetworkNamespaces network, int from, int to) =>
         SpinWait.SpinUntil(() => Reaches(network, from, to), TimeSpan.FromSeconds(20));
 
-    // Nobody listens at port 9: whoever is reached refuses at once, and of one that is not nothing is heard.
+    // Nothing listens on port 9: a reachable node refuses the connection at once, and an unreachable one stays silent.
     private static bool Reaches(NetworkNamespaces network, int from, int to)
     {
         var script = $"exec 3<>/dev/tcp/{network.PeerAddress(to)}/9";

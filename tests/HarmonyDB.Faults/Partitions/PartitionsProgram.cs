@@ -9,9 +9,9 @@ namespace HarmonyDB.Faults.Partitions;
 /// <summary>
 /// <c>partitions</c>: each node in a network namespace of its own; the network between them is cut and made whole
 /// again, under clients that reach every node all the time. A side without a majority must refuse what needs one,
-/// within its deadline, and its leader must step down; a side with one must go on. No side founds another cluster or
+/// within its deadline, and its leader must step down; a side with one must continue. No side founds another cluster or
 /// changes the members, also when these follow Akka.Cluster. At the end every acknowledged write is there, once, and
-/// what clients were told about registers is linearizable: there were never two that led.
+/// the register calls are linearizable: there were never two leaders.
 /// </summary>
 internal static class PartitionsProgram
 {

@@ -39,7 +39,8 @@ internal sealed class PartitionsRun
     }
 
     /// <summary>
-    /// Cuts the network, asks those who reach no majority, waits for the others to go on, and makes it whole again.
+    /// Partitions the network, probes the nodes without a majority, waits for the others to make progress, and heals
+    /// it.
     /// </summary>
     public async Task RoundAsync(
         ClusterProcesses cluster, Cut cut, int? leader, int round, int writers, CancellationToken cancellationToken)

@@ -8,8 +8,8 @@ namespace HarmonyDB.Faults.Pauses;
 
 /// <summary>
 /// <c>pauses</c>: SIGSTOP to the leader, to a follower, or to two at once, from a tenth of a second up to half a
-/// minute, under clients; then they go on as if no time had passed. A leader that slept through its successor's
-/// election must not answer the reads that wait at it from what it had.
+/// minute, under clients; then they continue as if no time had passed. A leader that slept through its successor's
+/// election must not serve its waiting reads from stale state.
 /// </summary>
 internal static class PausesProgram
 {
@@ -91,9 +91,9 @@ internal static class PausesProgram
     }
 
     /// <summary>
-    /// Has the whole cluster stand still, as when its machine is suspended. Nobody missed anything, so nothing has to
-    /// change. The members do not go on in the same moment, and on a busy machine one may have stood for election
-    /// before the leader runs again: that is no fault unless it happens each time.
+    /// Pauses the whole cluster, as when its machine is suspended. No member missed anything, so nothing has to change.
+    /// The members do not resume at the same moment, and on a busy machine one may campaign before the leader runs
+    /// again: that is no fault unless it happens each time.
     /// </summary>
     /// <returns>Whether the leader led on in its term.</returns>
     private static async Task<bool> PauseAllAsync(ClusterProcesses cluster, CancellationToken cancellationToken)

@@ -31,7 +31,7 @@ public sealed class OpenFileLimitTests
         {
             flood.ForEach(socket => socket.Connect(node.Host, node.ClientPort));
 
-            // Closed because there is no room, and not for its silence: then the first would be, too.
+            // Closed for lack of capacity, not for being idle: otherwise the first connection would be closed too.
             Assert.True(flood[^1].Poll(TimeSpan.FromMinutes(1), SelectMode.SelectRead));
             Assert.False(flood[0].Poll(TimeSpan.Zero, SelectMode.SelectRead));
             Assert.Equal(before.Header.Revision + 1, (await client.PutAsync(put)).Header.Revision);

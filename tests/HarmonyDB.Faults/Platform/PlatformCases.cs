@@ -4,21 +4,19 @@ using Microsoft.Win32.SafeHandles;
 
 namespace HarmonyDB.Faults.Platform;
 
-/// <summary>
-/// What only a process of its own can show: what its runtime was told at the start, and what ends it.
-/// </summary>
+/// <summary>Cases that need their own process: runtime settings at startup, and fatal errors.</summary>
 internal static class PlatformCases
 {
-    /// <summary>The verb with which the program runs one; its name and a folder follow.</summary>
+    /// <summary>The verb with which the program runs one; its name and a directory follow.</summary>
     public const string Verb = "platform-case";
 
-    /// <summary>Takes the lock of a folder and holds it until the input ends.</summary>
+    /// <summary>Takes the lock of a directory and holds it until the input ends.</summary>
     public const string HoldLock = "hold-lock";
 
     /// <summary>Reads a store on after it, and then the snapshot, was disposed.</summary>
     public const string ReadAfterEnd = "read-after-end";
 
-    /// <summary>Reads a store whose file somebody else cut short.</summary>
+    /// <summary>Reads a store whose file another process truncated.</summary>
     public const string ReadCutFile = "read-cut-file";
 
     /// <summary>Uses the disk while the process can open nothing more.</summary>

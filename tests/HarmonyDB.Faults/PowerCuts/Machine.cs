@@ -25,7 +25,7 @@ internal sealed class Machine : IDisposable
     public string MountPoint => _disk.MountPoint;
 
     /// <summary>Makes one.</summary>
-    /// <param name="folder">A folder on a file system that can clone files.</param>
+    /// <param name="folder">A directory on a file system that can clone files.</param>
     /// <param name="lengthBytes">Size of its disk.</param>
     /// <param name="makeFileSystem">What makes its file system.</param>
     public static Machine Create(string folder, long lengthBytes, string[] makeFileSystem)
@@ -38,8 +38,7 @@ internal sealed class Machine : IDisposable
     }
 
     /// <summary>
-    /// Takes the disk as it is at one instant. Whoever uses the machine does not notice; it is up to the caller to end
-    /// them.
+    /// Takes the disk as it is at one instant. Processes on the machine do not notice; the caller must stop them.
     /// </summary>
     /// <returns>How long the clone took; the instant is within that.</returns>
     public TimeSpan CutPower()
@@ -49,7 +48,7 @@ internal sealed class Machine : IDisposable
         return began.Elapsed;
     }
 
-    /// <summary>Mounts the disk as it was when the power went; nobody may use it any more.</summary>
+    /// <summary>Mounts the disk as it was when the power went; it must no longer be in use.</summary>
     public void PowerUp()
     {
         _disk.Dispose();

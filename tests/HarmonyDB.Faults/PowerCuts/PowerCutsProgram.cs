@@ -116,8 +116,8 @@ internal static class PowerCutsProgram
         await Task.Delay(
             random.Next((int)LoadShortest.TotalMilliseconds, (int)LoadLongest.TotalMilliseconds), cancellationToken);
 
-        // First what clients were told, then the cut: what is acknowledged in between may be on the disk and is not
-        // asked for.
+        // First collect the acknowledgements, then the cut: what is acknowledged in between may be on the disk and is
+        // not asked for.
         var acknowledged = history.AcknowledgedKeys();
         var clone = machine.CutPower();
         foreach (var node in cluster.Nodes)

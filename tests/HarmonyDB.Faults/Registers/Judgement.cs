@@ -4,7 +4,7 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.Registers;
 
 /// <summary>
-/// The last part of a run that hurt a cluster under writers and register clients: what became of what they were told.
+/// The last phase of a fault run with writers and register clients: checks their responses against the final state.
 /// </summary>
 internal static class Judgement
 {

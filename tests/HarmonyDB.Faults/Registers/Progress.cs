@@ -42,7 +42,7 @@ internal static class Progress
     }
 
     /// <summary>
-    /// Waits until every member has applied what the leader has now. Writes go on without one that stays behind, and
+    /// Waits until every member has applied what the leader has now. Writes continue without one that stays behind, and
     /// its next kill would hide it.
     /// </summary>
     /// <exception cref="TimeoutException">One did not.</exception>

@@ -21,7 +21,7 @@ internal sealed class RegisterCall(int register, long value, long begin)
     public long Begin { get; } = begin;
 
     /// <summary>
-    /// When the answer was there; the end of time for a write without an answer, which may have happened or may yet.
+    /// When the response was there; the end of time for a write without a response, which may have happened or may yet.
     /// </summary>
     public long End { get; private set; } = long.MaxValue;
 
@@ -29,7 +29,7 @@ internal sealed class RegisterCall(int register, long value, long begin)
     public bool Writes => Value != 0;
 
     /// <summary>
-    /// What it was told was there, 0 for no value; <see cref="ClientOperation.SawNothing"/> if it was told nothing.
+    /// The value that it observed, 0 for no value; <see cref="ClientOperation.SawNothing"/> if it observed nothing.
     /// </summary>
     public long Saw { get; private set; } = ClientOperation.SawNothing;
 
@@ -45,7 +45,7 @@ internal sealed class RegisterCall(int register, long value, long begin)
     /// <summary>It was a write, and made this revision.</summary>
     /// <param name="revision">The revision.</param>
     /// <param name="saw">What it took the place of; <see cref="ClientOperation.SawNothing"/> if it did not ask.</param>
-    /// <param name="end">When the answer was there.</param>
+    /// <param name="end">When the response was there.</param>
     public void Wrote(long revision, long saw, long end) => (Revision, Saw, End) = (revision, saw, end);
 
     /// <summary>It did not happen.</summary>

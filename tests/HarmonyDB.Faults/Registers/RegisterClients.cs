@@ -12,8 +12,8 @@ namespace HarmonyDB.Faults.Registers;
 
 /// <summary>
 /// Clients that read and write a few registers until they are stopped. Some stay with one node, whatever becomes of it,
-/// and mostly read: an answer that comes late, or from a leader that is none any more, reaches them. The others go to
-/// whichever node answers.
+/// and mostly read: a response that comes late, or from a leader that is none any more, reaches them. The others go to
+/// whichever node responds.
 /// </summary>
 internal sealed class RegisterClients : IAsyncDisposable
 {
@@ -28,12 +28,12 @@ internal sealed class RegisterClients : IAsyncDisposable
     private readonly List<Task> _tasks = [];
 
     /// <summary>Starts them.</summary>
-    /// <param name="history">Where they note what they were told.</param>
+    /// <param name="history">Where they record their responses.</param>
     /// <param name="nodes">The nodes.</param>
     /// <param name="stayingWithEach">How many stay with each node.</param>
-    /// <param name="stayingTimeout">How long those wait for an answer.</param>
+    /// <param name="stayingTimeout">How long those wait for a response.</param>
     /// <param name="pause">How long each waits between two calls.</param>
-    /// <param name="seed">Decides who does what.</param>
+    /// <param name="seed">Chooses each client's operations.</param>
     public RegisterClients(
         RegisterHistory history,
         IReadOnlyList<NodeProcess> nodes,

@@ -24,7 +24,7 @@ internal sealed class RegisterHistory
         }
     }
 
-    /// <summary>Number of writes without an answer.</summary>
+    /// <summary>Number of writes without a response.</summary>
     public int UnknownCount => _calls.Count(c => c is { Writes: true, End: long.MaxValue, IsRefused: false });
 
     /// <summary>Begins a call.</summary>
@@ -86,7 +86,7 @@ internal sealed class RegisterHistory
 
     private static List<RegisterOperation> Operations(List<RegisterCall> calls)
     {
-        // A write without an answer that was seen has its place after all.
+        // A write without a response that was seen has its place after all.
         var seen = new Dictionary<long, long>();
         foreach (var call in calls.Where(c => c is { Writes: false, Saw: > 0 }))
         {
@@ -111,8 +111,7 @@ internal sealed class RegisterHistory
         return operations;
     }
 
-    // For whoever must find out: the read that was answered with less than had been acknowledged before it began, if
-    // there is one.
+    // For diagnosis: a read that returned less than had been acknowledged before it began, if there is one.
     private static string Suspicion(List<RegisterCall> calls)
     {
         RegisterCall? latest = null;

@@ -15,7 +15,7 @@ internal static class ScriptErrorRun
     /// <summary>Runs it and looks at what it left.</summary>
     /// <param name="error">What fails.</param>
     /// <param name="index">Which of these calls on the files of the run.</param>
-    /// <param name="folder">Where the run writes; it makes the folder, which is deleted first.</param>
+    /// <param name="folder">Where the run writes; it makes the directory, which is deleted first.</param>
     public static ScriptErrorOutcome Run(ScriptError error, int index, string folder)
     {
         if (Directory.Exists(folder))
@@ -55,7 +55,7 @@ internal static class ScriptErrorRun
         }
     }
 
-    // Which the simulated disk knows: strace injects only where the path is one that it was told.
+    // The simulated disk knows the paths: strace injects only on paths that it was given.
     private static string[] FindNames()
     {
         using var disk = new SimulatedDisk { RecordsOperations = true };

@@ -5,8 +5,8 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Faults.SystemCalls;
 
 /// <summary>
-/// Reads what a process changed in a folder from lines that <c>strace -ttt -y</c> wrote, in the words of the simulated
-/// disk. Calls that failed changed nothing.
+/// Reads what a process changed in a directory from lines that <c>strace -ttt -y</c> wrote, in the words of the
+/// simulated disk. Calls that failed changed nothing.
 /// </summary>
 internal static partial class CallReader
 {
@@ -20,9 +20,11 @@ internal static partial class CallReader
 
     /// <summary>Reads the lines of all threads.</summary>
     /// <param name="lines">The lines, in any order.</param>
-    /// <param name="folder">Full path of the folder; empty at first. What happens elsewhere is not looked at.</param>
+    /// <param name="folder">
+    /// Full path of the directory; empty at first. What happens elsewhere is not looked at.
+    /// </param>
     /// <exception cref="FormatException">
-    /// A call in the folder is none that the simulated disk has a word for.
+    /// A call in the directory is none that the simulated disk has a word for.
     /// </exception>
     public static IReadOnlyList<DiskOperation> Read(IEnumerable<string> lines, string folder)
     {

@@ -1,9 +1,9 @@
 namespace HarmonyDB.Faults.SystemCalls;
 
 /// <summary>
-/// Which files of a folder a process has mapped, from the lines of <c>/proc/PID/maps</c>. Through a shared mapping that
-/// can be written a stray store anywhere in the process damages the file, and the kernel writes back what no flush was
-/// asked for.
+/// Which files of a directory a process has mapped, from the lines of <c>/proc/PID/maps</c>. Through a shared mapping
+/// that can be written a stray store anywhere in the process damages the file, and the kernel writes back what no flush
+/// was asked for.
 /// </summary>
 internal static class DataMappings
 {

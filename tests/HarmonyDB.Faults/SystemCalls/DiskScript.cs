@@ -27,8 +27,8 @@ internal static class DiskScript
 
     /// <summary>Does the work as a process of its own, which says what is durable as soon as it is.</summary>
     /// <returns>
-    /// The exit code: 1 when the disk refused to go on. Any other exception is a defect: a node would not know what to
-    /// do about it.
+    /// The exit code: 1 when the disk refused to continue. Any other exception is a defect: a node would not know what
+    /// to do about it.
     /// </returns>
     public static int RunAlone(string folder)
     {
@@ -47,7 +47,7 @@ internal static class DiskScript
 
     /// <summary>Opens what a run left, and looks for what it had said to be durable.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="folder">The folder of the run.</param>
+    /// <param name="folder">The directory of the run.</param>
     /// <param name="said">The lines that it wrote.</param>
     /// <returns>What is missing or unsound; null if nothing is.</returns>
     public static string? FindLoss(Disk disk, string folder, IEnumerable<string> said)
@@ -72,10 +72,10 @@ internal static class DiskScript
             : $"INVALID: {string.Join("; ", report.Problems)}";
     }
 
-    /// <summary>Does the work in a folder that exists and is empty.</summary>
+    /// <summary>Does the work in a directory that exists and is empty.</summary>
     /// <param name="disk">The disk.</param>
-    /// <param name="folder">The folder.</param>
-    /// <param name="tell">Told what is durable, if anybody wants to know.</param>
+    /// <param name="folder">The directory.</param>
+    /// <param name="tell">Receives reports of what is durable; optional.</param>
     public static void Run(Disk disk, string folder, Action<string>? tell = null)
     {
         RunLog(disk, folder, index => tell?.Invoke($"{LogMark}{index}"));

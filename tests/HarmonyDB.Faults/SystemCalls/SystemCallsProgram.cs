@@ -10,11 +10,12 @@ namespace HarmonyDB.Faults.SystemCalls;
 /// <summary>
 /// <c>system-calls</c>: all that is proven on the simulated disk holds for the real one only if the real one is asked
 /// for the same. One script is run on both, and the system calls that strace saw are held against what the simulated
-/// disk recorded. And a node under writes must have no file of its data folder mapped shared so that it can be written.
+/// disk recorded. And a node under writes must have no file of its data directory mapped shared so that it can be
+/// written.
 /// </summary>
 internal static class SystemCallsProgram
 {
-    /// <summary>The verb with which the program runs the script under strace; the folder follows.</summary>
+    /// <summary>The verb with which the program runs the script under strace; the directory follows.</summary>
     public const string ScriptVerb = "disk-script";
 
     private const int Writes = 500;

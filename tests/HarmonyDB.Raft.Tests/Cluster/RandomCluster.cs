@@ -207,7 +207,7 @@ internal sealed class RandomCluster
         }
     }
 
-    // Each member may move anywhere, most stay, and now and then somebody new joins: from nothing at all to everything
+    // Each member may move anywhere, most stay, and now and then a new member joins: from nothing at all to everything
     // at once.
     private void ChangeMembers(TestNode leader)
     {
@@ -313,7 +313,7 @@ internal sealed class RandomCluster
 
     private void OnApplied(TestNode node, Entry entry)
     {
-        // State Machine Safety: nobody applies another entry at an index.
+        // State Machine Safety: no member applies a different entry at an index.
         var position = (int)entry.Index.Value - 1;
         Assert.True(position <= _applied.Count, "An entry was skipped.");
         if (position < _applied.Count)
@@ -328,7 +328,7 @@ internal sealed class RandomCluster
 
     private void OnSnapshotInstalled(TestNode node, SnapshotMetadata snapshot)
     {
-        // State Machine Safety again: what a snapshot brings is what everybody applied.
+        // State Machine Safety again: what a snapshot brings is what every member applied.
         Counts.Installations++;
         Assert.Equal((int)snapshot.Index.Value, node.Disk.Applied.Count);
         Assert.Equal(
@@ -432,7 +432,7 @@ internal sealed class RandomCluster
         var mayStayDown = _changesMembers || Next(2) == 0 ? 0 : (_cluster[1].Node.Configuration.Voters.Length - 1) / 2;
         foreach (var node in _cluster.Nodes.Values)
         {
-            // Whoever is up must do, if it is a quorum: also members whose terms or logs are behind (R32, R33).
+            // Any running quorum must suffice, including members whose terms or logs are behind (R32, R33).
             if (!node.IsUp && mayStayDown-- <= 0)
             {
                 node.Restart();

@@ -56,7 +56,7 @@ internal sealed class TestCluster
         _cut.Clear();
     }
 
-    /// <summary>Takes the messages now under way that match.</summary>
+    /// <summary>Takes the messages now in flight that match.</summary>
     public List<RaftMessage> Take(Func<RaftMessage, bool>? which = null)
     {
         var taken = Network.Where(message => which?.Invoke(message) ?? true).ToList();
@@ -74,7 +74,7 @@ internal sealed class TestCluster
         Nodes[message.To].Step(message);
         if (message is InstallSnapshot install && Nodes[message.From] is { IsUp: true } sender)
         {
-            // The receiver's host tells the sender's that it has all of it.
+            // The receiver's host reports complete receipt to the sender's.
             sender.Node.SnapshotSent(message.To, install.Snapshot.Index);
             sender.Pump();
         }
@@ -91,10 +91,10 @@ internal sealed class TestCluster
         }
     }
 
-    /// <summary>Starts a member that knows of nobody, as one does that is about to be added.</summary>
+    /// <summary>Starts a member that knows no peers, like one that is about to be added.</summary>
     public TestNode Join(ulong id) => Add(new MemberId(id), Configuration.Empty, null);
 
-    /// <summary>Delivers everything in order until nothing is under way.</summary>
+    /// <summary>Delivers everything in order until nothing is in flight.</summary>
     public void Settle(Func<RaftMessage, bool>? lost = null)
     {
         for (var rounds = 0; Network.Count > 0; rounds++)
@@ -110,9 +110,7 @@ internal sealed class TestCluster
         }
     }
 
-    /// <summary>
-    /// Lets everybody's time pass alike, a little at a time, and delivers what is under way each time.
-    /// </summary>
+    /// <summary>Advances all clocks equally, a little at a time, and delivers what is in flight each time.</summary>
     /// <returns>Whether the condition came true; without one, true.</returns>
     public bool Run(TimeSpan time, Func<bool>? until = null)
     {

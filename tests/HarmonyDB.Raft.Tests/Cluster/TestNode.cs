@@ -15,7 +15,7 @@ internal sealed class TestNode
     /// <param name="initial">The members as far as it knows.</param>
     /// <param name="send">Takes what it sends.</param>
     /// <param name="states">
-    /// The states that snapshots stand for, shared by all: whoever is sent the name of one can look it up.
+    /// The states that snapshots stand for, shared by all: a member that is sent the name of one can look it up.
     /// </param>
     /// <param name="disk">Its disk, if not an empty one.</param>
     public TestNode(
@@ -71,7 +71,7 @@ internal sealed class TestNode
     }
 
     /// <summary>
-    /// Tells the time, as a host does before each event, and leaves deadlines to <see cref="Advance"/>.
+    /// Sets the time, as a host does before each event, and leaves deadlines to <see cref="Advance"/>.
     /// </summary>
     public void SetTime(TimeSpan now)
     {
@@ -175,7 +175,7 @@ internal sealed class TestNode
     }
 
     /// <summary>
-    /// Loses everything not on disk. Of the writes under way a number may have reached it, unreported.
+    /// Loses everything not on disk. Of the writes in flight a number may have reached it, unreported.
     /// </summary>
     public void Crash(int unreportedWrites = 0)
     {

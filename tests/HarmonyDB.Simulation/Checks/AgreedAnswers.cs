@@ -5,8 +5,8 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// What every command of the agreed history must have answered: the keyspace's rules, once more and as simply as they
-/// can be said. A request of a session is carried out where it stands first, and never again (R54).
+/// What every command of the agreed history must have returned: the keyspace's rules, once more and as simply as they
+/// can be said. A request of a session is executed at its first occurrence, and never again (R54).
 /// </summary>
 internal sealed class AgreedAnswers
 {
@@ -20,7 +20,7 @@ internal sealed class AgreedAnswers
     private readonly Dictionary<ByteString, long> _state = [];
     private long _revision = 1;
 
-    /// <summary>Carries out what the cluster agreed on.</summary>
+    /// <summary>Executes what the cluster agreed on.</summary>
     /// <param name="entries">All of it.</param>
     public AgreedAnswers(IReadOnlyList<Entry> entries)
     {
@@ -35,7 +35,7 @@ internal sealed class AgreedAnswers
     }
 
     /// <summary>
-    /// Finds the answer to an operation; for a read only its place, which comes after all that was applied.
+    /// Finds the response to an operation; for a read only its place, which comes after all that was applied.
     /// </summary>
     /// <returns>Whether the operation is in the agreed history.</returns>
     public bool TryFind(ClientOperation operation, out AgreedAnswer answer)
@@ -119,8 +119,8 @@ internal sealed class AgreedAnswers
     }
 }
 
-/// <summary>What the agreed history answers to a command.</summary>
-/// <param name="Place">Where it is carried out; ascending with the history.</param>
+/// <summary>The result of a command in the agreed history.</summary>
+/// <param name="Place">Where it is executed; ascending with the history.</param>
 /// <param name="Revision">The revision after it.</param>
 /// <param name="Saw">
 /// What was there before: the id of the operation that wrote it, 0 for no key. For a registration the id of the

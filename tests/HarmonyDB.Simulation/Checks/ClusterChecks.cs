@@ -98,7 +98,8 @@ internal sealed class ClusterChecks
     }
 
     /// <summary>
-    /// A folder says whose it is: a member has one for good. Another one would not know how the member has voted (R9).
+    /// A data directory records its member, and a member keeps it permanently. Another directory would not know how the
+    /// member has voted (R9).
     /// </summary>
     public void Identified(SimulatedNode node, FolderIdentity identity)
     {
@@ -125,7 +126,8 @@ internal sealed class ClusterChecks
             (ulong Index, ulong Term) key = (entry.Index.Value, entry.Term.Value);
             if (entry.Index.Value == 1)
             {
-                // No leader made it: a first member that lost it in a crash before it told anyone makes another.
+                // No leader made it: a first member that lost it in a crash before it sent it to any peer makes
+                // another.
                 _written[key] = (entry, 0);
             }
             else if (!_written.TryGetValue(key, out (Entry Entry, ulong PreviousTerm) known))
@@ -215,7 +217,9 @@ internal sealed class ClusterChecks
         }
     }
 
-    /// <summary>What costs the whole file: every page accounted for, checksums, and the state hash made anew.</summary>
+    /// <summary>
+    /// What costs the whole file: every page accounted for, checksums, and the state hash recomputed.
+    /// </summary>
     public void WholeStore(SimulatedNode node, NodeFiles files)
     {
         CheckReport report = files.Store.Check();

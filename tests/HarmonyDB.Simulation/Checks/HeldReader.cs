@@ -4,9 +4,9 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// A reader that stays open while its store goes on: what it reads must stay what it was, or a page was used again that
-/// it still needs (B6). All nodes are held to the same hash at the same entry, so that of its own store when it began
-/// is the one for its mark.
+/// A reader that stays open while its store continues: what it reads must stay what it was, or a page was used again
+/// that it still needs (B6). All nodes are held to the same hash at the same entry, so that of its own store when it
+/// began is the one for its mark.
 /// </summary>
 internal sealed class HeldReader : IDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class HeldReader : IDisposable
 
     /// <summary>Reads all of it.</summary>
     /// <exception cref="SimulationFailedException">It is not what it was.</exception>
-    /// <exception cref="StoreDamagedException">A page is damaged.</exception>
+    /// <exception cref="StoreDamagedException">A page is corrupt.</exception>
     public void Check(SimulatedNode node)
     {
         if (!KeyspaceReader.ComputeHash(_transaction).Equals(_hash))

@@ -1,8 +1,7 @@
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Whether what clients were told can be true: against the agreed history, by revisions, and key by key as a
-/// linearizable register.
+/// Checks the clients' responses: against the agreed history, by revisions, and key by key as a linearizable register.
 /// </summary>
 internal static class HistoryChecks
 {
@@ -23,7 +22,7 @@ internal static class HistoryChecks
     }
 
     // Every acknowledged write is in the final history, where its leader put it or where its session first had it, and
-    // had the answer that history gives.
+    // had the response that history gives.
     private static void AgainstAgreed(IReadOnlyList<ClientOperation> history, AgreedAnswers agreed)
     {
         foreach (ClientOperation operation in history)
@@ -52,7 +51,7 @@ internal static class HistoryChecks
         }
     }
 
-    // Revisions count all writes of the cluster: whoever begins after another's end is told no lower one, whatever the
+    // Revisions count all writes of the cluster: a call that begins after another's end gets no lower one, whatever the
     // key.
     private static void Revisions(IReadOnlyList<ClientOperation> history)
     {

@@ -78,7 +78,7 @@ internal sealed class NodeRecord
         }
     }
 
-    /// <summary>The folder was opened again.</summary>
+    /// <summary>The directory was opened again.</summary>
     public void Restarted(NodeFiles files, SimulatedNode node)
     {
         SegmentedLog log = files.Log;
@@ -105,7 +105,7 @@ internal sealed class NodeRecord
         LedTerm = default;
     }
 
-    /// <summary>The folder is lost.</summary>
+    /// <summary>The directory is lost.</summary>
     public void Wiped()
     {
         Durable = default;

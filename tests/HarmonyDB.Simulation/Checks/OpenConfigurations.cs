@@ -6,7 +6,7 @@ namespace HarmonyDB.Simulation;
 /// <summary>
 /// The configurations that are in force, or may come to be: the last one that was agreed on, and each one after it that
 /// any core ever went by and that no other entry was committed in place of. Where it is now (in the memory of a leader
-/// whose disk stands still, on a disk, in a message) does not matter.
+/// whose disk stalls, on a disk, in a message) does not matter.
 /// </summary>
 /// <param name="committed">What was agreed on.</param>
 internal sealed class OpenConfigurations(CommittedLog committed)

@@ -3,7 +3,7 @@ using HarmonyDB.Raft;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Whether what a Raft core keeps in memory and has under way stays within its settings, give or take what may always
+/// Whether what a Raft core keeps in memory and has in flight stays within its settings, give or take what may always
 /// come on top.
 /// </summary>
 internal static class QueueBounds
@@ -19,8 +19,8 @@ internal static class QueueBounds
             node,
             $"it keeps {log.TailBytes} bytes of entries in memory");
 
-        // At the bound a follower has taken one more message, or a leader one more proposal; and whoever is elected
-        // adds an entry without being asked.
+        // At the bound a follower has taken one more message, or a leader one more proposal; and a new leader adds an
+        // entry without being asked.
         long entryBytes = options.MaximumEntryBytes + Entry.OverheadBytes;
         long maximum = Math.Max(options.MaximumTailBytes, options.MaximumUncommittedBytes)
             + Math.Max(options.MaximumAppendBytes, entryBytes) + entryBytes;
@@ -28,7 +28,7 @@ internal static class QueueBounds
             log.UndurableBytes <= maximum, node, $"{log.UndurableBytes} bytes of entries wait for its disk");
     }
 
-    /// <summary>Looks at what a leader has under way to its peers.</summary>
+    /// <summary>Looks at what a leader has in flight to its peers.</summary>
     /// <exception cref="SimulationFailedException">There is more than there may be.</exception>
     public static void CheckPeers(SimulatedNode node, RaftNode raft, RaftOptions options)
     {

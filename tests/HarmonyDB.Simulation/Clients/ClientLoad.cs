@@ -2,8 +2,8 @@ namespace HarmonyDB.Simulation;
 
 /// <summary>
 /// All clients together: they begin operations at a steady rate, whatever becomes of those before, in bursts at one
-/// node; turn to another node with what was refused, and with requests of a session also when nobody knows what became
-/// of them; and give up after a while. What they know is the history that is checked.
+/// node; turn to another node with what was refused, and with requests of a session also when their outcome is unknown;
+/// and give up after a while. What they know is the history that is checked.
 /// </summary>
 internal sealed class ClientLoad
 {
@@ -37,7 +37,7 @@ internal sealed class ClientLoad
     /// <summary>Operations that were acknowledged.</summary>
     public long DoneCount { get; private set; }
 
-    /// <summary>Operations that still wait for their answer.</summary>
+    /// <summary>Operations that still wait for their response.</summary>
     public int PendingCount => _pending.Count(o => o.Outcome == OperationOutcome.Pending);
 
     /// <summary>Begins.</summary>
@@ -47,7 +47,7 @@ internal sealed class ClientLoad
         _simulation.Schedule(new SimulatedEvent(0, EventKind.Expire));
     }
 
-    /// <summary>No new operations, and nobody gives up any more.</summary>
+    /// <summary>No new operations start, and none times out any more.</summary>
     public void Stop()
     {
         _stopped = true;
@@ -104,7 +104,7 @@ internal sealed class ClientLoad
         return operation;
     }
 
-    /// <summary>A node answered.</summary>
+    /// <summary>A node responded.</summary>
     public void Done(ClientOperation operation, long revision, long saw, int node)
     {
         if (operation.Outcome == OperationOutcome.Pending)
@@ -123,7 +123,7 @@ internal sealed class ClientLoad
         }
     }
 
-    /// <summary>Nobody can tell what becomes of these. Only requests of a session can be proposed again.</summary>
+    /// <summary>The outcome of these is unknown. Only requests of a session can be proposed again.</summary>
     public void Unknown(IReadOnlyList<ClientOperation> operations)
     {
         foreach (ClientOperation operation in operations)
@@ -243,7 +243,8 @@ internal sealed class ClientLoad
         _pending.RemoveRange(kept, _pending.Count - kept);
     }
 
-    // A registration is no request of a session: one whose outcome is unknown leaves a session behind that nobody uses.
+    // A registration is no request of a session: one whose outcome is unknown leaves a session behind that is never
+    // used.
     private void KeepSessions()
     {
         if (_registration is { Outcome: OperationOutcome.Done } registered)

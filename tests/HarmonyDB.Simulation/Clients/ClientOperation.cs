@@ -30,7 +30,7 @@ internal enum OperationKind
 /// <summary>What a client knows of an operation.</summary>
 internal enum OperationOutcome
 {
-    /// <summary>No answer yet.</summary>
+    /// <summary>No response yet.</summary>
     Pending,
 
     /// <summary>It happened, between its begin and its end.</summary>
@@ -46,10 +46,10 @@ internal enum OperationOutcome
 /// <summary>One operation of one client, from its begin to what became of it.</summary>
 internal sealed class ClientOperation
 {
-    /// <summary>What an operation saw that was told nothing.</summary>
+    /// <summary>The observed value of an operation that observed nothing.</summary>
     public const long SawNothing = -1;
 
-    /// <summary>What an operation saw that was told only that the key was there.</summary>
+    /// <summary>The observed value of an operation that learned only that the key existed.</summary>
     public const long SawSomething = -2;
 
     /// <summary>
@@ -81,12 +81,12 @@ internal sealed class ClientOperation
     public long TakenAt { get; set; }
 
     /// <summary>
-    /// Whether it is proposed again while a leader that took it may yet carry it out: from then on nobody can say that
-    /// it did not happen.
+    /// Whether it is proposed again while a leader that took it may yet execute it: from then on it can no longer be
+    /// reported as not executed.
     /// </summary>
     public bool IsRepeated { get; set; }
 
-    /// <summary>When the client had its answer; the end of time for an unknown outcome.</summary>
+    /// <summary>When the client had its response; the end of time for an unknown outcome.</summary>
     public long End { get; set; } = long.MaxValue;
 
     /// <summary>What became of it.</summary>
@@ -104,10 +104,10 @@ internal sealed class ClientOperation
     /// <summary>Its place among the commands of that entry.</summary>
     public int Position { get; set; }
 
-    /// <summary>The revision in the answer.</summary>
+    /// <summary>The revision in the response.</summary>
     public long Revision { get; set; }
 
-    /// <summary>What the answer said was there: the id of the operation that wrote it, 0 for no key.</summary>
+    /// <summary>What the response said was there: the id of the operation that wrote it, 0 for no key.</summary>
     public long Saw { get; set; } = SawNothing;
 
     /// <summary>Whether it changes the key.</summary>

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// A session as clients have it (Raft dissertation, section 6.3): its requests are numbered, and one whose answer is
-/// lost or late is proposed again, to whoever leads by then.
+/// A session as clients have it (Raft dissertation, section 6.3): its requests are numbered, and one whose response is
+/// lost or late is proposed again, to the current leader.
 /// </summary>
 /// <param name="id">What the cluster calls it.</param>
 internal sealed class ClientSession(ulong id)
@@ -17,7 +17,7 @@ internal sealed class ClientSession(ulong id)
     public ulong LastSequence { get; private set; }
 
     /// <summary>
-    /// Requests up to this one are not proposed again: their clients have an answer, or have given up.
+    /// Requests up to this one are not proposed again: their clients have a response, or have given up.
     /// </summary>
     public ulong AnsweredThrough
     {

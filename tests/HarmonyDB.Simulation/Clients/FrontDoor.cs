@@ -11,7 +11,7 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Where clients reach a node: gathers what they ask, proposes it in batches, asks one read index for all reads that
+/// Where clients reach a node: collects their requests, proposes it in batches, asks one read index for all reads that
 /// wait, and answers. What was proposed is never proposed again, by anyone, unless it is a request of a session.
 /// </summary>
 internal sealed class FrontDoor
@@ -295,7 +295,7 @@ internal sealed class FrontDoor
     {
         if (result.Refusal != CommandRefusal.NotRefused)
         {
-            // The answer to a request that was proposed again is let go of once its client has one, or has given up.
+            // The response to a request that was proposed again is released once its client has one, or has given up.
             // Until then it must be there.
             if (operation.Outcome == OperationOutcome.Pending)
             {
@@ -323,7 +323,7 @@ internal sealed class FrontDoor
         _simulation.Load.Done(operation, result.Revision, saw, _node.Number);
     }
 
-    // On the caller's thread in a real node, in a snapshot taken after the answer.
+    // On the caller's thread in a real node, in a snapshot taken after the response.
     private void Read(List<ClientOperation> reads)
     {
         try

@@ -31,7 +31,7 @@ internal sealed record LoadSettings
     /// <summary>Most bytes of a value beyond the id in it.</summary>
     public required int ValueBytesMaximum { get; init; }
 
-    /// <summary>How long a client waits for an answer, in ticks.</summary>
+    /// <summary>How long a client waits for a response, in ticks.</summary>
     public required long PatienceTicks { get; init; }
 
     /// <summary>Most commands in one entry.</summary>

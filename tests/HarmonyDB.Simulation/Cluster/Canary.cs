@@ -14,22 +14,22 @@ internal enum Canary
     /// <summary>Disks report a flush that they did not do.</summary>
     SkippedFlush,
 
-    /// <summary>Reads are answered without asking anyone.</summary>
+    /// <summary>Reads are served without confirming leadership.</summary>
     StaleRead,
 
     /// <summary>One node applies something else than the others.</summary>
     DivergentApply,
 
-    /// <summary>A cut link is never mended.</summary>
+    /// <summary>A cut link is never healed.</summary>
     CutForGood,
 
     /// <summary>
-    /// Logs are damaged where nothing tells it from a torn tail, so that acknowledged entries are gone and no node
-    /// notices.
+    /// Logs are damaged where it is indistinguishable from a torn tail, so that acknowledged entries are gone and no
+    /// node notices.
     /// </summary>
     RottenTail,
 
-    /// <summary>Nodes carry out a request of a session as often as it is in the log.</summary>
+    /// <summary>Nodes execute a request of a session as often as it is in the log.</summary>
     RepeatedRequest,
 
     /// <summary>All nodes ignore the deletes of events.</summary>

@@ -6,18 +6,18 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// A cluster, its network, its clients and its misfortunes in one thread and in simulated time: one seed, one run, the
-/// same every time. First a while with faults; then everything is mended, and the cluster must find a leader, answer
-/// every client and become equal.
+/// Simulates a cluster with its network, clients and faults on one thread, in simulated time. A seed always gives the
+/// same run. After a phase with faults everything is healed, and the cluster must elect a leader, respond to every
+/// client and converge.
 /// </summary>
 internal sealed class ClusterSimulation : IDisposable
 {
     private const int ElectionTimeoutsUntilLeader = 10;
 
     /// <summary>
-    /// Without PreVote a member whose log is too old to win stands all the same, and each time interrupts those that
-    /// can: no bound holds for certain, and where every vote that is left is needed ten were not enough once in some
-    /// ten thousand seeds.
+    /// Without PreVote, a member whose log is too old to win still campaigns, and each time disrupts those that can
+    /// win. No bound is guaranteed: where every remaining vote is needed, ten timeouts were too few in about one of
+    /// 10,000 seeds.
     /// </summary>
     private const int ElectionTimeoutsWithoutPreVote = 40;
     private const long SettleTicksMaximum = 30 * TimeSpan.TicksPerSecond;
@@ -54,13 +54,13 @@ internal sealed class ClusterSimulation : IDisposable
         }
     }
 
-    /// <summary>What distinguishes this seed.</summary>
+    /// <summary>The settings of this seed.</summary>
     public SeedSettings Settings { get; }
 
-    /// <summary>What happened.</summary>
+    /// <summary>The trace of the run.</summary>
     public Trace Trace { get; }
 
-    /// <summary>What must hold at every step.</summary>
+    /// <summary>The invariants that must hold at every step.</summary>
     public ClusterChecks Checks { get; }
 
     /// <summary>The links.</summary>
@@ -72,13 +72,13 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>The commands for the event streams; null if the seed has none.</summary>
     public StreamLoad? Streams { get; }
 
-    /// <summary>What the cluster can do without.</summary>
+    /// <summary>Determines which nodes the cluster can lose.</summary>
     public Quorums Quorums { get; }
 
-    /// <summary>Who changes members and leadership.</summary>
+    /// <summary>The simulated operators, which change membership and leadership.</summary>
     public Operators Operators { get; }
 
-    /// <summary>The nodes, those that nobody has set up among them.</summary>
+    /// <summary>The nodes, including those that have not been set up.</summary>
     public IReadOnlyList<SimulatedNode> Nodes => _nodes;
 
     /// <summary>The nodes that were set up, in the same order.</summary>
@@ -92,12 +92,12 @@ internal sealed class ClusterSimulation : IDisposable
                 count += node.Folder.IsInUse ? 1 : 0;
             }
 
-            // One that was set up stays so.
+            // A node that was set up stays in use.
             return _inUse.Length == count ? _inUse : _inUse = [.. _nodes.Where(n => n.Folder.IsInUse)];
         }
     }
 
-    /// <summary>How often each fault struck.</summary>
+    /// <summary>How often each fault was injected.</summary>
     public FaultCounters Faults { get; } = new();
 
     /// <summary>How many processes ended.</summary>
@@ -106,22 +106,24 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>Now, in ticks of simulated time.</summary>
     public long Now { get; private set; }
 
-    /// <summary>Whether nothing starts any more.</summary>
+    /// <summary>Whether the run is over, so that nothing new starts.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>Whether the faults are over and everything is being mended.</summary>
+    /// <summary>Whether the faults are over and everything is being healed.</summary>
     public bool IsHealed { get; private set; }
 
-    /// <summary>Whether all with whom the cluster is born belong to it.</summary>
+    /// <summary>Whether all initial members have joined the cluster.</summary>
     public bool IsBorn => Nodes.Take(Settings.Nodes).All(n => n.Record.WasBorn);
 
-    /// <summary>How many nodes stopped, or did not start, as their files were damaged.</summary>
+    /// <summary>How many nodes stopped, or did not start, because their files were corrupt.</summary>
     public int DamageFoundCount { get; set; }
 
-    /// <summary>How many folders were set aside as damaged and began anew, to ask for their old place.</summary>
+    /// <summary>
+    /// How many data directories were quarantined as corrupt and recreated, to rejoin in place of their old member.
+    /// </summary>
     public int BeganAnewCount { get; set; }
 
-    /// <summary>Memory for snapshots that nobody reads any more.</summary>
+    /// <summary>Reusable buffers of snapshots that are no longer read.</summary>
     public Stack<MemoryStream> SpareStreams { get; } = new();
 
     /// <summary>Address space of one file on a simulated disk.</summary>
@@ -133,7 +135,7 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>The node at an address; -1 for none.</summary>
     public int NumberAt(string address) => _numbers.GetValueOrDefault(address, -1);
 
-    /// <summary>Whether a node takes itself for the leader.</summary>
+    /// <summary>Whether a node believes that it is the leader.</summary>
     public bool IsLeader(int number) => _nodes[number].Raft?.Role == Role.Leader;
 
     /// <summary>Adds a line to the trace.</summary>
@@ -145,7 +147,7 @@ internal sealed class ClusterSimulation : IDisposable
         }
     }
 
-    /// <summary>Runs it.</summary>
+    /// <summary>Runs the simulation.</summary>
     /// <exception cref="SimulationFailedException">Something was found.</exception>
     public SeedResult Run()
     {
@@ -178,10 +180,10 @@ internal sealed class ClusterSimulation : IDisposable
         }
     }
 
-    /// <summary>Runs it on.</summary>
-    /// <param name="end">Until when at most.</param>
-    /// <param name="condition">What to wait for; it is looked at after each event.</param>
-    /// <returns>Whether it came about.</returns>
+    /// <summary>Continues the simulation.</summary>
+    /// <param name="end">The latest time to run to.</param>
+    /// <param name="condition">The condition to wait for; it is checked after each event.</param>
+    /// <returns>Whether the condition was met.</returns>
     internal bool RunUntil(long end, Func<bool>? condition = null)
     {
         while (_events.TryTake(out SimulatedEvent next))
@@ -237,7 +239,8 @@ internal sealed class ClusterSimulation : IDisposable
             bool asks = node.Folder.IsBlank && (node.Folder.Joins || node.Folder.Replaces != 0);
             if (node.IsUp && (asks || node.Disk.IsDamaged))
             {
-                // Whom it was told to ask may be no member any more; and damage is to be found now.
+                // The peers that it was configured to contact may no longer be members, and corruption must be detected
+                // now.
                 node.Crash(CrashKind.ProcessKilled);
             }
 
@@ -248,7 +251,7 @@ internal sealed class ClusterSimulation : IDisposable
         }
     }
 
-    // D2: a leader that can commit, within ten election timeouts from when everything is well.
+    // D2: a leader that can commit must emerge within ten election timeouts after all faults are healed.
     private void AwaitLeader()
     {
         int count = Settings.Raft.PreVote ? ElectionTimeoutsUntilLeader : ElectionTimeoutsWithoutPreVote;
@@ -284,7 +287,7 @@ internal sealed class ClusterSimulation : IDisposable
             ? $"member {r.Id} {r.Role} {r.Term} last {r.LastIndex} commit {r.Commit} applied {r.Applied}"
             : n.IsUp ? "blank" : "down")));
 
-    // Every member whose folder is there has joined, caught up and got the vote it was to have.
+    // Whether every member that has its data directory has joined, caught up and been promoted as intended.
     private bool AreEqual()
     {
         if (FindLeader() is not { } leader || leader.Raft!.ConfigurationIndex > leader.Raft.Commit

@@ -3,23 +3,23 @@ using HarmonyDB.DataFolder;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// What became of the data folder of a node: whose it is, whether it is still the first one, and what an operator means
-/// to do with it.
+/// What became of the data directory of a node: whose it is, whether it is still the first one, and what an operator
+/// means to do with it.
 /// </summary>
-/// <param name="isFounder">Whether the cluster is born with this node.</param>
+/// <param name="isFounder">Whether this node is an initial member.</param>
 /// <param name="isAlone">
-/// Whether it is born with no other: with an empty folder and its old settings it would create another cluster.
+/// Whether it is the only initial member: with an empty directory and its old settings it would create another cluster.
 /// </param>
 internal sealed class FolderHistory(bool isFounder, bool isAlone)
 {
     private bool _wasLost;
 
     /// <summary>
-    /// Whether the node has a folder: the others are machines that wait for an operator to set them up.
+    /// Whether the node has a directory: the others are machines that wait for an operator to set them up.
     /// </summary>
     public bool IsInUse { get; private set; } = isFounder;
 
-    /// <summary>Whether the node was told to join a cluster that exists.</summary>
+    /// <summary>Whether the node was configured to join a cluster that exists.</summary>
     public bool Joins { get; private set; }
 
     /// <summary>Whether an operator asked that its member be removed: it may have been, or may yet be.</summary>
@@ -40,7 +40,7 @@ internal sealed class FolderHistory(bool isFounder, bool isAlone)
     /// <summary>Whether the cluster may say that it does not want it.</summary>
     public bool MayBeRefused => RemovalAsked || (IsBlank && (_wasLost || Joins));
 
-    /// <summary>The folder was opened, or says now whose it is.</summary>
+    /// <summary>The data directory was opened, or now records its member.</summary>
     public void Identified(FolderIdentity identity)
     {
         BirthId = identity.BirthId;
@@ -48,7 +48,7 @@ internal sealed class FolderHistory(bool isFounder, bool isAlone)
         Replaces = identity.Replaces.MemberId;
     }
 
-    /// <summary>It is lost, or set aside as damaged: the next start makes another one.</summary>
+    /// <summary>It is lost, or quarantined as damaged: the next start makes another one.</summary>
     public void Lost()
     {
         BirthId = default;
@@ -59,7 +59,7 @@ internal sealed class FolderHistory(bool isFounder, bool isAlone)
         Joins |= isAlone;
     }
 
-    /// <summary>The node, with an empty folder, is to join the cluster.</summary>
+    /// <summary>The node, with an empty directory, is to join the cluster.</summary>
     public void SetUp()
     {
         IsInUse = true;

@@ -6,13 +6,13 @@ namespace HarmonyDB.Simulation;
 
 /// <summary>
 /// The disk of a node, what was done to it, and what may therefore come of it. A node whose disk was damaged counts as
-/// lost (<see cref="Quorums"/>) until the damage was found, or is known to matter to nobody: that is the atlas of
-/// faults which leaves the cluster one good copy of everything.
+/// lost (<see cref="Quorums"/>) until the damage was found, or is known to be harmless: that is the atlas of faults
+/// which leaves the cluster one good copy of everything.
 /// </summary>
 /// <remarks>
-/// Damage of the log strikes only where a durable record further on says that all before it had been flushed: what lies
-/// behind that cannot be told from a torn tail, by nobody. One sector, or one and the place its content went to, at a
-/// time: a second one could hit the record that tells of the first.
+/// Damage of the log strikes only where a durable record further on says that all before it had been flushed: anything
+/// after that is indistinguishable from a torn tail. One sector, or one and the place its content went to, at a time: a
+/// second one could hit the record that reveals the first.
 /// </remarks>
 internal sealed class NodeDisk : IDisposable
 {
@@ -39,7 +39,7 @@ internal sealed class NodeDisk : IDisposable
     /// <summary>Whether the node may find that it lost its data.</summary>
     public bool IsDamaged => _logIsDamaged || _storeIsDamaged || _readsMayFail;
 
-    /// <summary>The folder is gone with all that was wrong with it.</summary>
+    /// <summary>The directory is gone with all that was wrong with it.</summary>
     public void Replace()
     {
         Device.Dispose();
@@ -106,7 +106,7 @@ internal sealed class NodeDisk : IDisposable
         return _storeIsDamaged = sectors > 1 && TryDamage(path, sectors, kind, random);
     }
 
-    /// <summary>Damages the end of the log, where nothing tells it from a torn tail: for the canary.</summary>
+    /// <summary>Damages the end of the log, where it is indistinguishable from a torn tail: for the canary.</summary>
     public void DamageTail(string logDirectory)
     {
         if (Device.DirectoryExists(logDirectory) && Device.ListFiles(logDirectory) is [.., string name])
@@ -144,7 +144,7 @@ internal sealed class NodeDisk : IDisposable
     /// <summary>Another store takes the place of the damaged one.</summary>
     public void StoreReplaced() => _storeIsDamaged = false;
 
-    /// <summary>The damaged files are set aside.</summary>
+    /// <summary>The damaged files are quarantined.</summary>
     public void BeganAnew()
     {
         _logIsDamaged = false;

@@ -26,7 +26,7 @@ internal sealed record SeedResult(
     /// <summary>How many nodes stopped, or did not start, as their files were damaged.</summary>
     public required int DamageFound { get; init; }
 
-    /// <summary>How many folders were set aside as damaged and began anew.</summary>
+    /// <summary>How many data directories were quarantined as corrupt and recreated.</summary>
     public required int BeganAnew { get; init; }
 
     /// <summary>How many commands for the event streams had a result.</summary>

@@ -18,7 +18,7 @@ internal sealed record SeedSettings
     /// <summary>The seed.</summary>
     public required ulong Seed { get; init; }
 
-    /// <summary>How many nodes the cluster is born with.</summary>
+    /// <summary>The number of initial members.</summary>
     public required int Nodes { get; init; }
 
     /// <summary>How many more there are that may join it.</summary>
@@ -126,7 +126,7 @@ internal sealed record SeedSettings
 
         if (nodes == 1 && !faults.Contains(FaultKind.Join))
         {
-            // It stays alone: nobody to lose contact with, nobody to stand in for it.
+            // It stays alone: it has no peer to lose contact with, and none to replace it.
             faults.RemoveWhere(kind => kind is < FaultKind.Pause or FaultKind.Wipe
                 or (>= FaultKind.Transfer and <= FaultKind.Snapshot) or > FaultKind.FullDisk);
         }

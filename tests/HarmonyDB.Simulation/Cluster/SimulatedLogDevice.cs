@@ -6,7 +6,7 @@ namespace HarmonyDB.Simulation;
 
 /// <summary>
 /// Does what LogActor does, in the same order: appends, with one flush for all that gathered while the flush before was
-/// under way; reads; truncations; the identity file. What was written but not flushed when a crash comes is gone. What
+/// in flight; reads; truncations; the identity file. What was written but not flushed when a crash comes is gone. What
 /// finds the disk full waits, and is tried again.
 /// </summary>
 internal sealed class SimulatedLogDevice
@@ -25,7 +25,7 @@ internal sealed class SimulatedLogDevice
     private bool _toldFull;
     private bool _looksForSpace;
 
-    /// <summary>Creates the device over an open folder.</summary>
+    /// <summary>Creates the device over an open directory.</summary>
     public SimulatedLogDevice(ClusterSimulation simulation, SimulatedNode node, NodeFiles files, SimulatedRandom random)
     {
         _simulation = simulation;
@@ -35,14 +35,14 @@ internal sealed class SimulatedLogDevice
         _log = new LogWriter(files.Log, files.Reserve);
     }
 
-    /// <summary>Takes an effect; it is carried out after all before it.</summary>
+    /// <summary>Takes an effect; it is executed after all before it.</summary>
     public void Add(ReplicaEffect effect)
     {
         _waiting.Enqueue(effect);
         Continue();
     }
 
-    /// <summary>What was under way is done: reports it.</summary>
+    /// <summary>What was in flight is done: reports it.</summary>
     public void Done(Replica replica)
     {
         ReplicaEffect done = _underWay!;
@@ -74,7 +74,7 @@ internal sealed class SimulatedLogDevice
         Continue();
     }
 
-    /// <summary>Looks for space, now that somebody gave up the reserve or found none.</summary>
+    /// <summary>Looks for space, after the reserve was released or found missing.</summary>
     public void LookForSpaceSoon()
     {
         if (!_looksForSpace)
@@ -92,7 +92,7 @@ internal sealed class SimulatedLogDevice
         _looksForSpace = false;
         if (_underWay is not null)
         {
-            // It is one thread: this comes after what is under way.
+            // It is one thread: this comes after what is in flight.
             LookForSpaceSoon();
             return;
         }

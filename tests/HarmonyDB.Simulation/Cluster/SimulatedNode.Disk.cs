@@ -31,7 +31,7 @@ internal sealed partial class SimulatedNode
         door?.ConnectionsLost();
     }
 
-    /// <summary>The folder is lost with everything in it, and the process with it.</summary>
+    /// <summary>The directory is lost with everything in it, and the process with it.</summary>
     public void Wipe()
     {
         if (IsUp)
@@ -45,8 +45,8 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// An operator empties the folder, if there is one, and has the node join the cluster: it starts as soon as it is
-    /// told to.
+    /// An operator empties the directory, if there is one, and has the node join the cluster: it starts as soon as it
+    /// is told to.
     /// </summary>
     public void SetUp()
     {
@@ -61,11 +61,11 @@ internal sealed partial class SimulatedNode
     /// <summary>The power will go with the disk operation that is so many ahead.</summary>
     public void CutPowerInWrite(int operations) => Disk.Device.InjectFault(null, operations, DiskFault.PowerCut);
 
-    /// <summary>Takes back a power cut that has not come.</summary>
+    /// <summary>Cancels a pending power cut.</summary>
     public void ClearPowerCut() => Disk.Device.ClearFaults();
 
     /// <summary>
-    /// Stops it cleanly, opens its folder once more, and closes it again: what it was must all be there.
+    /// Stops it cleanly, opens its directory once more, and closes it again: what it was must all be there.
     /// </summary>
     public void StopAndReopen()
     {
@@ -106,14 +106,14 @@ internal sealed partial class SimulatedNode
         Disk.StoreIsSound(_simulation.IsHealed);
     }
 
-    /// <summary>Its folder says whose it is.</summary>
+    /// <summary>Its data directory records its member.</summary>
     internal void Identified(FolderIdentity identity)
     {
         _folder.Identified(identity);
         _simulation.Checks.Identified(this, identity);
     }
 
-    // The disk did what it may do, and the process ends of it. Whoever watches over it starts it again.
+    // The disk failed in a permitted way, which ends the process. Its supervisor restarts it.
     private void Failed(Exception failure)
     {
         _simulation.Note(Number, $"{failure.GetType().Name}: {failure.Message}");
@@ -213,7 +213,7 @@ internal sealed partial class SimulatedNode
         }
         catch (DataFolderException) when (_folder.RemovalAsked)
         {
-            // It wrote down that it was removed, and is refused on that folder for good (R5).
+            // It wrote down that it was removed, and is refused on that directory for good (R5).
             return;
         }
 

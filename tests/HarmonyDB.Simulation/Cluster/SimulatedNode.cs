@@ -9,12 +9,12 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// One whole node: its replica, its log and its store on a simulated disk, and its front door. It carries out the
-/// replica's effects as RaftActor, LogActor and StorageActor do, each of which takes its time.
+/// One whole node: its replica, its log and store on a simulated disk, and its request router. It executes the
+/// replica's effects as RaftActor, LogActor and StorageActor do, each with its own latency.
 /// </summary>
 internal sealed partial class SimulatedNode : IDisposable
 {
-    // Coarser than RaftActor's millisecond, for the sake of speed: timers ring up to this much late, as they do on a
+    // Coarser than RaftActor's millisecond, for the sake of speed: timers fire up to this much late, as they do on a
     // busy machine.
     private const long TimerGridTicks = 10 * TimeSpan.TicksPerMillisecond;
 
@@ -34,7 +34,7 @@ internal sealed partial class SimulatedNode : IDisposable
     private long _timerAt;
     private long _timerToken;
 
-    /// <summary>Creates a node with an empty folder; <see cref="EventKind.Start"/> starts it.</summary>
+    /// <summary>Creates a node with an empty data directory; <see cref="EventKind.Start"/> starts it.</summary>
     public SimulatedNode(ClusterSimulation simulation, int number, SimulatedRandom random)
     {
         _simulation = simulation;
@@ -51,7 +51,7 @@ internal sealed partial class SimulatedNode : IDisposable
         Disk = new NodeDisk(NewDisk);
     }
 
-    /// <summary>Which node, from 0.</summary>
+    /// <summary>The node's number, from 0.</summary>
     public int Number { get; }
 
     /// <summary>Its clock.</summary>
@@ -60,13 +60,13 @@ internal sealed partial class SimulatedNode : IDisposable
     /// <summary>Whether its process runs; it may be paused.</summary>
     public bool IsUp => _replica is not null;
 
-    /// <summary>Which folders it had, and whose they were.</summary>
+    /// <summary>The data directories that it has had, and the members that they belonged to.</summary>
     public FolderHistory Folder => _folder;
 
     /// <summary>Where it listens.</summary>
     public string Address => _settings.Self.RaftAddress;
 
-    /// <summary>Whether its process stands still.</summary>
+    /// <summary>Whether its process is paused.</summary>
     public bool IsPaused { get; private set; }
 
     /// <summary>Its Raft core; null while it is down or belongs to no cluster.</summary>
@@ -75,13 +75,13 @@ internal sealed partial class SimulatedNode : IDisposable
     /// <summary>Its replica; null while it is down.</summary>
     public Replica? Replica => _replica;
 
-    /// <summary>Its open data folder; null while it is down.</summary>
+    /// <summary>Its open data directory; null while it is down.</summary>
     public NodeFiles? Files => _files;
 
     /// <summary>Its disk.</summary>
     public NodeDisk Disk { get; }
 
-    /// <summary>Its data folder.</summary>
+    /// <summary>Its data directory.</summary>
     public string DataDirectory => _settings.DataDirectory;
 
     /// <summary>Its log, while it is up.</summary>
@@ -96,7 +96,7 @@ internal sealed partial class SimulatedNode : IDisposable
     /// <summary>How slow its disk and store are.</summary>
     public DeviceSpeed Speed { get; } = new();
 
-    /// <summary>Takes a request of a client; false when nobody listens.</summary>
+    /// <summary>Submits a client's request; false if the node is not listening.</summary>
     public bool TrySubmit(ClientOperation operation)
     {
         if (_door is null)
@@ -108,7 +108,7 @@ internal sealed partial class SimulatedNode : IDisposable
         return true;
     }
 
-    /// <summary>An operator tells the replica something.</summary>
+    /// <summary>Passes an operator's command to the replica.</summary>
     public void Tell(Action<Replica> command)
     {
         try
@@ -123,7 +123,7 @@ internal sealed partial class SimulatedNode : IDisposable
         }
     }
 
-    /// <summary>Lets an event happen.</summary>
+    /// <summary>Handles an event.</summary>
     public void Handle(in SimulatedEvent happening)
     {
         if (happening.Lifetime >= 0 && happening.Lifetime != _lifetime)
@@ -160,7 +160,7 @@ internal sealed partial class SimulatedNode : IDisposable
     public void StartIn(long ticks) =>
         _simulation.Schedule(new SimulatedEvent(_simulation.Now + ticks, EventKind.Start, Number, _lifetime));
 
-    /// <summary>Lets the process stand still for a while; what reaches it meanwhile waits.</summary>
+    /// <summary>Pauses the process for a while; events that arrive meanwhile are queued.</summary>
     public void Pause(long ticks)
     {
         if (IsUp && !IsPaused)
@@ -170,7 +170,7 @@ internal sealed partial class SimulatedNode : IDisposable
         }
     }
 
-    /// <summary>Lets the process go on.</summary>
+    /// <summary>Resumes the process.</summary>
     public void Wake()
     {
         if (!IsPaused)
@@ -183,14 +183,14 @@ internal sealed partial class SimulatedNode : IDisposable
         _backlog.Clear();
         for (int i = 0; i < waiting.Length; i++)
         {
-            // One after the other, as events of now: each may end the process, or stop it again.
+            // Schedule them one by one at the current time: each may end the process, or pause it again.
             _simulation.Schedule(waiting[i] with { Time = _simulation.Now });
         }
 
         ArmTimer();
     }
 
-    /// <summary>The clock was changed: what waits for it may be due at another time.</summary>
+    /// <summary>Called after the clock was changed, which may move the due time of timers.</summary>
     public void ClockChanged()
     {
         _timerAt = long.MaxValue;
@@ -242,7 +242,7 @@ internal sealed partial class SimulatedNode : IDisposable
                 _replica!.Tick(Clock.At(_simulation.Now));
                 break;
             case EventKind.Deliver:
-                // Its timer rings at deadlines only; a message must not count as heard when it last rang.
+                // The timer fires only at deadlines; a message must not be timestamped with the last firing.
                 _replica!.SetTime(Clock.At(_simulation.Now));
                 _replica.Receive((IPeerMessage)happening.Payload!, NodeSettings.AddressOf((int)happening.Argument));
                 break;
@@ -348,7 +348,7 @@ internal sealed partial class SimulatedNode : IDisposable
             _simulation.Checks.Sent(this, frame.Message);
             if (_simulation.Settings.UsesWireForm)
             {
-                // As bytes, as between real nodes: what the wire form forgets is missing here too.
+                // Serialize as between real nodes, so that anything the wire format omits is missing here too.
                 PeerFrameMessage wire = RaftMessageCodec.ToWire(frame);
                 int count = wire.CalculateSize();
                 byte[] bytes = ArrayPool<byte>.Shared.Rent(count);
@@ -380,8 +380,7 @@ internal sealed partial class SimulatedNode : IDisposable
         door.ConnectionsLost();
         if (_folder.IsBlank && (_folder.Joins || _folder.Replaces != 0))
         {
-            // It came before the cluster had heard of it, or could decide without it: whoever watches over it starts it
-            // again.
+            // The node started before the cluster knew of it, or could decide without it: its supervisor restarts it.
             StartIn(_random.Ticks(300, 1500));
         }
     }

@@ -6,8 +6,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Does what SnapshotActor does: reads the store for other members, and writes and checks what comes in, each after
-/// what was asked before it.
+/// Simulates SnapshotActor: reads the store for other members, and writes and verifies incoming snapshots, in request
+/// order.
 /// </summary>
 internal sealed class SimulatedSnapshots : IDisposable
 {
@@ -23,7 +23,7 @@ internal sealed class SimulatedSnapshots : IDisposable
     private readonly Queue<ReplicaEffect> _waiting = new();
     private bool _isBusy;
 
-    /// <summary>Creates it over an open folder.</summary>
+    /// <summary>Creates it over an open data directory.</summary>
     public SimulatedSnapshots(ClusterSimulation simulation, SimulatedNode node, NodeFiles files, SimulatedRandom random)
     {
         _simulation = simulation;
@@ -33,14 +33,14 @@ internal sealed class SimulatedSnapshots : IDisposable
         _random = random;
     }
 
-    /// <summary>Takes an effect; it is carried out after all before it.</summary>
+    /// <summary>Queues an effect; it is executed after all earlier ones.</summary>
     public void Add(ReplicaEffect effect)
     {
         _waiting.Enqueue(effect);
         Continue();
     }
 
-    /// <summary>Carries out what is due, and reports it.</summary>
+    /// <summary>Executes the effect that is due, and reports it.</summary>
     public void Done(Replica replica)
     {
         _isBusy = false;
@@ -107,7 +107,7 @@ internal sealed class SimulatedSnapshots : IDisposable
         }
     }
 
-    // The real one reads as it goes, on a thread of its own; of a pinned state that gives the same bytes.
+    // The real actor reads incrementally on its own thread; for a pinned state that gives the same bytes.
     private LogIndex Open(ulong transferId)
     {
         using ReadTransaction state = _files.Store.BeginRead("snapshot");

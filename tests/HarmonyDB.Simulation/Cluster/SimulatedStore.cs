@@ -27,7 +27,7 @@ internal sealed class SimulatedStore : IDisposable
     private bool _isApplyStalled;
     private bool _looksForSpace;
 
-    /// <summary>Creates it over an open folder.</summary>
+    /// <summary>Creates it over an open directory.</summary>
     public SimulatedStore(ClusterSimulation simulation, SimulatedNode node, NodeFiles files, SimulatedRandom random)
     {
         _simulation = simulation;

@@ -12,7 +12,7 @@ internal enum EventKind
     /// <summary>A message reaches a node.</summary>
     Deliver,
 
-    /// <summary>A node's log has done what it was last told to.</summary>
+    /// <summary>A node's log has completed its last operation.</summary>
     LogDone,
 
     /// <summary>A node's store applies what waits.</summary>
@@ -39,7 +39,7 @@ internal enum EventKind
     /// <summary>A node hands gathered requests to its replica.</summary>
     HandOver,
 
-    /// <summary>A paused node goes on.</summary>
+    /// <summary>A paused node resumes.</summary>
     Wake,
 
     /// <summary>Clients begin operations.</summary>
@@ -66,7 +66,7 @@ internal enum EventKind
     /// <summary>Trace only: a node leads.</summary>
     Elected,
 
-    /// <summary>Trace only: an operation has its answer.</summary>
+    /// <summary>Trace only: an operation has its response.</summary>
     Answered,
 
     /// <summary>Trace only: a line of text.</summary>

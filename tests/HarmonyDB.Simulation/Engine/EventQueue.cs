@@ -7,7 +7,7 @@ namespace HarmonyDB.Simulation;
 /// </summary>
 internal sealed class EventQueue
 {
-    // What is moved about in the heap holds no reference: the collector need not be told of each step.
+    // The heap's elements hold no references, so moving them needs no GC write barrier.
     private Place[] _heap = new Place[256];
     private SimulatedEvent[] _events = new SimulatedEvent[256];
     private int[] _free = new int[256];

@@ -10,7 +10,7 @@ internal sealed class SimulatedClock
     private long _local;
     private int _permille = 1000;
 
-    /// <summary>Starts anew, as a process does that measures from its own start.</summary>
+    /// <summary>Restarts, as a process does that measures from its own start.</summary>
     public void Reset(long now, long local)
     {
         _since = now;

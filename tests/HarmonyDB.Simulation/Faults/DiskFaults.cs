@@ -4,8 +4,8 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// What disks do beside being slow: they fail, fill up, lose, rot and mix up sectors. Damage strikes only whom the
-/// cluster can do without.
+/// What disks do beside being slow: they fail, fill up, lose, rot and mix up sectors. Damage strikes only nodes that
+/// the cluster can lose.
 /// </summary>
 internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule schedule, SimulatedRandom random)
 {
@@ -100,14 +100,14 @@ internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule sch
             simulation.Faults.Count(kind);
             if (random.Chance(600))
             {
-                // Else it waits until somebody looks.
+                // Otherwise the corruption stays latent until it is read.
                 node.Crash(random.Chance(500) ? CrashKind.PowerLost : CrashKind.ProcessKilled);
                 node.StartIn(random.Ticks(5, 300));
             }
         }
     }
 
-    // A folder without a cluster is as good as a new one, and refused when it is damaged.
+    // A directory without a cluster is as good as a new one, and refused when it is damaged.
     private bool CanBeLost(SimulatedNode node) =>
         node is { IsUp: true, Folder: { IsBlank: false, RemovalAsked: false }, Disk.IsDamaged: false }
             && simulation.IsBorn && simulation.Quorums.CanLose(node);

@@ -33,10 +33,10 @@ internal enum FaultKind
     /// <summary>A partition comes and goes faster than an election takes.</summary>
     Flapping,
 
-    /// <summary>The leader reaches nobody, or nobody reaches it.</summary>
+    /// <summary>The leader reaches no peer, or no peer reaches it.</summary>
     LeaderIsolation,
 
-    /// <summary>A process stands still and goes on as if nothing had happened.</summary>
+    /// <summary>A process is paused, and resumes as if nothing had happened.</summary>
     Pause,
 
     /// <summary>The machine of a node loses power: what was not flushed is gone.</summary>
@@ -52,7 +52,7 @@ internal enum FaultKind
     RestartStorm,
 
     /// <summary>
-    /// A node loses its data folder for good: a new birth id. It can never again be the member that it was.
+    /// A node loses its data directory for good: a new birth id. It can never again be the member that it was.
     /// </summary>
     Wipe,
 
@@ -71,7 +71,7 @@ internal enum FaultKind
     /// <summary>A node's clock leaps ahead, up to an hour.</summary>
     ClockJump,
 
-    /// <summary>The leader is told to hand leadership to somebody.</summary>
+    /// <summary>The leader is asked to transfer leadership.</summary>
     Transfer,
 
     /// <summary>A voter becomes a learner; the leader itself, now and then.</summary>
@@ -83,17 +83,17 @@ internal enum FaultKind
     /// <summary>Several members change at once, through a joint configuration.</summary>
     JointChange,
 
-    /// <summary>A node with an empty folder is added, joins, catches up and mostly gets a vote.</summary>
+    /// <summary>A node with an empty directory is added, joins, catches up and mostly gets a vote.</summary>
     Join,
 
     /// <summary>A member is removed for good; the leader itself, now and then.</summary>
     Removal,
 
-    /// <summary>A new node takes the place of a member, of one whose folder is lost if there is one.</summary>
+    /// <summary>A new node takes the place of a member, of one whose directory is lost if there is one.</summary>
     Replacement,
 
     /// <summary>
-    /// Logs are cut short, so that who was away gets a snapshot. Counted when one takes the place of a store.
+    /// Logs are truncated, so that a member that was down gets a snapshot. Counted when one replaces a store.
     /// </summary>
     Snapshot,
 
@@ -118,7 +118,7 @@ internal enum FaultKind
     /// <summary>A read of a file fails: once, or each one of a sector of the log.</summary>
     FailedRead,
 
-    /// <summary>A read of a file gives what lies one sector further on.</summary>
+    /// <summary>A file read returns the next sector's content.</summary>
     MisdirectedRead,
 
     /// <summary>Bits of a sector of the log flip.</summary>

@@ -4,8 +4,8 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Decides when which misfortune strikes whom, out of the kinds that the seed has. Whatever it breaks for a while it
-/// mends in the end: no seed is hopeless, and the liveness phase starts from a cluster that can work.
+/// Decides when which fault hits which node, out of the kinds that the seed has. Whatever it breaks for a while it
+/// heals in the end: no seed is hopeless, and the liveness phase starts from a cluster that can work.
 /// </summary>
 internal sealed class FaultSchedule
 {
@@ -95,7 +95,7 @@ internal sealed class FaultSchedule
     /// <param name="step">
     /// What, given which time it is; returns the ticks until the next one, or null when that was the last one.
     /// </param>
-    /// <param name="mend">Takes back what it left.</param>
+    /// <param name="mend">Reverts the faults that it left.</param>
     public void Repeat(int times, Func<int, long?> step, Action mend)
     {
         int done = 0;
@@ -295,7 +295,8 @@ internal sealed class FaultSchedule
 
     private void Wipe(SimulatedNode node)
     {
-        // A minority at most, and none before the cluster is there: a folder without a cluster is as good as a new one.
+        // A minority at most, and none before the cluster is there: a directory without a cluster is as good as a new
+        // one.
         if (!node.Folder.IsBlank && _simulation.IsBorn && _simulation.Quorums.CanLose(node) && LeavesAFounder(node))
         {
             node.Wipe();
@@ -304,8 +305,8 @@ internal sealed class FaultSchedule
         }
     }
 
-    // When all that the first list names have empty folders and that list, they are a new cluster's beginning: nothing
-    // they can see is otherwise. Operators are told to have such a node join instead.
+    // When all that the first list names have empty directories and that list, they are a new cluster's beginning:
+    // nothing they can see is otherwise. Operators are instructed to have such a node join instead.
     private bool LeavesAFounder(SimulatedNode node)
     {
         int founders = _simulation.Settings.Nodes;

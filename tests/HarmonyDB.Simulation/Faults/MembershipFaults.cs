@@ -9,7 +9,7 @@ namespace HarmonyDB.Simulation;
 /// </summary>
 internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedule schedule, SimulatedRandom random)
 {
-    // An operator tries again while nobody leads, or another change is under way.
+    // An operator tries again while there is no leader, or another change is in flight.
     private const int AttemptsMaximum = 12;
     private const int ReplacementStepsMaximum = 60;
 
@@ -79,7 +79,7 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
     {
         if (configuration.Members.All(m => !m.IsLearner))
         {
-            // Mostly there is nobody to promote: then a vote is taken away first, to be given back.
+            // Mostly there is no learner to promote: then a vote is taken away first, to be given back.
             Reweigh(FaultKind.Demotion, leader, configuration);
             return null;
         }
@@ -201,8 +201,8 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
         return random.Pick(lost.Length > 0 ? lost : configuration.Members);
     }
 
-    // What no command asks for, and the core must bear all the same: votes taken away, and several given and taken at
-    // once, through a joint configuration.
+    // What no command asks for, and the core must bear anyway: votes taken away, and several given and taken at once,
+    // through a joint configuration.
     private bool Reweigh(FaultKind kind, SimulatedNode leader, ClusterConfiguration configuration)
     {
         ClusterConfigurationMessage target = configuration.ToMessage().Clone();
@@ -239,7 +239,7 @@ internal sealed class MembershipFaults(ClusterSimulation simulation, FaultSchedu
         return isTaken;
     }
 
-    // Whoever takes itself for the leader; there may be more than one.
+    // Any node that believes that it is the leader; there may be more than one.
     private SimulatedNode? FindLeader()
     {
         SimulatedNode[] leaders = [.. simulation.Nodes.Where(n => !n.IsPaused && simulation.IsLeader(n.Number))];

@@ -5,8 +5,8 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Who asks nodes to change members and leadership, and remembers what they said: each question is answered once, and a
-/// change that was said to be done is in the agreed history, for good.
+/// Requests changes of membership and leadership, and records the responses: each request gets one response, and a
+/// change reported as done stays in the agreed history.
 /// </summary>
 internal sealed class Operators(ClusterSimulation simulation)
 {
@@ -30,7 +30,7 @@ internal sealed class Operators(ClusterSimulation simulation)
         return request;
     }
 
-    /// <summary>A node answers.</summary>
+    /// <summary>A node responds.</summary>
     public void Answered(SimulatedNode node, AnswerChangeEffect answer)
     {
         if (!_waiting.Remove((node.Number, answer.ChangeId), out OperatorRequest? request))
@@ -52,7 +52,7 @@ internal sealed class Operators(ClusterSimulation simulation)
         }
     }
 
-    /// <summary>A process is gone: nobody can tell what becomes of what it was asked.</summary>
+    /// <summary>A process has exited: the outcome of its pending requests is unknown.</summary>
     public void ProcessEnded(SimulatedNode node)
     {
         if (_waiting.Count > 0)
@@ -142,6 +142,6 @@ internal sealed class OperatorRequest(MemberChange? change)
     /// <summary>The change of members; null for one of leadership.</summary>
     public MemberChange? Change => change;
 
-    /// <summary>What became of it; null while there is no answer.</summary>
+    /// <summary>What became of it; null while there is no response.</summary>
     public ChangeOutcome? Outcome { get; set; }
 }

@@ -4,17 +4,17 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// What a cluster can do without. Nodes whose folder is lost, or damaged, never come back as the members that they
+/// What a cluster can do without. Nodes whose directory is lost, or damaged, never come back as the members that they
 /// were; the simulator takes no more than the cluster can bear, whichever of its configurations turns out to be the one
 /// in force.
 /// </summary>
 internal sealed class Quorums(ClusterSimulation simulation)
 {
-    /// <summary>Whether the cluster can do for ever without the folder that a node has now.</summary>
+    /// <summary>Whether the cluster can do for ever without the directory that a node has now.</summary>
     public bool CanLose(SimulatedNode node) => simulation.Checks.OpenConfigurations.List().All(c => Remains(c, node));
 
     /// <summary>
-    /// Whether a quorum of a configuration has its folders, and will have it when those have a vote that are to get
+    /// Whether a quorum of a configuration has its directories, and will have it when those have a vote that are to get
     /// one.
     /// </summary>
     public bool Remains(ClusterConfiguration configuration, SimulatedNode? without = null)
@@ -25,7 +25,7 @@ internal sealed class Quorums(ClusterSimulation simulation)
             && (message.Outgoing.Count == 0 || IsMajority(message.Outgoing, without, promotesTheLost: false));
     }
 
-    /// <summary>The node that has the folder of a member; null if it is lost, or not bound yet.</summary>
+    /// <summary>The node that has the directory of a member; null if it is lost, or not bound yet.</summary>
     public SimulatedNode? HolderOf(ClusterMember member)
     {
         foreach (SimulatedNode node in simulation.Nodes)
@@ -39,7 +39,7 @@ internal sealed class Quorums(ClusterSimulation simulation)
         return null;
     }
 
-    // A folder that was given to another member than the one that is bound to it came too late, and is no member at
+    // A directory that was given to another member than the one that is bound to it came too late, and is no member at
     // all.
     private static bool Has(SimulatedNode node, Guid birthId, ulong memberId) =>
         node.Folder.BirthId == birthId && (node.Folder.IsBlank || node.Folder.MemberId == memberId);

@@ -55,7 +55,7 @@ internal sealed class Volume(Guid birthId)
         HardState = append.HardState ?? HardState;
     }
 
-    /// <summary>What a start at an address finds. A removed directory is set aside first.</summary>
+    /// <summary>What a start at an address finds. A removed directory is quarantined first.</summary>
     public ReplicaRestore Open(string address, Func<Guid> newBirthId)
     {
         if (IsRemoved)

@@ -38,8 +38,8 @@ internal static class LinearizabilityChecker
     internal static LinearizabilityResult Search(IReadOnlyList<RegisterOperation> operations) =>
         new LinearizabilitySearch(WithoutUnseenWrites(operations)).Run();
 
-    // A write of unknown outcome whose value nobody saw can be left out of any explanation that has it: whatever comes
-    // right after it did not look, or it would have seen the value.
+    // A write of unknown outcome whose value no operation saw can be left out of any explanation that has it: whatever
+    // comes right after it did not look, or it would have seen the value.
     private static RegisterOperation[] WithoutUnseenWrites(IReadOnlyList<RegisterOperation> operations)
     {
         var seen = new HashSet<long>();

@@ -11,7 +11,7 @@ internal readonly record struct RegisterOperation
     /// <summary>When it began.</summary>
     public required long Begin { get; init; }
 
-    /// <summary>When its answer came; the end of time if none did, and then it may have happened, or not.</summary>
+    /// <summary>When its response came; the end of time if none did, and then it may have happened, or not.</summary>
     public required long End { get; init; }
 
     /// <summary>Whether it writes.</summary>

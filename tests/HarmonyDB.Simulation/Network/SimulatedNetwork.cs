@@ -63,7 +63,7 @@ internal sealed class SimulatedNetwork
         Carry(link, from, to, message);
     }
 
-    /// <summary>Cuts a link in one direction, once more; it carries again when all cuts of it are mended.</summary>
+    /// <summary>Cuts a link in one direction, once more; it carries again when all cuts of it are healed.</summary>
     public void Cut(int from, int to, FaultKind kind)
     {
         Link link = LinkOf(from, to);
@@ -71,13 +71,13 @@ internal sealed class SimulatedNetwork
         link.LastCut = kind;
     }
 
-    /// <summary>Takes back one cut.</summary>
+    /// <summary>Reverts one cut.</summary>
     public void Mend(int from, int to) => LinkOf(from, to).Cuts--;
 
     /// <summary>Holds back what is sent on a link from now on.</summary>
     public void Clog(int from, int to) => LinkOf(from, to).Clogs++;
 
-    /// <summary>Takes back one clog; with the last one all that was held back goes on its way.</summary>
+    /// <summary>Reverts one clog; after the last one all held messages are delivered.</summary>
     public void Unclog(int from, int to)
     {
         Link link = LinkOf(from, to);
@@ -92,7 +92,9 @@ internal sealed class SimulatedNetwork
         }
     }
 
-    /// <summary>From now on nothing is lost, doubled or late. Cuts and clogs are mended by whoever made them.</summary>
+    /// <summary>
+    /// From now on nothing is lost, doubled or late. Cuts and clogs are healed by the fault that made them.
+    /// </summary>
     public void Heal() => _healed = true;
 
     private void Carry(Link link, int from, int to, IPeerMessage message)

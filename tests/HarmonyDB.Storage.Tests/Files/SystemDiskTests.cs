@@ -48,8 +48,8 @@ public sealed class SystemDiskTests : IDisposable
         }
     }
 
-    // XFS wants free space for the whole range that is asked for. That it is no longer than the new part shows in a
-    // hole before that.
+    // XFS needs free space for the whole requested range. A hole before the new region shows that the request covers no
+    // more than that region.
     [Fact]
     public void Allocate_OfALongerFile_AsksForNoMoreThanIsNew()
     {
@@ -105,7 +105,7 @@ public sealed class SystemDiskTests : IDisposable
         using var mapping = file.Map(2 * half);
         Assert.True(mapping.TryFetch(0, half));
 
-        // Linux tells since 5.14; older ones, and other systems, end the process when it is touched.
+        // Linux reports this since 5.14; older kernels and other systems kill the process when the page is touched.
         var canTell = OperatingSystem.IsLinux() && Environment.OSVersion.Version >= new Version(5, 14);
         Assert.Equal(canTell, !mapping.TryFetch(half, 1));
         Assert.Equal(canTell, !mapping.TryFetch(0, 2 * half));
@@ -166,7 +166,7 @@ public sealed class SystemDiskTests : IDisposable
     [SkippableFact]
     public void N1_N9_Flush_WhenTheSystemCallFails_ThrowsItsErrorNumberAndLatches()
     {
-        // Flushing this device fails with EINVAL, which .NET itself reports to nobody.
+        // Flushing this device fails with EINVAL, which .NET itself ignores.
         if (!File.Exists("/dev/full"))
         {
             throw new SkipException("Needs /dev/full.");
@@ -201,7 +201,8 @@ public sealed class SystemDiskTests : IDisposable
         Assert.Null(_disk.Failure);
     }
 
-    // The wait takes the error away from the next flush, which would find nothing left to do. By Linux's errno(3).
+    // The wait consumes the error, so the next flush would find nothing left to do. The codes are from Linux's
+    // errno(3).
     [Theory]
     [InlineData(5, "EIO")]
     [InlineData(12, "ENOMEM")]
@@ -230,7 +231,7 @@ public sealed class SystemDiskTests : IDisposable
     [SkippableFact]
     public unsafe void N10_Write_WhenTheDeviceFails_ThrowsItsErrorNumberAndLatches()
     {
-        // Nothing is mapped at address zero, which this file of Linux answers with EIO.
+        // Nothing is mapped at address zero, so reading this Linux file there fails with EIO.
         if (!File.Exists("/proc/self/mem"))
         {
             throw new SkipException("Needs /proc/self/mem.");
@@ -247,8 +248,8 @@ public sealed class SystemDiskTests : IDisposable
     [SkippableFact]
     public unsafe void N11_Write_OfWhichTheSystemTakesOnlyAPart_IsNotTakenForDone()
     {
-        // Of a mapping that is longer than its file the system writes the first page and says that this was all; the
-        // second one it then refuses.
+        // From a mapping that is longer than its file, the kernel writes the first page and reports a short write; it
+        // then rejects the second page.
         const int PageBytes = 4_096;
         if (!File.Exists("/proc/self/mem"))
         {

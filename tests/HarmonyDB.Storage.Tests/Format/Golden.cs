@@ -6,7 +6,7 @@ using Xunit;
 namespace HarmonyDB.Storage.Tests.Format;
 
 /// <summary>
-/// Files that tests compare with what the code does now. HARMONY_REWRITE=1 writes them anew instead; review the
+/// Files that tests compare with what the code does now. HARMONY_REWRITE=1 rewrites them instead; review the
 /// difference.
 /// </summary>
 internal static class Golden
@@ -30,7 +30,7 @@ internal static class Golden
         Assert.Equal(File.ReadAllText(path), actual);
     }
 
-    /// <summary>A file under Fixtures/, written anew first if that is asked for.</summary>
+    /// <summary>A file under Fixtures/, rewritten first if that is asked for.</summary>
     internal static byte[] Fixture(string name, Func<byte[]> create)
     {
         string path = Path.Combine(Folder("Fixtures"), name);

@@ -7,7 +7,7 @@ using static HarmonyDB.Storage.Tests.Log.LogFixture;
 
 namespace HarmonyDB.Storage.Tests.Log;
 
-/// <summary>Log and store side by side on one disk, as in a data folder: what hits both, and full disks.</summary>
+/// <summary>Log and store side by side on one disk, as in a data directory: what hits both, and full disks.</summary>
 public sealed class LogAndStoreTests
 {
     private const int CheckpointEntries = 12;
@@ -107,7 +107,7 @@ public sealed class LogAndStoreTests
         store.Compact();
         StoreFixture.Fill(store, 20, 6_000, valueBytes: 200);
 
-        // Between the cut and the first meta page that needs what was written behind it lies a flush of the file.
+        // A flush of the file separates the truncation from the first meta page that needs what was written after it.
         List<DiskOperation> operations = [.. disk.Operations];
         int cut = operations.FindIndex(operation => operation.Kind == DiskOperationKind.SetLength);
         int growth = operations.FindIndex(cut, operation => operation.Kind == DiskOperationKind.Allocate);

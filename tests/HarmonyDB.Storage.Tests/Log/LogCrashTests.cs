@@ -351,7 +351,7 @@ public sealed class LogCrashTests
     }
 
     /// <summary>
-    /// The log opens, has at least the flushed entries, then a first part of the others, and goes on working across
+    /// The log opens, has at least the flushed entries, then a first part of the others, and continues working across
     /// another power cut.
     /// </summary>
     private static ulong AssertOpensWithPrefix(SimulatedDisk disk, int flushed, LogEntry[] appended, string because)

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Storage.Tests.Tools;
 
-/// <summary>A clock that stands still until it is told to go on to the next timer.</summary>
+/// <summary>A clock that advances to the next timer only on request.</summary>
 internal sealed class ManualTime : TimeProvider
 {
     private readonly Lock _gate = new();
@@ -21,7 +21,7 @@ internal sealed class ManualTime : TimeProvider
     }
 
     /// <summary>Moves on to the timer that is due first and runs it.</summary>
-    /// <returns>False if nobody waits for one.</returns>
+    /// <returns>False if no timer is pending.</returns>
     internal bool TryRunNextTimer()
     {
         Timer? next;

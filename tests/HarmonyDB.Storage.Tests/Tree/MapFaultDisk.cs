@@ -13,25 +13,25 @@ internal sealed class MapFaultDisk(Disk inner) : Disk
     /// <summary>Runs before a file is mapped.</summary>
     internal Action BeforeMapping { get; set; } = static () => { };
 
-    /// <summary>Whether reads return zero bytes although the file goes on (B30).</summary>
+    /// <summary>Whether reads return zero bytes before the end of the file (B30).</summary>
     internal bool ReadsNothing { get; set; }
 
     /// <summary>
-    /// For how long the device reads nothing; the time passes while somebody waits. The first block of each file is in
-    /// the cache until that is dropped.
+    /// How long the device fails reads; the time passes while a caller waits. The first block of each file stays cached
+    /// until the cache is dropped.
     /// </summary>
     internal TimeSpan Outage { get; set; }
 
-    /// <summary>The parts of files that the system was asked to begin to write.</summary>
+    /// <summary>The file ranges for which the OS was asked to start writeback.</summary>
     internal List<(long Offset, long LengthBytes)> Started { get; } = [];
 
-    /// <summary>How long the device takes for each part of a file that is to be written out.</summary>
+    /// <summary>How long the device takes to write back each file range.</summary>
     internal TimeSpan WritesOutIn { get; set; }
 
-    /// <summary>Whether the device refuses what is to be written out.</summary>
+    /// <summary>Whether writeback fails.</summary>
     internal bool FailsToWriteOut { get; set; }
 
-    /// <summary>What its mappings say about the page cache.</summary>
+    /// <summary>What its mappings report about the page cache.</summary>
     internal bool HasRecentCacheMisses { get; set; }
 
     /// <summary>The reads through its mappings, in order: requests ahead of use, and first uses.</summary>

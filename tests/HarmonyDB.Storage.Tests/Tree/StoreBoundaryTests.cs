@@ -32,8 +32,8 @@ public sealed unsafe class StoreBoundaryTests
             Assert.Throws<ArgumentOutOfRangeException>(() => transaction.OpenTree([]));
             Assert.Throws<ArgumentOutOfRangeException>(() => transaction.OpenTree(new byte[maximum + 1]));
 
-            // Few fit into a page, so every other one splits it; that keys differ in the first byte only makes
-            // separators short, in the last byte only long.
+            // Few keys fit into a page, so every other one splits it. Keys that differ only in the first byte give
+            // short separators; keys that differ only in the last byte give long ones.
             var random = new Random(pageSizeBytes);
             int inline = StoreLimits.MaxInlineKeyBytes(pageSizeBytes);
             foreach (int length in new[] { 1, 2, 3, 4, 5, inline - 1, inline, inline + 1, maximum })
@@ -63,8 +63,8 @@ public sealed unsafe class StoreBoundaryTests
         Assert.False(read.TryGet(new byte[maximum + 1], out _));
     }
 
-    // Full to the last byte, a page whose keys are no longer than their heads has no room for the prefix that it gets
-    // when it is written again.
+    // A completely full page whose keys are no longer than their heads has no space for the prefix that it gets when it
+    // is rewritten.
     [Theory]
     [MemberData(nameof(PageSizes))]
     public void B16_ShortKeysInOrder_FillPagesToTheLastByte(int pageSizeBytes)
@@ -127,7 +127,7 @@ public sealed unsafe class StoreBoundaryTests
     [SkippableFact]
     public void B15_ValueOf1GiB_IsKeptAndOneByteMoreRefused()
     {
-        // In memory if the system offers that as a file system, for how fast a disk is does not matter here.
+        // Use an in-memory file system if there is one, since disk speed does not matter here.
         string? root = new[] { "/dev/shm", Path.GetTempPath() }.FirstOrDefault(static folder =>
             Directory.Exists(folder) && new DriveInfo(folder).AvailableFreeSpace > 3L * StoreLimits.ValueBytesMaximum);
         if (root is null)

@@ -26,7 +26,7 @@ public sealed class StoreCompactionTests
         AssertContents(store, expected);
         StoreFixture.AssertHealthy(store);
 
-        // Nothing left to do, and the store goes on growing.
+        // Nothing left to do, and the store continues growing.
         Assert.True(store.Compact(64).IsFinished);
         StoreFixture.Fill(store, 50_000, 52_000, 200);
         StoreFixture.AssertHealthy(store);
@@ -87,7 +87,7 @@ public sealed class StoreCompactionTests
             earlyContents.Select(entry => entry.Value), StoreFixture.ReadAll(early).Select(entry => entry.Value));
         Assert.Equal(expected.Select(entry => entry.Value), StoreFixture.ReadAll(late).Select(entry => entry.Value));
 
-        // Who goes on by steps can tell that only the readers are waited for.
+        // A caller that compacts in steps can see that only readers are awaited.
         for (int settled = 0, steps = 0; settled < 5; steps++)
         {
             progress = store.CompactStep(128);

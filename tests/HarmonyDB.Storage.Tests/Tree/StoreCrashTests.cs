@@ -79,7 +79,7 @@ public sealed class StoreCrashTests
             byte[]? value = StoreFixture.Get(store, [1]);
             Assert.Equal(torn.AsSpan().SequenceEqual(after) ? [2] : new byte[] { 1 }, value);
 
-            // And it goes on from there.
+            // And it continues from there.
             StoreFixture.Put(store, Durability.Flushed, ([1], [3]));
             Assert.Equal([3], StoreFixture.Get(store, [1]));
             StoreFixture.AssertHealthy(store);

@@ -153,7 +153,7 @@ public sealed class StoreDamageTests
         using SimulatedDisk disk = StoreCrashTests.WithFile(file[..(8 * 4096)]);
         Assert.Throws<StoreDamagedException>(() => StoreFixture.Open(disk));
 
-        // The failed open has let go of everything.
+        // The failed open has released everything.
         Assert.Throws<StoreDamagedException>(() => StoreFixture.Open(disk));
     }
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
-/// <summary>Faults that other stores of this kind had, by their ids, as far as no other test class has them.</summary>
+/// <summary>Faults known from other stores of this kind, by fault id, unless another test class covers them.</summary>
 public sealed class StoreFaultTests
 {
     [Fact]
@@ -114,7 +114,7 @@ public sealed class StoreFaultTests
         StoreStatistics after = store.Statistics;
         Assert.Equal(before.PageCount, after.PageCount);
 
-        // Looking for room has freed what only the older durable state had.
+        // The search for space has freed the pages that only the older durable state used.
         Assert.Equal(before.FreePageCount + before.PendingPageCount, after.FreePageCount + after.PendingPageCount);
         Assert.Null(StoreFixture.Get(store, [1]));
         StoreFixture.Fill(store, 0, 1000, 300);
@@ -183,7 +183,7 @@ public sealed class StoreFaultTests
         Assert.Throws<ObjectDisposedException>(() => reader.ListTrees());
         Assert.Throws<ObjectDisposedException>(() => reader.TxId);
 
-        // The pooled object in its next life is no business of the handles of its last one.
+        // Stale handles must not affect the pooled object after it is reused.
         using (store.BeginRead())
         {
             AssertEnded(tree, ref cursor);

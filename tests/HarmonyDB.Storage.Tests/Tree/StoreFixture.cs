@@ -21,7 +21,7 @@ internal static class StoreFixture
     }
 
     /// <summary>
-    /// Opens a store that checks itself when it is disposed, unless told otherwise: where damage is the point.
+    /// Opens a store that checks itself when it is disposed, unless that is disabled for a test of corruption.
     /// </summary>
     internal static Store Open(
         Disk disk,

@@ -65,8 +65,8 @@ public sealed class StoreMemoryTests
             Assert.Equal(0, reopened.Check().EntryCount);
         }
 
-        // After a checkpoint nothing is left that a check would have to take on trust; what nobody needs any more goes
-        // when the next transaction begins.
+        // After a checkpoint nothing is left that a check would have to take on trust; unused memory is released when
+        // the next transaction begins.
         store.Checkpoint();
         store.BeginWrite().Dispose();
         for (ulong page = PageHeader.FirstPageId; page < (ulong)store.Statistics.PageCount; page++)

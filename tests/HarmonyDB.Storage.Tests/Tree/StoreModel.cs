@@ -98,7 +98,7 @@ internal sealed class StoreModel
         Assert.Equal(Uncommitted.Count, tree.Count);
     }
 
-    // A put that follows goes on from there if it is of the same key. One of another key must not, nor one after a
+    // A put that follows continues from there if it is of the same key. One of another key must not, nor one after a
     // delete.
     private void AssertSought(TreeWriter tree, byte[] key)
     {

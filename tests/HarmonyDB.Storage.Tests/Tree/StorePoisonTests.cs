@@ -5,7 +5,7 @@ using Xunit;
 namespace HarmonyDB.Storage.Tests.Tree;
 
 /// <summary>
-/// Whatever the store calls free is overwritten with noise at once, so that a page which somebody still needed shows.
+/// Whatever the store calls free is overwritten with noise at once, so that a page which was still needed shows.
 /// </summary>
 public sealed class StorePoisonTests
 {
@@ -27,7 +27,7 @@ public sealed class StorePoisonTests
             model.Begin();
             using (WriteTransaction transaction = store.BeginWrite())
             {
-                // Beginning reclaims; what is free now can be written by anybody at any time.
+                // Beginning reclaims; what is free now can be written by any writer at any time.
                 poisoned += Poison(store, disk, random);
                 TreeWriter tree = transaction.OpenTree(StoreFixture.TreeName);
                 for (int step = random.Next(1, 40); step > 0; step--)

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace HarmonyDB.Storage.Tests.Tree;
 
-/// <summary>B30: reads that return no bytes, or fewer than asked for, end in an answer and never in a loop.</summary>
+/// <summary>B30: reads that return no bytes, or fewer than asked for, end in a result and never in a loop.</summary>
 public sealed class StoreReadsNothingTests
 {
     [Fact]

@@ -23,7 +23,7 @@ public sealed class StoreSingleFlushTests
 
         Assert.Equal(10, disk.Counters.Flushes - before);
 
-        // Nobody listed what a deferred commit, a large value, or a large commit wrote.
+        // No list records what a deferred commit, a large value, or a large commit wrote.
         StoreFixture.Put(store, Durability.Deferred, ([2], [1]));
         before = disk.Counters.Flushes;
         StoreFixture.Put(store, Durability.Flushed, ([3], [1]));

@@ -35,7 +35,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
     {
         _store.Dispose();
 
-        // What was told when it was opened stays true.
+        // What it reported when it was opened stays true.
         string[] facts =
         [
             "Path", "StoreId", "PageSizeBytes", "KeyBytesMaximum", "DurableMark", "OlderDurableMark", "DiscardedTxId",
@@ -134,7 +134,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
         var disposer = new Thread(store.Dispose);
         disposer.Start();
 
-        // Until then the answer is that a transaction is open already.
+        // Until then the error is that a transaction is open already.
         SpinWait.SpinUntil(() => Record.Exception(() => store.BeginWrite()) is ObjectDisposedException);
         Assert.False(
             disposer.Join(TimeSpan.FromMilliseconds(100)), "The store was disposed in the middle of a change.");

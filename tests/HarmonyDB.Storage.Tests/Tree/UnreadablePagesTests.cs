@@ -54,8 +54,8 @@ public sealed class UnreadablePagesTests
         Assert.True(TryGet(store, 7));
         Assert.True(disk.Outage <= TimeSpan.Zero);
 
-        // Nobody can tell while the store is open whether the device reads other pages: what the system has of them
-        // would answer.
+        // While the store is open, it is unknown whether the device can read other pages: the page cache would serve
+        // them.
         disk.Outage = TimeSpan.FromHours(1);
         StoreDamagedException damage = Assert.Throws<StoreDamagedException>(
             () => StoreFixture.Get(store, StoreFixture.Key(Records - 1)));

@@ -12,8 +12,7 @@ using HarmonyDB.Requests;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// The front door with a probe for RaftActor and one for the ClientActor of the node that leads; the clock moves when
-/// the test says so.
+/// A ClientActor with probes for RaftActor and for the leader's ClientActor. The test advances the clock.
 /// </summary>
 public abstract class ClientScenario : TestKit
 {
@@ -31,15 +30,15 @@ public abstract class ClientScenario : TestKit
 
     internal TestProbe Raft { get; }
 
-    /// <summary>The ClientActor of the node that leads.</summary>
+    /// <summary>The leader's ClientActor.</summary>
     internal TestProbe Peer { get; }
 
-    /// <summary>Whoever asks.</summary>
+    /// <summary>The caller.</summary>
     internal TestProbe User { get; }
 
     internal IActorRef Client { get; }
 
-    /// <summary>Whether the node has found out that its state is not that of the others.</summary>
+    /// <summary>Whether the node has detected that its state differs from that of the other members.</summary>
     internal bool WasFoundCorrupt { get; set; }
 
     private TimeSpan Time { get; set; }
@@ -79,7 +78,7 @@ public abstract class ClientScenario : TestKit
 
     internal void Follow(ulong term) => Client.Tell(new LeaderKnown(false, "127.0.0.1:4063", new Term(term)), Raft.Ref);
 
-    /// <summary>Nobody leads in this term yet.</summary>
+    /// <summary>Reports that this term has no leader yet.</summary>
     internal void Miss(ulong term) => Client.Tell(new LeaderKnown(false, null, new Term(term)), Raft.Ref);
 
     internal void Submit(string key, int valueBytes = 0) =>
@@ -92,7 +91,7 @@ public abstract class ClientScenario : TestKit
 
     internal void Pass(TimeSpan time)
     {
-        // What was sent before is handled before: its deadline counts from now.
+        // Earlier messages must be handled first, so that their deadlines count from the current time.
         Client.Tell(new Identify(time), TestActor);
         ExpectMsg<ActorIdentity>();
         Time += time;

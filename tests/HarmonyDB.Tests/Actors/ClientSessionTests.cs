@@ -10,7 +10,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>Requests of the front door's session: handed over until they are answered, numbered once.</summary>
+/// <summary>Requests of ClientActor's session: resent until they get a response, and numbered once.</summary>
 public sealed class ClientSessionTests : ClientScenario
 {
     private const ulong SessionId = 0x70000;
@@ -45,7 +45,7 @@ public sealed class ClientSessionTests : ClientScenario
         ForwardedBatch lost = Peer.ExpectMsg<ForwardedBatch>();
         CommandResult first = Assert.Single(keyspace.Apply([Parse(lost)]));
 
-        // The leader is gone with the answer; the state it applied to is every member's.
+        // The leader is gone with the response; the state it applied to is every member's.
         Follow(term: 3);
         ForwardedBatch again = Peer.ExpectMsg<ForwardedBatch>();
         Answer(again, [.. keyspace.Apply([Parse(again)])]);
@@ -84,7 +84,7 @@ public sealed class ClientSessionTests : ClientScenario
         Answer(again, new CommandResult { Revision = 1, SessionId = SessionId });
         Assert.Equal((SessionId, 1UL, 0UL), Session(Assert.Single(Commands(Peer.ExpectMsg<ForwardedBatch>()))));
 
-        // The other session is nobody's, and expires.
+        // The other session has no owner, and expires.
         Answer(silent, new CommandResult { Revision = 1, SessionId = SessionId + 1 });
         SubmitOnce("b");
         Assert.Equal((SessionId, 2UL, 0UL), Session(Assert.Single(Commands(Peer.ExpectMsg<ForwardedBatch>()))));

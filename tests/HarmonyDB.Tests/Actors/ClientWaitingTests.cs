@@ -11,7 +11,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// What waits at the front door: through an election, up to a deadline, within bounds, until the node stops.
+/// Requests that wait in ClientActor: through an election, up to a deadline, within bounds, until the node stops.
 /// </summary>
 public sealed class ClientWaitingTests : ClientScenario
 {
@@ -43,7 +43,7 @@ public sealed class ClientWaitingTests : ClientScenario
             Submit(key);
         }
 
-        // RaftActor knows best whether a read can be confirmed; while nobody leads it cannot.
+        // RaftActor knows best whether a read can be confirmed; without a leader it cannot.
         Read();
         AskReadIndex refused = Raft.ExpectMsg<AskReadIndex>();
         Raft.Send(Client, new AnswerReadEffect(refused.RequestId, false));

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>When a follower is told that a write is committed.</summary>
+/// <summary>When a follower is notified that a write is committed.</summary>
 public sealed class CommitNoticeTests : RaftScenario
 {
     private static readonly TimeSpan Never = TimeSpan.FromHours(1);

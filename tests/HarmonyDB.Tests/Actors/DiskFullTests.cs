@@ -8,8 +8,8 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// A node whose disk is full: it acknowledges nothing that it could not write, is heard of all the same, and recovers
-/// by itself.
+/// A node whose disk is full: it acknowledges nothing that it could not write, still communicates, and recovers by
+/// itself.
 /// </summary>
 public sealed class DiskFullTests : RaftScenario
 {
@@ -38,7 +38,7 @@ public sealed class DiskFullTests : RaftScenario
         Disk.CapacityBytes = 0;
         Raft.Tell(new ProposeBatch(10, Batch("overflow", Large())), Client.Ref);
         AwaitCondition(() => !Files.Reserve.IsHeld);
-        // Whoever has all it has is told to take over; meanwhile the next leader may have what comes.
+        // A follower that has all its entries is asked to take over; meanwhile new requests may go to the next leader.
         AwaitRefusal(11, BatchOutcome.NotTaken);
         Assert.Equal(last.Value, Files.Log.LastIndex);
         From(new AppendEntriesResponse(Two, Self, term, true, last.Next, default, default));

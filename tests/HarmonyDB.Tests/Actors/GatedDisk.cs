@@ -3,8 +3,8 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// A disk whose log cannot be flushed while its gate is closed: a device that stands still. It may have no room for
-/// segments that are made ahead.
+/// A disk whose log cannot be flushed while its gate is closed: a device that stalls. It may have no space for segments
+/// that are made ahead.
 /// </summary>
 internal sealed class GatedDisk(Disk disk, ManualResetEventSlim gate) : Disk
 {

@@ -16,8 +16,8 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// HousekeepingActor over a real keyspace, with probes for its ClientActor and for the supervisor; the clock moves when
-/// the test says so.
+/// HousekeepingActor over a real keyspace, with probes for its ClientActor and for the supervisor. The test advances
+/// the clock.
 /// </summary>
 public sealed class HousekeepingActorTests : TestKit
 {
@@ -253,7 +253,7 @@ public sealed class HousekeepingActorTests : TestKit
     [Fact]
     public void Scan_FindsWhatIsNotInTheStoreAnyMore_IsNoFailure()
     {
-        // Of a store in whose place a snapshot came meanwhile.
+        // A result for a store that a snapshot has since replaced.
         _keyspace.Put("a", "1");
         _housekeeping.Tell(new ScanDone(1, new StateHash(1), new StateHash(2)));
         _client.ExpectNoMsg(TimeSpan.FromMilliseconds(300));
@@ -319,7 +319,7 @@ public sealed class HousekeepingActorTests : TestKit
         return ExpectMsg<IActorRef>();
     }
 
-    // The others hear of it first, and nobody reads on meanwhile.
+    // The other members are notified first, and no reads are served meanwhile.
     private void ExpectAlarm()
     {
         Assert.Equal(

@@ -9,7 +9,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// A leader that hands over, is held up, or is replaced: what its actors say to whom, and in which order.
+/// A leader that transfers leadership, stalls or is replaced: which messages its actors send, and in which order.
 /// </summary>
 public sealed class LeadershipTests : RaftScenario
 {

@@ -121,8 +121,8 @@ public sealed class LeaseActorTests : TestKit
         Pass(62);
         _client.ExpectMsg<SubmitRead>();
 
-        // It has been stopped for so long that all its leases ran out; meanwhile another was elected, who confirmed the
-        // read for it.
+        // It has been stopped for so long that all its leases ran out; meanwhile another was elected, which confirmed
+        // the read for it.
         Follow(4);
         Confirm();
         Pass(1000);

@@ -112,7 +112,7 @@ public sealed class LogActorTests : TestKit
         long segments = files.Log.LengthBytes / FolderFixture.Settings.LogSegmentBytes;
         Assert.InRange(segments, 4, 8);
 
-        // While the disk stands still these gather behind the flush of the first.
+        // While the disk stalls these gather behind the flush of the first.
         gate.Reset();
         log.Tell(Append(Count + 1, firstIndex: Count + 2), TestActor);
         log.Tell(

@@ -11,8 +11,8 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// Changes of the members on their way to the leader: handed over once, asked again only when nothing happened,
-/// answered by the deadline.
+/// Changes of the members on their way to the leader: forwarded once, retried only when nothing happened, answered by
+/// the deadline.
 /// </summary>
 public sealed class MembershipActorTests : TestKit
 {

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>Questions about leases while there is no leader.</summary>
+/// <summary>Lease requests while there is no leader.</summary>
 public sealed class PendingLeaseRequestsTests
 {
     [Fact]

@@ -61,14 +61,14 @@ public sealed class RaftActorTests : RaftScenario
         From(new Heartbeat(Two, Self, new Term(2), default, 1));
         Settle();
 
-        // The process stood still for longer than any election timeout; its timer came first when it went on, and then
-        // what the leader had sent.
+        // The process stalled for longer than any election timeout; its timer came first when it went on, and then what
+        // the leader had sent.
         Elapse(TimeSpan.FromSeconds(2));
         From(new Heartbeat(Two, Self, new Term(2), default, 2));
         Settle();
         Assert.Equal((Role.Follower, Two, new Term(2)), (View.Role!.Value, View.Leader, View.Term));
 
-        // A leader that stays silent is given up all the same.
+        // A silent leader still times out.
         Elapse(TimeSpan.FromSeconds(2));
         Settle();
         Elapse(TimeSpan.FromMilliseconds(101));

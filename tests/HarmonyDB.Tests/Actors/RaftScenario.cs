@@ -18,8 +18,8 @@ using HarmonyDB.Storage.Log;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// One real node (RaftActor, LogActor, StorageActor on a simulated disk) as member 1 of three; its peers and its front
-/// door are test probes, and the clock moves when the test says so.
+/// One real node (RaftActor, LogActor, StorageActor on a simulated disk) as member 1 of three; its peers and its
+/// ClientActor are test probes, and the clock moves when the test says so.
 /// </summary>
 public abstract class RaftScenario : TestKit
 {
@@ -87,7 +87,7 @@ public abstract class RaftScenario : TestKit
     internal NodeFiles Files => _files!;
 
     /// <summary>
-    /// Makes the folder of a member whose log holds the initial configuration at 1/1 and then these entries.
+    /// Makes the directory of a member whose log holds the initial configuration at 1/1 and then these entries.
     /// </summary>
     internal void Given(HardState hardState, params (ulong Index, ulong Term)[] entries)
     {
@@ -137,12 +137,12 @@ public abstract class RaftScenario : TestKit
         _node = Sys.ActorOf(Props.Create(() => new HarmonySupervisor(parts)));
         Client.FishForMessage(m => m is LeaderKnown);
         Raft = Client.LastSender;
-        // Nobody stands for election before it has applied the configuration it knows to be committed (R14).
+        // No member campaigns before it has applied the configuration it knows to be committed (R14).
         AwaitCondition(() => View.Applied == View.Commit);
     }
 
     /// <summary>
-    /// From now on the log's disk stands still: LogActor's thread waits, as in a flush that does not return.
+    /// From now on the log's disk stalls: LogActor's thread waits, as in a flush that does not return.
     /// </summary>
     internal void StallLog()
     {
@@ -151,10 +151,10 @@ public abstract class RaftScenario : TestKit
         ExpectMsg(Gate.Waiting);
     }
 
-    /// <summary>The disk goes on.</summary>
+    /// <summary>Ends the disk's stall.</summary>
     internal void ResumeLog() => _stall!.Set();
 
-    /// <summary>Waits until RaftActor has handled all that it was told so far.</summary>
+    /// <summary>Waits until RaftActor has handled all messages sent so far.</summary>
     internal void Settle()
     {
         Raft.Tell(new Identify("settled"), TestActor);
@@ -184,7 +184,7 @@ public abstract class RaftScenario : TestKit
         }
     }
 
-    /// <summary>Lets time pass in which the timer does not ring.</summary>
+    /// <summary>Lets time pass in which the timer does not fire.</summary>
     internal void Pass(TimeSpan time) => _now += time;
 
     /// <summary>Lets time pass.</summary>
@@ -208,7 +208,7 @@ public abstract class RaftScenario : TestKit
     /// <summary>A peer says something.</summary>
     internal void From(RaftMessage message) => Raft.Tell(new PeerFrame(ClusterId, message));
 
-    /// <summary>The next message of this type at a peer; greetings and others are passed over.</summary>
+    /// <summary>The next message of this type at a peer; Hello and other messages are skipped.</summary>
     internal TMessage Expect<TMessage>(TestProbe peer, Predicate<TMessage>? matches = null)
         where TMessage : RaftMessage => (TMessage)((PeerFrame)peer.FishForMessage(
             m => m is PeerFrame { Message: TMessage message } && (matches is null || matches(message)))).Message;

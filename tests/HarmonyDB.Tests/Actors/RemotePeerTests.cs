@@ -83,7 +83,7 @@ public sealed class RemotePeerTests : TestKit
             Shutdown(peer, Limit);
             for (int i = 0; i < 100; i++)
             {
-                // Nobody hears these, and nothing here waits for them or fails.
+                // These reach no peer, and nothing here waits for them or fails.
                 Peer().Tell(new ForwardedBatch(1, ++sent, new byte[1000]), TestActor);
             }
         }

@@ -1,6 +1,6 @@
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>A clock whose one timer rings when the test says so.</summary>
+/// <summary>A clock whose one timer fires when the test says so.</summary>
 internal sealed class RingingTime : TimeProvider, ITimer
 {
     private Action _ring = () => { };
@@ -20,7 +20,7 @@ internal sealed class RingingTime : TimeProvider, ITimer
         return true;
     }
 
-    /// <summary>Lets the timer ring this often.</summary>
+    /// <summary>Lets the timer fire this often.</summary>
     public void Ring(int times)
     {
         for (; times > 0; times--)

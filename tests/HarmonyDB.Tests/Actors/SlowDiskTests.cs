@@ -9,7 +9,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>A disk that stands still: nobody waits for it but those who asked for durability.</summary>
+/// <summary>A stalled disk blocks only the operations that need durability.</summary>
 public sealed class SlowDiskTests : RaftScenario
 {
     private static readonly HardState Fresh = new(new Term(1), MemberId.None, new LogIndex(1));

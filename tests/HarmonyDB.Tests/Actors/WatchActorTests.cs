@@ -11,7 +11,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Actors;
 
-/// <summary>WatchActor over the data folder of a member, with a probe for its StorageActor.</summary>
+/// <summary>WatchActor over the data directory of a member, with a probe for its StorageActor.</summary>
 public sealed class WatchActorTests : TestKit
 {
     private const int Readers = 16;

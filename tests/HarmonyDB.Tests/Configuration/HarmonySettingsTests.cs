@@ -94,7 +94,7 @@ public sealed class HarmonySettingsTests
     {
         if (leaf is "harmony.data-dir" or "harmony.backup.dir")
         {
-            // Any text can be a folder, but for this one.
+            // Any text can be a directory, but for this one.
             Assert.StartsWith(leaf, TestSettings.Problem($"{leaf} = \"/data\\u0000\""), StringComparison.Ordinal);
             return;
         }

@@ -438,8 +438,8 @@ public sealed class DamageTests
         return disk;
     }
 
-    // Born alone, with an entry 3 that names others, which the store has not applied; and then one entry of the log is
-    // damaged.
+    // Bootstrapped alone, with an entry 3 that names others, which the store has not applied; and then one entry of the
+    // log is damaged.
     private static SimulatedDisk Grown(ulong damagedIndex)
     {
         SimulatedDisk disk = Member();

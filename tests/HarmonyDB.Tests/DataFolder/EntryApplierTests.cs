@@ -9,7 +9,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>What a write answers takes bounded memory, whatever small commands ask for.</summary>
+/// <summary>A write's result takes bounded memory, whatever small commands ask for.</summary>
 public sealed class EntryApplierTests : IDisposable
 {
     private const int ValueBytes = 1 << 20;

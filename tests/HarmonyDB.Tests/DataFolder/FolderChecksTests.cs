@@ -5,7 +5,7 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>What a node refuses before it uses a folder: the message says what is wrong and what to do.</summary>
+/// <summary>What a node refuses before it uses a directory: the message says what is wrong and what to do.</summary>
 public sealed class FolderChecksTests
 {
     [Fact]

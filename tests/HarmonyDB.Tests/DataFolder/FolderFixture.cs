@@ -9,7 +9,7 @@ using HarmonyDB.Storage.Log;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>The data folder of node n1 on a disk, with small files.</summary>
+/// <summary>The data directory of node n1 on a disk, with small files.</summary>
 internal static class FolderFixture
 {
     public const ulong ClusterId = 0xC1;
@@ -28,12 +28,12 @@ internal static class FolderFixture
 
     public static Guid BirthId(int number) => new(number, 0, 0, new byte[8]);
 
-    /// <summary>Opens the folder; a new one gets this birth id.</summary>
+    /// <summary>Opens the directory; a new one gets this birth id.</summary>
     public static NodeFiles Open(Disk disk, int birth = 1) => NodeFiles.Open(Settings, disk, () => BirthId(birth));
 
     public static ReplicaRestore Restore(NodeFiles files) => files.Restore(Settings.Self);
 
-    /// <summary>Appends the entry that a cluster with this folder in it is born with, durably.</summary>
+    /// <summary>Durably appends the initial entry of a cluster that includes this data directory.</summary>
     public static void AppendBirth(NodeFiles files, Guid? memberBirthId = null, params string[] others)
     {
         files.Log.Append(new LogHardState(1, 0, 1),
@@ -44,7 +44,7 @@ internal static class FolderFixture
         files.Log.Flush();
     }
 
-    /// <summary>The payload of a configuration with this folder and others.</summary>
+    /// <summary>The payload of a configuration with this directory and others.</summary>
     public static byte[] ConfigurationPayload(Guid memberBirthId, params string[] others) =>
         ClusterConfiguration.Initial(
             ClusterId,
@@ -55,7 +55,7 @@ internal static class FolderFixture
             ]).ToPayload();
 
     /// <summary>
-    /// Makes the folder of a member whose log goes up to an entry, all of it applied and closed in good order.
+    /// Makes the directory of a member whose log goes up to an entry, all of it applied and closed gracefully.
     /// </summary>
     public static SimulatedDisk Member(ulong lastIndex = 1, int birth = 1, params string[] others)
     {

@@ -9,8 +9,8 @@ using Xunit;
 namespace HarmonyDB.Tests.DataFolder;
 
 /// <summary>
-/// A replica over real log, store and snapshot files on a disk, in one thread: each effect is carried out at once, and
-/// what it wants durable is made so.
+/// A replica over real log, store and snapshot files on a disk, in one thread: each effect is executed at once, and
+/// flushed if it must be durable.
 /// </summary>
 internal sealed class FollowerOnDisk : IDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class FollowerOnDisk : IDisposable
     private readonly Replica _replica;
     private EntryApplier _applier;
 
-    /// <summary>Opens the folder of node n1.</summary>
+    /// <summary>Opens the data directory of node n1.</summary>
     public FollowerOnDisk(Disk disk)
     {
         Files = FolderFixture.Open(disk);
@@ -32,16 +32,16 @@ internal sealed class FollowerOnDisk : IDisposable
         _replica = new Replica(options, Restored, new SeededRandomSource(1), TimeSpan.Zero);
     }
 
-    /// <summary>The folder.</summary>
+    /// <summary>The open data directory.</summary>
     public NodeFiles Files { get; }
 
     /// <summary>What the replica started from.</summary>
     public ReplicaRestore Restored { get; }
 
-    /// <summary>What it sent, in order: all that it asserts was durable then.</summary>
+    /// <summary>The messages that it sent, in order. All that a message asserts was durable when it was sent.</summary>
     public List<RaftMessage> Sent { get; } = [];
 
-    /// <summary>What it shows of itself.</summary>
+    /// <summary>The replica's published view.</summary>
     public ReplicaView View => _replica.View;
 
     /// <summary>A message arrives.</summary>

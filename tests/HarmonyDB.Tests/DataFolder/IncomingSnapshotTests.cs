@@ -11,8 +11,8 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 namespace HarmonyDB.Tests.DataFolder;
 
 /// <summary>
-/// A snapshot on its way into a folder, cut off at each thing it asks of the disk, and damaged at each byte: the old
-/// state or the new one, never parts of both.
+/// An incoming snapshot, interrupted at each disk operation and corrupted at each byte. The result is the old state or
+/// the new one, never a mix.
 /// </summary>
 public sealed class IncomingSnapshotTests
 {
@@ -219,7 +219,7 @@ public sealed class IncomingSnapshotTests
         Assert.True(incoming.LackedSpace);
         Assert.Empty(disk.ListFiles(IncomingDirectory));
 
-        // These were on their way when the first one failed.
+        // These were in flight when the first one failed.
         Assert.NotNull(incoming.Write(Chunk(stream, SnapshotWindow.ChunkBytes)));
         Assert.NotNull(incoming.Check(Complete));
 
@@ -356,7 +356,7 @@ public sealed class IncomingSnapshotTests
             files.Close();
         }
 
-        // An operator puts the store of last week in its place.
+        // An operator replaces the store with last week's.
         Write(disk, StorePath, old);
         DataFolderException refusal = Assert.Throws<DataFolderException>(() => Open(disk));
         Assert.Contains(
@@ -397,7 +397,7 @@ public sealed class IncomingSnapshotTests
         return (int)(disk.Counters.Operations - before);
     }
 
-    /// <summary>A snapshot takes the place of the store.</summary>
+    /// <summary>Replaces the store with a snapshot.</summary>
     internal static void Install(NodeFiles files) => Install(files, Stream.Value, SnapshotIndex);
 
     private static void Install(NodeFiles files, byte[] stream, ulong index)
@@ -406,7 +406,7 @@ public sealed class IncomingSnapshotTests
         files.SwapStore(new SwapStoreEffect(new LogIndex(index), new Term(1)));
     }
 
-    /// <summary>A snapshot lies aside, and the log begins after it: the store is to be swapped.</summary>
+    /// <summary>Stages a snapshot and resets the log to begin after it, so that only the store swap remains.</summary>
     internal static void Prepare(NodeFiles files, out SwapStoreEffect swap)
     {
         Prepare(files, Stream.Value, SnapshotIndex);
@@ -427,7 +427,7 @@ public sealed class IncomingSnapshotTests
 
     private static byte[] MakeStream() => MakeStream(SnapshotIndex);
 
-    // What a member sends that has applied so much: four keys among entries that say nothing.
+    // The snapshot stream of a member that has applied up to an index: four keys among no-op entries.
     private static byte[] MakeStream(ulong index)
     {
         using SimulatedDisk disk = Member(OldIndex, birth: 2);

@@ -7,8 +7,8 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 namespace HarmonyDB.Tests.DataFolder;
 
 /// <summary>
-/// The first life of a folder, from nothing to a member that was closed in good order, cut off at each thing it asks of
-/// the disk. Whatever is left opens, and what the life was told is true.
+/// The first incarnation of a data directory, from nothing to a gracefully closed member, interrupted at each disk
+/// operation. Whatever is left opens, and contains all that was reported as durable.
 /// </summary>
 public sealed class NodeFilesCrashTests
 {
@@ -190,7 +190,9 @@ public sealed class NodeFilesCrashTests
         }
     }
 
-    /// <summary>What the life that was cut off had been told, and would have told others.</summary>
+    /// <summary>
+    /// What had been reported as durable to the interrupted incarnation, which it would have acknowledged to peers.
+    /// </summary>
     private sealed class Told
     {
         public Guid? BirthId { get; set; }

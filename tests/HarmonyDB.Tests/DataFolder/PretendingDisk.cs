@@ -2,7 +2,7 @@ using HarmonyDB.Storage.Files;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>A disk whose file system pretends: locks keep nobody out, or what is written is not what is read.</summary>
+/// <summary>A disk whose file system pretends: locks exclude nothing, or what is written is not what is read.</summary>
 internal sealed class PretendingDisk(Disk disk) : Disk
 {
     public bool LocksMeanNothing { get; init; }

@@ -14,9 +14,9 @@ using static HarmonyDB.Tests.DataFolder.FolderFixture;
 namespace HarmonyDB.Tests.DataFolder;
 
 /// <summary>
-/// A follower on a disk, with the tail of a leader that was deposed, gets a snapshot from the next leader and goes on
-/// from there. Its disk stops it at each operation in turn; started again it has all that it told anyone, the old state
-/// or the new one, and ends where one ends that was never stopped.
+/// A follower on a disk, with a deposed leader's log tail, receives a snapshot from the next leader and continues from
+/// there. The disk crashes it at each operation in turn. After a restart it has all that it acknowledged, in the old
+/// state or the new one, and reaches the same final state as a follower that never crashed.
 /// </summary>
 public sealed class SnapshotInstallationTests
 {
@@ -98,7 +98,7 @@ public sealed class SnapshotInstallationTests
             Assert.Equal(["store.hdb"], StoresOn(disk));
         }
 
-        // Both sides of the moment that decides were seen.
+        // Crashes occurred on both sides of the commit point.
         Assert.True(old > 10 && installed > 3, $"{old} old, {installed} new");
     }
 
@@ -185,7 +185,7 @@ public sealed class SnapshotInstallationTests
         Assert.InRange(restore.HardState.Commit.Value, restore.Applied.Value, restore.LastIndex.Value);
         if (isNew)
         {
-            // Nothing of the tail is left, and the log goes on behind the snapshot.
+            // Nothing of the tail is left, and the log continues after the snapshot.
             Assert.Equal(NextIndex, restore.FirstIndex.Value);
             Assert.InRange(restore.LastIndex.Value, SnapshotIndex, NextIndex);
             Assert.Equal(
@@ -201,7 +201,7 @@ public sealed class SnapshotInstallationTests
         Assert.Equal(3, restore.Configuration!.Members.Count);
     }
 
-    // Entries that are never committed, from a leader whose term is over before they are.
+    // Entries that are never committed, because their leader's term ends first.
     private static void Tail(FollowerOnDisk follower)
     {
         Entry[] tail =
@@ -241,7 +241,7 @@ public sealed class SnapshotInstallationTests
             new AppendEntries(Leader, Self, LeaderTerm, new LogIndex(SnapshotIndex), LeaderTerm, [next], next.Index)));
     }
 
-    // A member of three that has applied a little, and was closed in good order.
+    // A member of three that has applied a little, and was closed gracefully.
     private static SimulatedDisk NewMember(int birth, bool isWindows = false)
     {
         var disk = new SimulatedDisk(seed: 1) { HasWindowsRules = isWindows };

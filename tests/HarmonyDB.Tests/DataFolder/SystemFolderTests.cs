@@ -4,7 +4,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.DataFolder;
 
-/// <summary>Data folders on the machine's own disk.</summary>
+/// <summary>Data directories on the real disk.</summary>
 public sealed class SystemFolderTests : IDisposable
 {
     private const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;

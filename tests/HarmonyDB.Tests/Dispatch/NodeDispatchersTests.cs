@@ -11,8 +11,8 @@ using Xunit;
 namespace HarmonyDB.Tests.Dispatch;
 
 /// <summary>
-/// Whoever must not wait for another has a thread of its own: a busy thread pool or a slow disk must not look like a
-/// dead node.
+/// An actor that must not wait for another has a thread of its own: a busy thread pool or a slow disk must not look
+/// like a dead node.
 /// </summary>
 public sealed class NodeDispatchersTests : TestKit
 {

@@ -11,8 +11,8 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>
-/// What is recorded of requests when somebody listens, and that it costs nothing when nobody does. Beside no other
-/// test, which would be heard as well.
+/// What is recorded of requests when there is a listener, and that it costs nothing without one. Runs alone, since
+/// other tests would be recorded too.
 /// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class ActivityTests : IAsyncLifetime

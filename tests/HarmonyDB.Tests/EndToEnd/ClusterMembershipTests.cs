@@ -80,7 +80,8 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
         await StartThreeAsync();
         string born = await BelongingAsync(_nodes[0]);
 
-        // It is the only seed node, so it finds nobody to join, and joins itself; the other two stay with each other.
+        // It is the only seed node, so it finds no cluster to join, and joins itself; the other two stay with each
+        // other.
         await _nodes[0].StopAsync();
         EmbeddedNode seed = _nodes[0] = await StartAsync(0);
         await Poll.UntilAsync("the seed node is alone in its Akka.Cluster", () =>
@@ -210,7 +211,7 @@ public sealed class ClusterMembershipTests : IAsyncLifetime
             }
             catch (RequestTimeoutException)
             {
-                // A node is setting its files aside.
+                // A node is quarantining its files.
                 return false;
             }
         });

@@ -90,7 +90,7 @@ public sealed class DamageEndToEndTests(EmbeddedCluster cluster) : IClassFixture
         await Poll.UntilAsync("n3 answers", async () => (found = await CountAsync(alone, "s")) is not null);
         Assert.Equal(Keys, found);
 
-        // What it has caught up with is durable once it has stopped: it needs nobody to answer.
+        // What it has caught up with is durable once it has stopped: it needs no peer to serve reads.
         foreach (string name in (string[])["n1", "n2", "n3"])
         {
             await cluster.StopAsync(name);

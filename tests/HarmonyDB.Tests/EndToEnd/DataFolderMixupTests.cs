@@ -6,7 +6,9 @@ using Xunit;
 
 namespace HarmonyDB.Tests.EndToEnd;
 
-/// <summary>Data folders that are not where they belong: the node stops and says why, its cluster goes on.</summary>
+/// <summary>
+/// Data directories that are not where they belong: the node stops and says why, its cluster continues.
+/// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class DataFolderMixupTests(EmbeddedCluster cluster) : IClassFixture<EmbeddedCluster>
 {
@@ -69,7 +71,7 @@ public sealed class DataFolderMixupTests(EmbeddedCluster cluster) : IClassFixtur
         await ComeBackAsync("n2");
     }
 
-    /// <summary>Makes the folder of a node that is a cluster of its own; returns that cluster's id.</summary>
+    /// <summary>Makes the directory of a node that is a cluster of its own; returns that cluster's id.</summary>
     private static async Task<ulong> BearAsync(string name, string dataFolder)
     {
         EmbeddedNode alone = await EmbeddedNode.StartAsync(TestSettings.Parse($$"""

@@ -66,8 +66,8 @@ public sealed class DiskFullEndToEndTests : IDisposable
         Assert.False((await node.StopAsync()).Failed);
     }
 
-    // Until one is refused for want of space and the status says so; it need not stay so, a checkpoint may make some.
-    // One whose outcome is not known is the last.
+    // Writes until a put is rejected for lack of space and the status reports it. That may not last, since a checkpoint
+    // can free space. A put with an unknown outcome also ends the loop.
     private static async Task<int> FillAsync(EmbeddedNode node, string value)
     {
         int written = 0;
@@ -81,7 +81,7 @@ public sealed class DiskFullEndToEndTests : IDisposable
             }
             catch (DiskSpaceException)
             {
-                // What was kept back may have helped once more, between the refusal and the question.
+                // The reserve may have freed space again between the rejection and the status request.
                 if ((await node.Database.StatusAsync()).IsDiskFull)
                 {
                     return written;
@@ -89,7 +89,7 @@ public sealed class DiskFullEndToEndTests : IDisposable
             }
             catch (OutcomeUnknownException)
             {
-                // It was taken just before the disk was found full, and waits for space.
+                // The write was accepted just before the disk was found full, and waits for space.
             }
         }
     }

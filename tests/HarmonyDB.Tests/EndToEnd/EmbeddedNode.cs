@@ -61,8 +61,8 @@ internal sealed record EmbeddedNode(TestNode Node)
     }
 
     /// <summary>
-    /// Whether it answers from what it has applied: one that has just come refuses until it has heard how far the
-    /// others are.
+    /// Whether it serves reads from its applied state: a node that has just joined rejects them until it knows the
+    /// others' progress.
     /// </summary>
     public async Task<bool> AnswersAsync()
     {

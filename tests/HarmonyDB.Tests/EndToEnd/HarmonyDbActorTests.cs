@@ -116,7 +116,7 @@ public sealed class HarmonyDbActorTests : TestKit
         IActorRef subscription = Sys.ActorOf(WatchSubscriptionActor.Props(Responses, watcher));
         Assert.Equal(1, watcher.ExpectMsg<WatchResponse>().Header.Revision);
 
-        // It begins before it takes its first message: had it more to tell, that would be here by now.
+        // It begins before it takes its first message: any further message would be here by now.
         subscription.Tell(new Identify("begun"), TestActor);
         ExpectMsg<ActorIdentity>();
         Assert.False(watcher.HasMessages);

@@ -81,7 +81,7 @@ public sealed class HealthyClusterTests(EmbeddedCluster cluster) : IClassFixture
                 }
                 catch (OutcomeUnknownException)
                 {
-                    // Another leader was elected meanwhile, and a session keeps no large answer.
+                    // Another leader was elected meanwhile, and a session keeps no large response.
                 }
             }
 

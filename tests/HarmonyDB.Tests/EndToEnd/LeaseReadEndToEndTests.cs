@@ -41,7 +41,7 @@ public sealed class LeaseReadEndToEndTests
             // A read that does not ask for it trusts no clock, and no follower has a lease.
             await Poll.UntilAsync("a linearizable read is seen waiting for a quorum", async () =>
             {
-                // On a busy machine the answer can be there before anybody looks.
+                // On a busy machine the response can be there before the test checks.
                 EmbeddedNode leader = await cluster.LeaderAsync();
                 EmbeddedNode asked = setting == "on" ? cluster.Nodes.First(n => n != leader) : leader;
                 ValueTask<int> linearizable = asked.Database.ReadAsync(key, 0, static (entry, _) => entry.Value.Length);

@@ -102,7 +102,7 @@ public sealed class MaintenanceTests : IAsyncLifetime
         Assert.Equal([("n2", Address("n2"), false)], status.Members.Select(m => (m.Name, m.RaftAddress, m.IsLearner)));
         Assert.Equal(303, (await anew.PutAsync("next", "1")).Header.Revision);
 
-        // A folder that was restored is as any other: it stops and starts again.
+        // A directory that was restored is as any other: it stops and starts again.
         _nodes.Remove(anew);
         await anew.StopAsync();
         Assert.Equal("1", await (await StartAsync("n2")).GetAsync("next"));

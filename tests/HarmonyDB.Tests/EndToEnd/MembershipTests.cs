@@ -56,8 +56,8 @@ public sealed class MembershipTests : IAsyncLifetime
                     is MembershipException { Reason: MembershipRefusal.NotLeader };
         });
 
-        // Asked of a follower, carried out by the leader, which is the one that goes: word of the next one can be here
-        // long before its answer.
+        // Sent to a follower and executed by the leader, which is the member being removed: news of the next leader can
+        // arrive long before the response.
         await Poll.UntilAsync("n4 is no member", async () =>
         {
             try

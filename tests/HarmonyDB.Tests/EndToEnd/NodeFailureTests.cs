@@ -138,7 +138,7 @@ public sealed class NodeFailureTests : IAsyncLifetime
         Assert.Equal(clusterId, (await _cluster["n1"].Database.StatusAsync()).Header.ClusterId);
     }
 
-    /// <summary>Puts, and puts again while there is no answer: the value is the same each time.</summary>
+    /// <summary>Puts, and puts again while there is no response: the value is the same each time.</summary>
     private static Task PutAsync(EmbeddedNode node, string key, string value) =>
         Poll.UntilAsync($"{key} is written through {node.Name}", async () =>
         {
@@ -169,7 +169,7 @@ public sealed class NodeFailureTests : IAsyncLifetime
         await Assert.ThrowsAnyAsync<HarmonyException>(() => write);
 
     /// <summary>
-    /// Writes a key of its own after the other through each node, until told to stop. Any failure that is not typed
+    /// Writes a key of its own after the other through each node, until it is stopped. Any failure that is not typed
     /// ends it.
     /// </summary>
     private sealed class Writers

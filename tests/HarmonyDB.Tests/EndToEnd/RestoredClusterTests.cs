@@ -7,7 +7,7 @@ using Xunit;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>
-/// A cluster that begins with a snapshot, whose log begins where the snapshot ends: whoever joins it, or comes back
+/// A cluster that begins with a snapshot, whose log begins where the snapshot ends: a node that joins it, or comes back
 /// late, has no entry to start from.
 /// </summary>
 [Collection(EndToEndCollection.Name)]

@@ -17,8 +17,7 @@ using static HarmonyDB.Tests.EndToEnd.EmbeddedNode;
 namespace HarmonyDB.Tests.EndToEnd;
 
 /// <summary>
-/// A node that is a cluster of its own, mostly in an ActorSystem without remoting: starting, refusing to start, and
-/// stopping.
+/// A single-node cluster, mostly in an ActorSystem without remoting: startup, rejected startup and shutdown.
 /// </summary>
 [Collection(EndToEndCollection.Name)]
 public sealed class SingleNodeTests : IAsyncLifetime
@@ -147,7 +146,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
         await Poll.UntilAsync(
             "the node has restarted", () => node.Incarnation != before && node.Incarnation.IsServing);
 
-        // A long read of the old store may come upon it only now.
+        // A long read of the old store may only now run into it.
         Assert.IsType<RequestTimeoutException>(
             node.StoppedBy(before, new StoreDamagedException("store.hdb", new PageId(7), "It is a test.")));
         NodeStopReason reason = await node.StopAsync(StopLimit);
@@ -310,7 +309,7 @@ public sealed class SingleNodeTests : IAsyncLifetime
         await database.PutAsync(new PutRequest(Bytes("a"), Bytes("2")));
         Assert.Equal(1, (await database.RangeAsync(new RangeRequest(Bytes("a")))).Count);
 
-        // Each reader asks for another while it has its own.
+        // Each reader opens another while it is still open.
         int Nest(int depth) =>
             depth == 0
                 ? 0

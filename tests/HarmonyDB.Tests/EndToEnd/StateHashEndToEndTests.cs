@@ -50,7 +50,7 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         await _cluster.EqualContentAsync();
         Assert.False(altered.Database.Completion.IsCompleted);
 
-        // Once it serves again it takes back what it said of itself.
+        // Once it serves again it clears its own alarm.
         HarmonyDb other = _cluster["n1"].Database;
         await Poll.UntilAsync("n3 is well again", async () => (await other.AlarmsAsync()).Alarms.Count == 0);
 
@@ -125,7 +125,7 @@ public sealed class StateHashEndToEndTests : IAsyncLifetime
         await _cluster.LeaderAsync();
         await _cluster.EqualContentAsync();
 
-        // Nobody is left to take back the alarm of the member that it was, but the leader.
+        // Only the leader is left to clear the alarm of its former member.
         Assert.NotEqual(before.Header.MemberId, (await diverged.Database.StatusAsync()).Header.MemberId);
         await Poll.UntilAsync("there is no alarm", async () => (await other.AlarmsAsync()).Alarms.Count == 0);
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Housekeeping;
 
-/// <summary>When history is let go of, and how much, in virtual time: a second a step, one revision each.</summary>
+/// <summary>When history is compacted, and how much, in virtual time: a second a step, one revision each.</summary>
 public sealed class AutoCompactionTests
 {
     [Fact]
@@ -22,7 +22,7 @@ public sealed class AutoCompactionTests
         int interval = Math.Min(retentionSeconds, 3600);
         var due = Run(Periodic(retentionSeconds), seconds: 5 * retentionSeconds);
 
-        // The first sample, of a keyspace without a history yet, leaves nothing to let go of.
+        // The first sample, of a keyspace without a history yet, leaves nothing to compact.
         Assert.Equal(retentionSeconds + (interval / 10), due[0].Second);
         Assert.Equal((4 * retentionSeconds / interval) + 1, due.Count + 1, tolerance: 1);
         Assert.All(

@@ -61,7 +61,7 @@ public sealed class AlarmTests : IDisposable
         Change(AlarmKind.NoSpace, isOwn: true);
         Assert.Equal(CommandRefusal.NotRefused, _keyspace.Put("a", "1").Refusal);
 
-        // Who asks for it as well is not overruled by the member.
+        // The member does not override an operator who also raises it.
         Change(AlarmKind.NoSpace);
         Assert.Equal(0, Change(AlarmKind.NoSpace, isOver: true, isOwn: true).Deleted);
         Assert.Equal(CommandRefusal.NoSpace, _keyspace.Put("a", "2").Refusal);

@@ -88,7 +88,7 @@ internal sealed class KeyspaceFixture : IDisposable
 
     public RangeResult Everything() => Range(new RangeRequest(new byte[] { 0 }, new byte[] { 0 }));
 
-    /// <summary>A stop in good order: what was deferred is made durable first.</summary>
+    /// <summary>A graceful stop: what was deferred is made durable first.</summary>
     public void Reopen()
     {
         Store.Checkpoint();

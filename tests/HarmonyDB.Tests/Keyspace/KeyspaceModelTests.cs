@@ -119,7 +119,7 @@ public sealed class KeyspaceModelTests
     private static void Replay(
         int seed, KeyspaceFixture keyspace, List<(CommandBatch Entry, List<CommandResult> Results)> log)
     {
-        // As a node does: from further back than need be, entries that are in the store already have no answers.
+        // As a node does: from further back than need be, entries that are in the store already have no results.
         var applied = (int)keyspace.StateMachine.AppliedIndex;
         using var batch = keyspace.StateMachine.BeginApply();
         for (var i = Math.Max(0, applied - 50); i < log.Count; i++)

@@ -75,7 +75,7 @@ public sealed class PutFastPathTests : IDisposable
                     (p.Key, p.Value) = (ByteString.CopyFromUtf8($"{random.Next(100)}"), ByteString.CopyFrom(value))));
             }
 
-            // Whoever wants to know what was there before is no plain put, and changes the same.
+            // A put that requests the previous value skips the fast path, and makes the same change.
             CommandBatch decoded = plain.Clone();
             decoded.Commands[0].Put.PreviousKeyValue = true;
             Assert.Equal(plain.Commands.Count, PutFastPath.Count(plain.ToByteArray()));

@@ -352,7 +352,7 @@ public sealed class SessionTests : IDisposable
     {
         if (sent.Count > 0 && random.Next(3) == 0)
         {
-            // From the newest back: what is too old is let go of.
+            // From the newest back: what is too old is evicted.
             var (session, command) = sent[^(1 + random.Next(Math.Min(sent.Count, 12)))];
             return Request(session.Id, session.Sequence, command, session.AnsweredThrough);
         }

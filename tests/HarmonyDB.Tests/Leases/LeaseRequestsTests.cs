@@ -5,7 +5,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Leases;
 
-/// <summary>What a leader answers about leases, and when.</summary>
+/// <summary>How and when a leader responds to lease requests.</summary>
 public sealed class LeaseRequestsTests
 {
     private static readonly TimeSpan Now = TimeSpan.FromSeconds(5);

@@ -87,7 +87,7 @@ public sealed class LessorFailoverTests
             }
         }
 
-        // The old leader still believes in itself for a while, counts, proposes and is heard by nobody; of what it
+        // The old leader still believes that it leads for a while, counts and proposes, but reaches no peer; of what it
         // proposed, the log keeps a part.
         private void FailOver()
         {

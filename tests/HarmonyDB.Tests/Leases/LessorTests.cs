@@ -100,7 +100,7 @@ public sealed class LessorTests
         _lessor.Settled(true, At(30.1));
         Assert.True(_lessor.IsSettled(At(30.1)));
 
-        // This leader goes on with it, should nobody take over.
+        // This leader continues with it if no other takes over.
         Assert.Equal(At(50), _lessor.NextDeadline);
         Assert.Equal(RenewalStatus.Waits, _lessor.Renew(7, At(31)));
     }

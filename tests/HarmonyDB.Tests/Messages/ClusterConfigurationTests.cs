@@ -77,7 +77,7 @@ public sealed class ClusterConfigurationTests
         Assert.Equal("voters=3,4 outgoing=1,2,3 learners-next=2", joint.ToString());
         var parsed = ClusterConfiguration.Parse(joint.Payload.Span);
         Assert.True(parsed.IsJoint);
-        // Whoever has only this one must reach everybody whose vote counts.
+        // A node that has only this configuration must reach every voter.
         Assert.Equal("127.0.0.1:1", parsed.Find(new MemberId(1))?.RaftAddress);
         Assert.Equal("127.0.0.1:4", parsed.Find(new MemberId(4))?.RaftAddress);
         Assert.Equal(target, ClusterConfiguration.Parse(codec.EncodeFinal(joint).Span).ToMessage());

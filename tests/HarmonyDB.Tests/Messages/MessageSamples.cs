@@ -6,8 +6,7 @@ using HarmonyDB.Raft.Messages;
 namespace HarmonyDB.Tests.Messages;
 
 /// <summary>
-/// At least one message of each kind that travels, every field of it different from its default and from its
-/// neighbours.
+/// At least one message of each serialized kind, with every field different from its default and from its neighbours.
 /// </summary>
 internal static class MessageSamples
 {
@@ -133,7 +132,7 @@ internal static class MessageSamples
         return bytes;
     }
 
-    /// <summary>All that a message says, as text: what is equal here is equal.</summary>
+    /// <summary>A message's whole content as text: messages with equal text are equal.</summary>
     public static string Text(object message) => message switch
     {
         PeerFrame { Message: AppendEntries append } frame =>

@@ -44,8 +44,8 @@ public sealed class BacklogTests
         Assert.Equal(2, leader.Told.OfType<AnswerBatchEffect>()
             .Count(a => a.BatchId is 80 or 81 && a.Outcome == BatchOutcome.Overloaded));
 
-        // The store goes on. If that answer gets lost the batch comes again, and what was handed over behind it must
-        // not be taken before.
+        // The store resumes. If that response gets lost the batch comes again, and what was forwarded after it must not
+        // be taken before.
         leader.StoreStands = false;
         leader.Replica.Applied(
         [

@@ -5,9 +5,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Replication;
 
-/// <summary>
-/// A node hands over several batches at once: the leader takes none that would overtake one before it.
-/// </summary>
+/// <summary>A node forwards several batches at once: the leader takes none that would overtake one before it.</summary>
 public sealed class BatchOrderTests
 {
     private readonly ReplicaCluster _cluster = ReplicaCluster.Born();

@@ -250,7 +250,7 @@ public sealed class BootstrapTests
         Assert.Null(birth.Take(Refusal(second, blank), blank, null).Stop);
         birth.Joined();
 
-        // Two refusals would be a verdict, but the first one was about a folder without a cluster.
+        // Two refusals would be a verdict, but the first one was about a directory without a cluster.
         Assert.Null(birth.Take(Refusal(third, member), member, configuration).Stop);
         Assert.NotNull(birth.Take(Refusal(second, member), member, configuration).Stop);
 

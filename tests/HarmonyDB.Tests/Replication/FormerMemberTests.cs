@@ -8,8 +8,8 @@ using static HarmonyDB.Tests.Replication.ReplicaCluster;
 namespace HarmonyDB.Tests.Replication;
 
 /// <summary>
-/// Members whose configuration differs from the others': who was removed learns it, and who is reached is whom they
-/// mean.
+/// Members whose configuration differs from the others': a removed member learns of its removal, and messages reach the
+/// intended member.
 /// </summary>
 public sealed class FormerMemberTests
 {

@@ -21,10 +21,10 @@ public sealed class LeaseReadTests
         leader.Replica.ReadIndex(7, cluster.Now);
         cluster.CarryOut(leader);
 
-        // Whoever asks for a lease read looks there.
+        // A caller that requests a lease read checks there.
         Assert.Equal(leaseReads, leader.Replica.View.LeaseUntil > cluster.Now);
 
-        // Nobody else has been asked yet: an answer now is one by lease.
+        // No peer has been contacted yet, so a response now must rely on the lease.
         Assert.Equal(
             leaseReads && answersByLease,
             leader.Told.OfType<AnswerReadEffect>().Any(answer => answer is { RequestId: 7, Confirmed: true }));

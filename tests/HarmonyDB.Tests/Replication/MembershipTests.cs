@@ -64,7 +64,7 @@ public sealed class MembershipTests
         Assert.Equal(4ul, cluster["n4"].Replica.View.Identity.MemberId);
         Assert.Equal(leader, cluster.Leader.Name);
 
-        // A greeting that comes by way of others may arrive when another folder is there.
+        // A relayed Hello may arrive when another directory is there.
         Assert.Equal(0, passedOn);
     }
 
@@ -501,7 +501,7 @@ public sealed class MembershipTests
         cluster.Run(AWhile);
         ReplicaCluster.Node deposed = cluster.Leader;
 
-        // The first it hears of its successor replaces the change in its log; nobody else ever had it.
+        // The first it hears of its successor replaces the change in its log; no other member ever had it.
         cluster.Loses = (from, to, message) =>
             from == deposed.Name
             || (to == deposed.Name && message is not PeerFrame { Message: AppendEntries { Entries.Count: > 0 } });

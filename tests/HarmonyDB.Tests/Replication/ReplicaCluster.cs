@@ -5,8 +5,8 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Tests.Replication;
 
 /// <summary>
-/// Replicas that exchange messages in one thread: every effect is carried out at once, and what is appended is durable
-/// at once.
+/// Replicas that exchange messages in one thread: every effect is executed at once, and what is appended is durable at
+/// once.
 /// </summary>
 internal sealed class ReplicaCluster
 {
@@ -48,13 +48,13 @@ internal sealed class ReplicaCluster
     /// <summary>Names of nodes that are switched off: what is sent to them is lost.</summary>
     public HashSet<string> Down { get; } = [];
 
-    /// <summary>Says of a message, by who sends it and to whom, whether it is lost on its way.</summary>
+    /// <summary>Decides by sender and receiver whether a message is lost.</summary>
     public Func<string, string, IPeerMessage, bool> Loses { get; set; } = (_, _, _) => false;
 
-    /// <summary>Changes a message on its way, as an older release would by not knowing a field.</summary>
+    /// <summary>Changes a message in transit, as an older release would by not knowing a field.</summary>
     public Func<IPeerMessage, IPeerMessage> Rewrites { get; set; } = message => message;
 
-    /// <summary>Says whether a message arrives only with the next tick, 10 ms later.</summary>
+    /// <summary>Decides whether a message arrives only with the next tick, 10 ms later.</summary>
     public Func<IPeerMessage, bool> Delays { get; set; } = _ => false;
 
     /// <summary>
@@ -77,7 +77,7 @@ internal sealed class ReplicaCluster
             members,
             this);
 
-    /// <summary>The same folder lost its data: a new birth id.</summary>
+    /// <summary>Simulates the loss of a node's data directory: it gets a new birth id.</summary>
     public void Wipe(string name, int birth) =>
         _nodes[name] = new Node(
             new NodeIdentity(name, Address(name), [], new Guid(birth, 0, 0, new byte[8]), 0, 0),
@@ -85,8 +85,8 @@ internal sealed class ReplicaCluster
             this);
 
     /// <summary>
-    /// The files of a node were damaged and set aside: a new birth id, and it asks for the place of the member that it
-    /// was.
+    /// Simulates that a node's files were corrupt and quarantined: it gets a new birth id, and asks to replace its
+    /// former member.
     /// </summary>
     public void Damage(string name, int birth)
     {
@@ -99,10 +99,10 @@ internal sealed class ReplicaCluster
             _nodes[name].Members, this, damage: $"The log of {name} is damaged at byte 4096.");
     }
 
-    /// <summary>The process of a node that has applied its whole log ended, and was started again.</summary>
+    /// <summary>Restarts a node that has applied its whole log.</summary>
     /// <param name="name">The node.</param>
-    /// <param name="raftAddress">The address that its settings have now, if it is another one.</param>
-    /// <param name="clientUrls">The client URLs that its settings have now, if they are other ones.</param>
+    /// <param name="raftAddress">The new address in its settings, if it changes.</param>
+    /// <param name="clientUrls">The new client URLs in its settings, if they change.</param>
     public void Restart(string name, string? raftAddress = null, string[]? clientUrls = null)
     {
         Node former = _nodes[name];
@@ -128,7 +128,7 @@ internal sealed class ReplicaCluster
         _nodes[name].Applied.AddRange(former.Applied);
     }
 
-    /// <summary>Adds a blank node that joins; the list it has names the members of the beginning and itself.</summary>
+    /// <summary>Adds an uninitialized node that joins; its member list names the initial members and itself.</summary>
     public void Join(string name, params string[] without)
     {
         NodeIdentity[] members =
@@ -149,20 +149,20 @@ internal sealed class ReplicaCluster
         return cluster;
     }
 
-    /// <summary>One of these three that runs and does not lead.</summary>
+    /// <summary>A running member of these three that is not the leader.</summary>
     public static string Follower(ReplicaCluster cluster) =>
         new[] { "n1", "n2", "n3" }.First(n => n != cluster.Leader.Name && !cluster.Down.Contains(n));
 
-    /// <summary>The node that leads and that a majority of those that run follows.</summary>
+    /// <summary>The leader that a majority of the running nodes follows.</summary>
     public Node Leader =>
         _nodes.Values.First(n => !Down.Contains(n.Name) && n.Replica.View.IsLeader
             && _nodes.Values.Count(
                 o => !Down.Contains(o.Name) && o.Replica.View.Leader.Value == n.Replica.View.Identity.MemberId) > 1);
 
-    /// <summary>Asks the leader to change the members, and gives its answer.</summary>
+    /// <summary>Asks the leader to change the members, and returns its response.</summary>
     public AnswerChangeEffect Change(MemberChange change) => Ask(leader => leader.ProposeChange(++_lastChange, change));
 
-    /// <summary>Asks the leader to hand over, and gives its answer.</summary>
+    /// <summary>Asks the leader to transfer leadership, and returns its response.</summary>
     public AnswerChangeEffect Transfer(MemberId target) =>
         Ask(leader => leader.TransferLeadership(++_lastChange, target));
 
@@ -179,7 +179,7 @@ internal sealed class ReplicaCluster
         Run(TimeSpan.FromMilliseconds(200));
     }
 
-    /// <summary>Deletes what every node that runs has applied from its log.</summary>
+    /// <summary>Truncates the applied entries from the log of every running node.</summary>
     public void TruncateLogs()
     {
         foreach (Node node in _nodes.Values.Where(n => !Down.Contains(n.Name)))
@@ -335,7 +335,7 @@ internal sealed class ReplicaCluster
 
         public List<Entry> Log { get; } = [];
 
-        /// <summary>Whether its folder says that it was removed.</summary>
+        /// <summary>Whether its data directory records that it was removed.</summary>
         public bool IsRemoved { get; set; }
 
         public SnapshotHost Snapshots { get; } = new();
@@ -344,7 +344,7 @@ internal sealed class ReplicaCluster
 
         public List<Entry> Applied { get; } = [];
 
-        /// <summary>Whether what is to be applied is not reported as applied any more.</summary>
+        /// <summary>Whether its store is stalled, so that entries are no longer reported as applied.</summary>
         public bool StoreStands { get; set; }
 
         /// <summary>Effects for clients and operators.</summary>

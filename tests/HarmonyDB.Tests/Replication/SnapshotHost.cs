@@ -4,8 +4,8 @@ using HarmonyDB.Replication;
 namespace HarmonyDB.Tests.Replication;
 
 /// <summary>
-/// Carries out for one node of a <see cref="ReplicaCluster"/> what has to do with snapshots. The state is a run of
-/// bytes that says up to where it goes.
+/// Executes the snapshot effects for one node of a <see cref="ReplicaCluster"/>. The state is a byte sequence that
+/// encodes its last index.
 /// </summary>
 internal sealed class SnapshotHost
 {
@@ -33,25 +33,25 @@ internal sealed class SnapshotHost
     /// <summary>States that are pinned now.</summary>
     public int Open => _sources.Count;
 
-    /// <summary>Offsets of the parts that were written aside.</summary>
+    /// <summary>Offsets of the chunks that were staged.</summary>
     public List<long> Written { get; } = [];
 
-    /// <summary>How much lies aside.</summary>
+    /// <summary>The number of staged bytes.</summary>
     public long BytesAside => _incoming.Length;
 
-    /// <summary>Whether a snapshot that is here is never done being checked.</summary>
+    /// <summary>Whether the verification of a received snapshot never finishes.</summary>
     public bool ChecksForEver { get; set; }
 
-    /// <summary>Loses this many parts on their way to the disk: they are refused as a full disk would.</summary>
+    /// <summary>The number of chunk writes to reject, as a full disk would.</summary>
     public int Refusals { get; set; }
 
-    /// <summary>From this offset on its disk has no room.</summary>
+    /// <summary>The offset from which its disk is full.</summary>
     public long RoomBytes { get; set; } = long.MaxValue;
 
-    /// <summary>From this offset on its disk stands still.</summary>
+    /// <summary>The offset from which its disk stalls.</summary>
     public long StandsStillFrom { get; set; } = long.MaxValue;
 
-    /// <summary>Parts that wait for a disk that stands still.</summary>
+    /// <summary>The number of chunks that wait for the stalled disk.</summary>
     public int PartsWaiting => _waiting.OfType<WriteSnapshotEffect>().Count();
 
     /// <summary>Takes over what a node had received before its restart.</summary>
@@ -65,7 +65,7 @@ internal sealed class SnapshotHost
     /// <summary>Loses the end of what was received, as a crash would.</summary>
     public void Lose(long bytes) => _incoming.SetLength(_incoming.Length - bytes);
 
-    /// <summary>The disk goes on.</summary>
+    /// <summary>Ends the disk's stall.</summary>
     public void GoOn(ReplicaCluster.Node node)
     {
         StandsStillFrom = long.MaxValue;
@@ -85,7 +85,7 @@ internal sealed class SnapshotHost
         switch (effect)
         {
             case TruncateLogEffect truncate:
-                // One byte stands for all the bytes there may be.
+                // One byte represents any number of bytes.
                 LogIndex first = truncate.FollowersRetainBytes > 0
                     ? truncate.FollowersNeedFrom
                     : truncate.FirstIndexToKeep;

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Replication;
 
-/// <summary>Snapshots on ways that lose, damage, repeat and stop.</summary>
+/// <summary>Snapshot transfers over links that drop, corrupt, duplicate and stall.</summary>
 public sealed class SnapshotTransferTests
 {
     private const int PartBytes = 64 << 10;

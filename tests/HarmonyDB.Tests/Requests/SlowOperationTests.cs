@@ -9,7 +9,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Requests;
 
-/// <summary>What takes long is told with its stages, and never in more than a line a second.</summary>
+/// <summary>A slow operation is logged with its stages, and never in more than a line a second.</summary>
 public sealed class SlowOperationTests : ClientScenario
 {
     private static readonly TimeSpan Threshold = TimeSpan.FromMilliseconds(300);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Streams;
 
-/// <summary>What a query is told about events that were deleted before it reached them.</summary>
+/// <summary>What a query reports for events that were deleted before it reached them.</summary>
 public sealed class DeletionMarkTests
 {
     private static readonly string?[] Tags = [null, "t0", "t1", "t2", "unused"];

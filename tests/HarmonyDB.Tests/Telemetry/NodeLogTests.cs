@@ -7,7 +7,7 @@ using Xunit;
 
 namespace HarmonyDB.Tests.Telemetry;
 
-/// <summary>What an operator is told, and where.</summary>
+/// <summary>What is logged for operators, and where.</summary>
 public sealed class NodeLogTests : TestKit
 {
     public NodeLogTests()

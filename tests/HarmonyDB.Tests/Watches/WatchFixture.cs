@@ -11,7 +11,7 @@ using HarmonyDB.Watches;
 
 namespace HarmonyDB.Tests.Watches;
 
-/// <summary>A keyspace with a hub that is told by hand what WatchActor would be told, on one thread.</summary>
+/// <summary>A keyspace with a hub that the test notifies directly, in place of WatchActor, on one thread.</summary>
 internal sealed class WatchFixture : IDisposable
 {
     private readonly NodeIncarnation _incarnation = new(maxWaiting: 1);
@@ -24,7 +24,7 @@ internal sealed class WatchFixture : IDisposable
 
     public WatchFixture(WatchLimits? limits = null, int seed = 1)
     {
-        // With the test runner's context nothing would go on inline.
+        // With the test runner's context nothing would continue inline.
         _context = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
         _limits = (limits ?? new WatchLimits()) with { ResumesReadersInline = true };
@@ -60,7 +60,7 @@ internal sealed class WatchFixture : IDisposable
         }
     }
 
-    /// <summary>Tells watchers of all that was applied.</summary>
+    /// <summary>Notifies watchers of all that was applied.</summary>
     public void Publish() => Tell(Gathered.Instance);
 
     private void PublishNow()
@@ -109,7 +109,7 @@ internal sealed class WatchFixture : IDisposable
         Tell,
         () => _incarnation);
 
-    // As in the actor: what is told while a message is handled has its turn afterwards.
+    // As in the actor: notifications that arrive while a message is handled are processed afterwards.
     private void Tell(object message)
     {
         _mailbox.Enqueue(message);

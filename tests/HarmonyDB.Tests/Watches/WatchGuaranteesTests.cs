@@ -36,7 +36,7 @@ public sealed class WatchGuaranteesTests
         };
         if (everybodyKeepsUp)
         {
-            // Whoever has joined is told of everything: then no compaction may take anything from it.
+            // A watcher that has joined receives everything: no compaction may then drop any of its events.
             limits = limits with
             {
                 BufferNoticesMaximum = int.MaxValue,
@@ -63,7 +63,7 @@ public sealed class WatchGuaranteesTests
 
             if (random.Next(100) == 0 && compacted < fixture.Keyspace.StateMachine.Revision)
             {
-                // As a cluster would be run: up to somewhere behind; who is slower than that has to be told so.
+                // As in a real cluster: compact up to an earlier revision; a slower watcher must be notified.
                 compacted = random.NextInt64(compacted, fixture.Keyspace.StateMachine.Revision) + 1;
                 fixture.Apply(new CommandBatch
                 {
@@ -107,7 +107,7 @@ public sealed class WatchGuaranteesTests
         return events;
     }
 
-    /// <summary>Watches everything, reads now and then, and checks what it is told as it comes.</summary>
+    /// <summary>Watches everything, reads now and then, and checks what it receives as it arrives.</summary>
     private sealed class Observer
     {
         private readonly WatchFixture _fixture;
@@ -138,7 +138,7 @@ public sealed class WatchGuaranteesTests
 
         public int Losses => _gaps.Count;
 
-        /// <summary>Goes on after the last whole revision, as a client does whose connection broke.</summary>
+        /// <summary>Resumes after the last whole revision, as a client does whose connection broke.</summary>
         public void Resume()
         {
             Resumed++;
@@ -204,7 +204,7 @@ public sealed class WatchGuaranteesTests
             }
             catch (CompactedRevisionException lost)
             {
-                // Told at once and rightly; never a gap without a word.
+                // Reported at once and correctly; never a silent gap.
                 Assert.Equal(compacted, lost.OldestRevision);
                 Assert.True(_next < compacted);
                 Assert.True(

@@ -264,7 +264,7 @@ public sealed class WatchHubTests
             Enumerable.Range(0, 100).Select(_ => fixture.Watch(new WatchRequest(Bytes("key"), Bytes("kez")))).ToList();
         readers.ForEach(r => r.ReadAll());
 
-        // One that is told only here, so that nothing is allocated for readers.
+        // A hub that is notified only here, so that nothing is allocated for readers.
         var hub = new WatchHub(limits);
         using (var before = fixture.Keyspace.Store.BeginRead())
         {
@@ -405,7 +405,7 @@ public sealed class WatchHubTests
         fixture.Hub.NotifyProgress();
         Assert.Empty(reader.ReadAll());
 
-        // Whoever resumes after this one is where the watch begins.
+        // A client that resumes after this revision is at the start of the watch.
         fixture.Keyspace.Put("a", "");
         fixture.Publish();
         Assert.Equal(

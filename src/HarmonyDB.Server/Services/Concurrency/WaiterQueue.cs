@@ -6,21 +6,21 @@ using Db = HarmonyDB.Client;
 namespace HarmonyDB.Server.Services;
 
 /// <summary>
-/// Whose turn it is under a name: each lease that waits has a key there, and the oldest key has its turn. Etcd's
-/// clients lock and elect with the same keys when they do it by themselves, so that all wait for each other.
+/// The queue for a named lock or election. Each waiting lease has a key under the name, and the oldest key is first.
+/// etcd's clients use the same keys when they lock and elect by themselves, so all wait for each other.
 /// </summary>
 internal sealed class WaiterQueue
 {
-    // That of a session of etcd's clients.
+    // The same as a session of etcd's clients.
     private static readonly TimeSpan OwnLeaseTimeToLive = TimeSpan.FromSeconds(60);
 
-    // Whoever gave up is not to wait for a leader that is not there.
+    // A caller that has cancelled must not wait long for an absent leader.
     private static readonly TimeSpan LeavePatience = TimeSpan.FromSeconds(1);
 
     private readonly Db.IHarmonyDb _database;
 
-    // Places that are being written, or taken back because their caller gave up, by their keys in Latin-1. There is one
-    // write for each, however often it is asked for.
+    // Entries that are being written, or removed because their caller cancelled, by their keys in Latin-1. Each has one
+    // write, however often it is requested.
     private readonly ConcurrentDictionary<string, Task> _unsettled = new();
 
     public WaiterQueue(Db.IHarmonyDb database)
@@ -28,11 +28,11 @@ internal sealed class WaiterQueue
         _database = database;
     }
 
-    /// <summary>Takes a place at the end, or finds the one that the lease has.</summary>
-    /// <param name="name">What it is about.</param>
-    /// <param name="lease">Whose place it is; 0 for a new lease, which nobody renews.</param>
-    /// <param name="value">The value of the key, if it is not there yet.</param>
-    /// <param name="cancellationToken">Gives up, and the place with it.</param>
+    /// <summary>Adds an entry at the end, or finds the lease's existing one.</summary>
+    /// <param name="name">The name of the lock or election.</param>
+    /// <param name="lease">The entry's lease; 0 for a new lease, which is never renewed.</param>
+    /// <param name="value">The value of the key, if it does not exist yet.</param>
+    /// <param name="cancellationToken">Cancels the call and removes the entry.</param>
     /// <exception cref="Db.LeaseException">There is no such lease.</exception>
     public async Task<Place> JoinAsync(
         ReadOnlyMemory<byte> name, long lease, ReadOnlyMemory<byte> value, CancellationToken cancellationToken)
@@ -43,8 +43,8 @@ internal sealed class WaiterQueue
         return await JoinOrTakeBackAsync(name, owner, value, 0, cancellationToken);
     }
 
-    /// <summary>Waits for the turn of a place, and leaves the place if it cannot.</summary>
-    /// <returns>The place that has its turn: a later one if the first was lost on the way.</returns>
+    /// <summary>Waits until an entry is first, and removes it on failure.</summary>
+    /// <returns>The entry that is first: a later one if the original was lost meanwhile.</returns>
     /// <exception cref="Db.LeaseException">The lease ended meanwhile.</exception>
     public async Task<Place> WaitAsync(Place place, CancellationToken cancellationToken)
     {
@@ -57,8 +57,8 @@ internal sealed class WaiterQueue
                     // There may be an older one still.
                 }
 
-                // Those before it may be gone because time has passed, and so may it; or an earlier call for the same
-                // lease gave it up.
+                // The entries before it may have expired, and so may this one. Or an earlier call for the same lease
+                // removed it.
                 place = await JoinOrTakeBackAsync(
                     place.Name, place.Own.Lease, place.Own.Value, place.Own.ModRevision, cancellationToken);
             }
@@ -91,7 +91,7 @@ internal sealed class WaiterQueue
         return true;
     }
 
-    /// <summary>Gives a place up; nothing happens if it is another's by now.</summary>
+    /// <summary>Removes an entry, unless it now belongs to another call.</summary>
     public async Task<Db.ResponseHeader> LeaveAsync(
         ReadOnlyMemory<byte> key, long createRevision, CancellationToken cancellationToken) =>
         (await _database.TxnAsync(
@@ -102,9 +102,7 @@ internal sealed class WaiterQueue
             },
             cancellationToken)).Header;
 
-    /// <summary>
-    /// Gives up a place that nobody has touched since. One that cannot be given up ends with its lease.
-    /// </summary>
+    /// <summary>Removes an entry that is unchanged. If that fails, it ends with its lease.</summary>
     public async Task LeaveQuietlyAsync(Place place)
     {
         using var patience = new CancellationTokenSource(LeavePatience);
@@ -126,8 +124,8 @@ internal sealed class WaiterQueue
     }
 
     /// <summary>
-    /// Writes a place, in a way that does no harm when it is done twice: once more if nobody knows whether it was
-    /// written. It would be in everybody's way, and nobody would hold it.
+    /// Writes an entry idempotently, and retries once if the outcome is unknown. Otherwise an entry that no caller
+    /// holds could block the queue.
     /// </summary>
     public async Task<Db.TxnResult> WriteAsync(Db.TxnRequest request)
     {
@@ -141,7 +139,7 @@ internal sealed class WaiterQueue
         }
     }
 
-    /// <summary>The key whose turn it is, if there is one.</summary>
+    /// <summary>The first key, if there is one.</summary>
     public Task<Db.RangeResult> FirstAsync(ReadOnlyMemory<byte> name, CancellationToken cancellationToken) =>
         _database.RangeAsync(FirstOf(name), cancellationToken);
 
@@ -160,7 +158,7 @@ internal sealed class WaiterQueue
         }
         catch (Db.CompactedRevisionException)
         {
-            // So much has happened since that the keys have to be read anew.
+            // The history was compacted, so read the keys again.
         }
     }
 
@@ -172,8 +170,8 @@ internal sealed class WaiterQueue
     }
 
     /// <summary>
-    /// The key whose turn it is, without its value: an answer with more than one large value would be left out on its
-    /// way from the leader.
+    /// The first key, without its value: a result with more than one large value would be omitted from the leader's
+    /// response.
     /// </summary>
     public static Db.RangeRequest FirstKeyOf(ReadOnlyMemory<byte> name) => FirstOf(name) with { KeysOnly = true };
 
@@ -182,11 +180,11 @@ internal sealed class WaiterQueue
 
     private static ReadOnlyMemory<byte> PrefixOf(ReadOnlyMemory<byte> name) => (byte[])[.. name.Span, (byte)'/'];
 
-    /// <param name="name">What it is about.</param>
-    /// <param name="lease">Whose place it is.</param>
-    /// <param name="value">The value of the key, if it is not there yet.</param>
-    /// <param name="known">The last change of the place that the caller has; 0 if it has none.</param>
-    /// <param name="cancellationToken">Gives up, and the place with it.</param>
+    /// <param name="name">The name of the lock or election.</param>
+    /// <param name="lease">The entry's lease.</param>
+    /// <param name="value">The value of the key, if it does not exist yet.</param>
+    /// <param name="known">The entry's last revision that the caller knows; 0 for none.</param>
+    /// <param name="cancellationToken">Cancels the call and removes the entry.</param>
     private async Task<Place> JoinOrTakeBackAsync(
         ReadOnlyMemory<byte> name,
         long lease,
@@ -199,7 +197,7 @@ internal sealed class WaiterQueue
         var place = Encoding.Latin1.GetString(key);
         var settled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        // A place that an earlier call is about to take back would look like one that it holds.
+        // An entry that an earlier call is about to remove would look like one that it holds.
         while (_unsettled.GetOrAdd(place, settled.Task) is var earlier && earlier != settled.Task)
         {
             await earlier.WaitAsync(cancellationToken);
@@ -217,8 +215,8 @@ internal sealed class WaiterQueue
             {
                 if (joining.IsCanceled)
                 {
-                    // It is written all the same, and would be in everybody's way for as long as the lease lives. The
-                    // caller does not wait for that.
+                    // The entry is written anyway, and would block others until its lease expires. The caller does not
+                    // wait for its removal.
                     await TakeBackAsync(writing, known);
                 }
             }
@@ -237,7 +235,7 @@ internal sealed class WaiterQueue
         {
             Compares = [Db.TxnCompare.CreateRevision(key, Db.TxnCompareResult.Equal, 0)],
 
-            // Without a value that is known here: a session keeps no large answer for a second time.
+            // Omit the value, which is known here: a session does not cache a large result for a retry.
             Success =
             [
                 new Db.PutRequest(key, value) { Lease = lease },
@@ -245,8 +243,8 @@ internal sealed class WaiterQueue
                 FirstKeyOf(name),
             ],
 
-            // Touched, so that an earlier call for the same lease, which gives it up at this moment, no longer takes it
-            // away.
+            // Touch the key, so that an earlier call for the same lease that is cancelling right now no longer deletes
+            // it.
             Failure =
             [
                 new Db.RangeRequest(key) { KeysOnly = true },
@@ -271,11 +269,11 @@ internal sealed class WaiterQueue
         }
         catch (Exception exception) when (exception is Db.HarmonyException or OperationCanceledException)
         {
-            // There is none; or nobody knows, and it ends with its lease.
+            // There is no entry; or the outcome is unknown, and it ends with its lease.
             return;
         }
 
-        // One that has its turn and that others touched may be held by an earlier call for the same lease.
+        // An entry that is first and was touched by others may be held by an earlier call for the same lease.
         if (!place.IsFirst || place.Before == 0 || place.Before == known)
         {
             await LeaveQuietlyAsync(place);
@@ -294,12 +292,12 @@ internal sealed class WaiterQueue
             },
             cancellationToken);
 
-    /// <summary>A place in the queue.</summary>
-    /// <param name="Name">What it is about.</param>
-    /// <param name="Own">Its key, as it was when the place was taken or found.</param>
-    /// <param name="IsFirst">Whether it had its turn then.</param>
-    /// <param name="Header">Where and when that was.</param>
-    /// <param name="Before">The revision of the change before that; 0 if the place is new.</param>
+    /// <summary>An entry in the queue.</summary>
+    /// <param name="Name">The name of the lock or election.</param>
+    /// <param name="Own">Its key, as of when the entry was created or found.</param>
+    /// <param name="IsFirst">Whether it was first then.</param>
+    /// <param name="Header">The header of that response.</param>
+    /// <param name="Before">The revision of the change before that; 0 if the entry is new.</param>
     internal sealed record Place(
         ReadOnlyMemory<byte> Name, Db.KeyValue Own, bool IsFirst, Db.ResponseHeader Header, long Before);
 }

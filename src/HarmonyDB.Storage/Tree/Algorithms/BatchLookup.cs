@@ -18,7 +18,7 @@ internal static unsafe class BatchLookup
         /// <summary>Number of keys.</summary>
         int Count { get; }
 
-        /// <summary>One of them.</summary>
+        /// <summary>The response to one lease request.</summary>
         ReadOnlySpan<byte> this[int index] { get; }
     }
 
@@ -111,7 +111,7 @@ internal static unsafe class BatchLookup
         return found;
     }
 
-    /// <summary>Keys of equal length, one behind the other.</summary>
+    /// <summary>Keys of equal length, packed consecutively.</summary>
     internal readonly ref struct PackedKeys : IKeys
     {
         private readonly ReadOnlySpan<byte> _keys;
@@ -130,7 +130,7 @@ internal static unsafe class BatchLookup
         public ReadOnlySpan<byte> this[int index] => _keys.Slice(index * _keyBytes, _keyBytes);
     }
 
-    /// <summary>Keys that lie apart.</summary>
+    /// <summary>Keys in separate buffers.</summary>
     internal readonly ref struct SeparateKeys : IKeys
     {
         private readonly ReadOnlySpan<ReadOnlyMemory<byte>> _keys;

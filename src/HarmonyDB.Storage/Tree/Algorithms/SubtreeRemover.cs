@@ -1,9 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Takes out of a tree the subtrees that lie wholly in a range: their pages are read, for large values and to count,
-/// but not copied, and no entry is removed by itself. What is left of the range is in two leaves at most, those of its
-/// ends.
+/// Removes the subtrees that are wholly inside a range. Their pages are read, to count entries and free large values,
+/// but not copied, and no entry is removed individually. The rest of the range is in at most two leaves, at its ends.
 /// </summary>
 internal static class SubtreeRemover
 {

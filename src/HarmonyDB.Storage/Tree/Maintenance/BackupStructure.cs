@@ -131,7 +131,7 @@ internal sealed class BackupStructure
         return null;
     }
 
-    // Only the trailer tells which tree is the tree of trees. Until then any tree may be whose values all fit.
+    // Only the trailer identifies the tree of trees. Until then, any tree whose values all fit is a candidate.
     private bool TryAddTree(List<BackupTree> trees, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
         if (value.Length != TreeRecord.SizeBytes)

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Walks one committed state and accounts for every page: exactly one of in use, free, or pending (B1, B3). Reads only;
-/// what is damaged is reported, and the walk goes on beside it.
+/// Walks one committed state and accounts for every page: exactly one of in use, free, or pending (B1, B3). It only
+/// reads. Corruption is reported, and the walk continues past it.
 /// </summary>
 internal sealed class Checker
 {
@@ -24,7 +24,7 @@ internal sealed class Checker
     /// <param name="free">Its free pages, or null if they are not known: then pages are not accounted for.</param>
     /// <param name="pending">Its pending pages.</param>
     /// <param name="pageCount">Pages to account for, from 0 on.</param>
-    /// <param name="progress">Told from time to time how far the check is.</param>
+    /// <param name="progress">Receives the check's progress periodically.</param>
     /// <param name="cancellation">Ends it.</param>
     internal Checker(
         StoreFile file,

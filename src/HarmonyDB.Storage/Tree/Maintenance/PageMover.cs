@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// One pass over all trees, in as many write transactions as it takes, that copies what lies behind a page to free
-/// places before it. It remembers where it is by tree name and key, so the trees may change between two transactions.
+/// One pass over all trees, in as many write transactions as it takes, that copies the pages beyond a given one to free
+/// pages before it. It remembers where it is by tree name and key, so the trees may change between two transactions.
 /// </summary>
 internal sealed unsafe class PageMover
 {
@@ -75,13 +75,13 @@ internal sealed unsafe class PageMover
         IsAtEnd = _isInTreeOfTrees;
         _key = [];
 
-        // The smallest name behind this one.
+        // The smallest name after this one.
         _treeName = [.. _treeName, 0];
     }
 
     /// <summary>
     /// Moves the leaf of the current key, the branches above it, and their long keys and large values, as far as they
-    /// lie behind the target. After many of those it is the current one still.
+    /// are beyond the target. If there are many of those, the leaf stays the current one.
     /// </summary>
     /// <returns>False if it is the last leaf of the tree.</returns>
     private bool VisitLeaf(UncommittedPages pages, TreeWriter tree, long maximumPages)

@@ -5,8 +5,8 @@ using System.Runtime.Intrinsics.X86;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// The pages of one state: those in the file, and those that this process made and has not written yet. One of the file
-/// is verified the first time it is touched after opening.
+/// The pages of one state: those in the file, and those that this process made and has not written yet. A page of the
+/// file is verified the first time it is touched after opening.
 /// </summary>
 internal sealed unsafe class MappedPages : PageSource
 {
@@ -44,7 +44,7 @@ internal sealed unsafe class MappedPages : PageSource
 
     internal override NodePage GetNode(ulong pageId, int level)
     {
-        // Unsigned: page ids 0 and 1 wrap around and are refused too.
+        // Unsigned: page ids 0 and 1 wrap around and are rejected too.
         if (pageId - PageHeader.FirstPageId >= _pageCount - PageHeader.FirstPageId)
         {
             ThrowDamaged(pageId, "a page points to it, but it is outside the tree's pages");
@@ -151,7 +151,7 @@ internal sealed unsafe class MappedPages : PageSource
     /// <summary>A node that <see cref="GetNode"/> has returned before.</summary>
     internal NodePage GetTrustedNode(ulong pageId) => new(_mapping!.Node(pageId), PageSizeBytes);
 
-    /// <summary>Where a page would be: never to be read, for the number may be a lie.</summary>
+    /// <summary>A page's presumed address. Never read from it, since the number is unverified.</summary>
     internal byte* AddressForPrefetch(ulong pageId) => _mapping!.Ahead(pageId);
 
     internal override ReadOnlySpan<byte> GetOverflow(OverflowReference reference, int valueBytes)

@@ -46,7 +46,7 @@ internal sealed unsafe class Mapping : IDisposable
 
     internal byte* Pointer { get; }
 
-    /// <summary>Number of pages that have an address. Those behind the end of the file must not be touched.</summary>
+    /// <summary>Number of pages that have an address. Those beyond the end of the file must not be touched.</summary>
     internal ulong PageCount { get; }
 
     /// <summary>Whether new readers must keep off it, because it is being unmapped or has been.</summary>
@@ -61,12 +61,10 @@ internal sealed unsafe class Mapping : IDisposable
 
     private ulong BlockCount => (PageCount / PagesPerBlock) + 1;
 
-    /// <summary>What the file says of a page.</summary>
+    /// <summary>The address of a page in the file.</summary>
     internal byte* Page(ulong pageId) => Pointer + (pageId * (ulong)_pageSizeBytes);
 
-    /// <summary>
-    /// Has the system read pages of the file before the first touch; false if they must not be touched.
-    /// </summary>
+    /// <summary>Prefetches pages of the file before their first access; false if they must not be touched.</summary>
     internal bool TryFetch(ulong first, ulong count) =>
         _mapping.TryFetch((long)first * _pageSizeBytes, (long)count * _pageSizeBytes);
 
@@ -75,8 +73,8 @@ internal sealed unsafe class Mapping : IDisposable
         _mapping.Request((long)first * _pageSizeBytes, (long)count * _pageSizeBytes);
 
     /// <summary>
-    /// Where to fetch a page from ahead of its use. The number may be a lie, and the address must not be read from
-    /// before it has proved true.
+    /// A page's address for a prefetch. The number is unverified, so the address must not be read until it has been
+    /// checked.
     /// </summary>
     internal byte* Ahead(ulong pageId) => pageId < PageCount ? Node(pageId) : Pointer;
 
@@ -100,7 +98,7 @@ internal sealed unsafe class Mapping : IDisposable
 
     internal void ClearVerified(ulong pageId) => Interlocked.And(ref _verified[pageId >> 6], ~Bit(pageId));
 
-    /// <summary>A page is made here, in a place that no reader and no durable state needs.</summary>
+    /// <summary>Registers a new page in memory, at a page number that no reader and no durable state needs.</summary>
     internal void SetMade(ulong pageId, byte* page)
     {
         if (IsVerified(pageId))
@@ -117,7 +115,7 @@ internal sealed unsafe class Mapping : IDisposable
         Volatile.Write(ref Slot(pageId), (nint)page);
     }
 
-    /// <summary>From now on readers find the page in the file, where it is as it was here.</summary>
+    /// <summary>From now on readers find the page in the file, with the same content.</summary>
     internal void SetWritten(ulong pageId)
     {
         if (pageId < PageCount && Made(pageId) != null)
@@ -127,7 +125,7 @@ internal sealed unsafe class Mapping : IDisposable
         }
     }
 
-    /// <summary>Nobody needs the page any more.</summary>
+    /// <summary>The page is no longer needed.</summary>
     internal void Forget(ulong pageId)
     {
         if (pageId < PageCount && Made(pageId) != null)
@@ -136,7 +134,7 @@ internal sealed unsafe class Mapping : IDisposable
         }
     }
 
-    /// <summary>Knows the same pages as the mapping before this one.</summary>
+    /// <summary>Inherits the page tables of the previous mapping.</summary>
     internal void TakeOver(Mapping previous, ReadOnlySpan<ulong> pageIds)
     {
         foreach (ulong pageId in pageIds)

@@ -5,7 +5,7 @@ namespace HarmonyDB.Storage.Tree;
 /// <summary>Where the pages of one transaction's view of the store are.</summary>
 internal abstract unsafe class PageSource
 {
-    /// <summary>Any level: for a root, whose level only its own page tells.</summary>
+    /// <summary>Any level: for a root, whose level only its own page records.</summary>
     internal const int AnyLevel = -1;
 
     internal int PageSizeBytes
@@ -22,13 +22,13 @@ internal abstract unsafe class PageSource
     internal int MaxInlineKeyBytes { get; private init; }
 
     /// <summary>
-    /// The page, verified. Levels fall by one with each step down, so no damage can make a descent endless (B29).
+    /// The page, verified. Levels fall by one with each step down, so no corruption can make a descent endless (B29).
     /// </summary>
-    /// <exception cref="StoreDamagedException">The page is damaged, or not a node of this level.</exception>
+    /// <exception cref="StoreDamagedException">The page is corrupt, or not a node of this level.</exception>
     internal abstract NodePage GetNode(ulong pageId, int level);
 
     /// <summary>The value of an overflow run, verified.</summary>
-    /// <exception cref="StoreDamagedException">The run is damaged.</exception>
+    /// <exception cref="StoreDamagedException">The run is corrupt.</exception>
     internal abstract ReadOnlySpan<byte> GetOverflow(OverflowReference reference, int valueBytes);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -52,14 +52,14 @@ internal abstract unsafe class PageSource
     internal abstract bool TryFind(ulong root, ReadOnlySpan<byte> key, out NodePage leaf, out int index);
 
     /// <summary>The first slot, from <paramref name="from"/> on, whose key is not below a key of any length.</summary>
-    /// <exception cref="StoreDamagedException">The run of a long key is damaged.</exception>
+    /// <exception cref="StoreDamagedException">The run of a long key is corrupt.</exception>
     internal int LowerBound(NodePage node, ReadOnlySpan<byte> key, int from, out bool found) =>
         key.Length <= MaxInlineKeyBytes
             ? node.LowerBound(key, from, out found)
             : LongLowerBound(node, key, from, out found);
 
     /// <summary>The slot of the child that holds a key of any length.</summary>
-    /// <exception cref="StoreDamagedException">The run of a long key is damaged.</exception>
+    /// <exception cref="StoreDamagedException">The run of a long key is corrupt.</exception>
     internal int ChildIndex(NodePage node, ReadOnlySpan<byte> key)
     {
         int index = LowerBound(node, key, 1, out bool found);
@@ -67,7 +67,7 @@ internal abstract unsafe class PageSource
     }
 
     /// <summary>A copy of the whole key of a slot.</summary>
-    /// <exception cref="StoreDamagedException">It is a long key, and its run is damaged.</exception>
+    /// <exception cref="StoreDamagedException">It is a long key, and its run is corrupt.</exception>
     internal byte[] KeyToArray(NodePage node, int index) =>
         node.TryGetLongKey(index, out OverflowReference run, out int keyBytes)
             ? GetOverflow(run, keyBytes).ToArray()
@@ -81,7 +81,7 @@ internal abstract unsafe class PageSource
 
     private int LongLowerBound(NodePage node, ReadOnlySpan<byte> key, int from, out bool found)
     {
-        // Behind the key's beginning come the stubs that share it. Any key that fits into the node is above those.
+        // After the key's prefix come the stubs that share it. Any key that fits into the node is above those.
         int low = node.LowerBound(key[..MaxInlineKeyBytes], from, out bool hasBeginning) + (hasBeginning ? 1 : 0);
         int high = node.Count;
         found = false;

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// Requests the children of a branch from the disk before a walk reaches them. The window doubles as the walk goes on,
-/// so a short scan reads little that it does not need.
+/// Requests the children of a branch from the disk before a walk reaches them. The window doubles as the walk
+/// continues, so a short scan reads little that it does not need.
 /// </summary>
 internal struct ReadAhead
 {

@@ -4,18 +4,19 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.Storage.Tree;
 
 /// <summary>
-/// The pages as the open write transaction sees them. It makes its own ones in memory (<see cref="PageMemory"/>), for
-/// places that no committed state uses; a committed page is never changed: the first change copies it to such a place.
+/// The pages as the open write transaction sees them. It creates its own pages in memory (<see cref="PageMemory"/>), at
+/// page numbers that no committed state uses. A committed page is never changed: the first change copies it to such a
+/// page.
 /// </summary>
 /// <remarks>
-/// A page is the transaction's own if its header has the transaction's id. Places are set aside before an operation
-/// begins, so that nothing moves in the middle of one: see <see cref="Prepare"/>.
-/// Between operations its pages can go to their places in the file (<see cref="Spill"/>), and come back when they are
-/// changed again. No committed state points there, so neither a reader nor a crash can tell.
+/// A page belongs to the transaction if its header has the transaction's id. Page numbers are reserved before an
+/// operation begins, so that nothing moves during one: see <see cref="Prepare"/>. Between operations its pages can be
+/// written to the file (<see cref="Spill"/>), and are read back when they change again. No committed state points to
+/// them, so they are invisible to readers and after a crash.
 /// </remarks>
 internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 {
-    /// <summary>Most pages to set aside at once where they cost nothing, to take the lock less often.</summary>
+    /// <summary>The most pages to reserve at once when that is free, to take the lock less often.</summary>
     private const int SetAsideMaximum = 256;
 
     /// <summary>An operation copies a root, and may put a new one above it.</summary>
@@ -41,7 +42,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <param name="txId">The transaction.</param>
     /// <param name="options">The options of the store.</param>
     /// <param name="makeRoom">
-    /// Frees what only durable states need; for when the file has no room and may not grow.
+    /// Frees what only durable states need; for when the file has no space and may not grow.
     /// </param>
     internal UncommittedPages(
         StoreFile file,
@@ -73,7 +74,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 
     internal ulong Transaction { get; }
 
-    /// <summary>Working memory of whoever changes nodes.</summary>
+    /// <summary>The working memory for changing nodes.</summary>
     internal NodeEntries Entries => _memory.Entries;
 
     /// <summary>Working memory, kept from one transaction to the next.</summary>
@@ -95,7 +96,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     /// <summary>Whether it has more pages in memory than <see cref="StoreOptions.MaxDirtyBytes"/> allows.</summary>
     internal bool MustSpill => _nodes.Count > _maxDirtyPages;
 
-    /// <summary>Its nodes that are in memory; some of them it may have given up again.</summary>
+    /// <summary>Its nodes that are in memory, including some that it has freed again.</summary>
     internal ReadOnlySpan<ulong> Nodes => CollectionsMarshal.AsSpan(_nodes);
 
     /// <summary>Committed pages that this transaction unlinked.</summary>
@@ -116,13 +117,13 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     internal void Prefetch(ulong pageId) => _pages.Prefetch(pageId);
 
     /// <summary>
-    /// Sets aside as many places as one operation on a tree can take, so that the operation itself never extends the
-    /// file or replaces the mapping: addresses of pages stay what they are until it is over.
+    /// Reserves as many pages as one operation on a tree can need, so that the operation never extends the file or
+    /// replaces the mapping. Page addresses stay valid until it is over.
     /// </summary>
     /// <param name="depth">Number of pages from the tree's root to a leaf.</param>
     /// <exception cref="DiskFullException">No space is left.</exception>
     /// <exception cref="StoreSizeLimitException">The store's own limit is reached.</exception>
-    /// <exception cref="MappingFailedException">The system has no address space for the grown file.</exception>
+    /// <exception cref="MappingFailedException">The OS has no address space for the grown file.</exception>
     internal void Prepare(int depth)
     {
         // Each page of the path is copied, and split or merged with a neighbour that is copied; a leaf may have two
@@ -151,12 +152,12 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 
     /// <summary>
     /// Writes the transaction's pages to their places in the file and frees their memory. Every address of such a page
-    /// is void afterwards.
+    /// is invalid afterwards.
     /// </summary>
     /// <exception cref="DiskFullException">No space is left, on a file system that copies on write.</exception>
     internal void Spill()
     {
-        // Nodes that were given up again lose their memory here, and are not written.
+        // Nodes that were freed again lose their memory here, and are not written.
         ReleaseSetAside();
         Mapping mapping = _pages.Mapping!;
         _nodes.RemoveAll(pageId => mapping.Made(pageId) == null);
@@ -216,7 +217,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         }
     }
 
-    /// <summary>Copies a large value of the committed state to a free place before its own.</summary>
+    /// <summary>Copies a large value of the committed state to a free run earlier in the file.</summary>
     /// <returns>False if there is none.</returns>
     internal bool TryMoveOverflow(OverflowReference reference, int valueBytes, out OverflowReference moved)
     {
@@ -242,7 +243,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
     }
 
     /// <summary>
-    /// Unlinks a node: its own ones can be reused at once (B5), committed ones when nobody needs them.
+    /// Unlinks a node: its own ones can be reused at once (B5), committed ones when they are no longer needed.
     /// </summary>
     internal void FreeNode(ulong pageId, int level)
     {
@@ -264,7 +265,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         }
     }
 
-    /// <summary>Writes a large value straight to the file, into pages that nobody reads before the commit.</summary>
+    /// <summary>Writes a large value straight to the file, into pages that have no reader before the commit.</summary>
     internal OverflowReference WriteOverflow(ReadOnlySpan<byte> value)
     {
         int count = OverflowRun.PageCount(value.Length, PageSizeBytes);
@@ -347,7 +348,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         editor.Remove(index);
     }
 
-    /// <summary>Gives back the places that were set aside and not taken.</summary>
+    /// <summary>Releases the reserved pages that were not used.</summary>
     internal void ReleaseSetAside()
     {
         lock (_stateLock)
@@ -357,7 +358,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
                 _freelist.Release(pageId, 1);
             }
 
-            // The first that was set aside is released first.
+            // The first page that was reserved is released first.
             Span<ulong> roots = stackalloc ulong[RootsPerOperation];
             int count = 0;
             while (_setAsideForRoots.TryPop(out ulong root))
@@ -374,7 +375,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         }
     }
 
-    /// <summary>Takes back every allocation.</summary>
+    /// <summary>Rolls back every allocation.</summary>
     internal void Abort()
     {
         lock (_stateLock)
@@ -394,7 +395,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         mapping.SetVerified(first);
         for (ulong i = first + 1; i < first + (ulong)count; i++)
         {
-            // The value's bytes must never pass for a node that was verified.
+            // The value's bytes must never be mistaken for a node that was verified.
             mapping.ClearVerified(i);
         }
 
@@ -415,7 +416,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
             throw new InvalidOperationException("An operation took more pages than were reserved for it.");
         }
 
-        // A node that was given up has kept its memory.
+        // A node that was freed has kept its memory.
         page = _pages.Mapping!.Made(pageId);
         page = page == null ? Make(pageId) : page;
         return pageId;
@@ -446,13 +447,13 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         }
     }
 
-    /// <summary>Allocates places for nodes and roots, and more for nodes where it costs nothing.</summary>
+    /// <summary>Allocates pages for nodes and roots, and more for nodes where it costs nothing.</summary>
     /// <returns>How many there are for nodes.</returns>
     private int Allocate(int needed, int depth, Span<ulong> places, Span<ulong> roots, out Extent extent)
     {
         lock (_stateLock)
         {
-            // Mostly an operation does no more than copy its path below the root.
+            // Most operations only copy its path below the root.
             int count = _setAside.Count == 0 && depth > 1 ? depth - 1 : 0;
             _freelist.AllocateNeighbours(places[..count]);
             while (_setAside.Count + count < needed)
@@ -490,7 +491,7 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
 
     private void SetAside(ReadOnlySpan<ulong> places, ReadOnlySpan<ulong> roots)
     {
-        // The first is taken first.
+        // Push in reverse, so that the first page is used first.
         for (int i = places.Length - 1; i >= 0; i--)
         {
             _setAside.Push(places[i]);
@@ -554,10 +555,10 @@ internal sealed unsafe class UncommittedPages : PageSource, IDisposable
         }
     }
 
-    // As far as the file goes: what lies beyond has an address, and must not be touched.
+    // Only up to the end of the file: memory beyond it has an address, but must not be touched.
     private void AttachMapping() => _pages.Attach(_file.Mapping, _file.PageCapacity);
 
-    /// <summary>What the file has to have.</summary>
+    /// <summary>The size that the file needs.</summary>
     /// <param name="PageCount">Pages that need an address.</param>
     /// <param name="KeptPageCount">The same and the pages that are to be left free.</param>
     private readonly record struct Extent(ulong PageCount, ulong KeptPageCount);

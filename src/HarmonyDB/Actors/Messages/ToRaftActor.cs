@@ -11,7 +11,7 @@ internal sealed record LogAppended(ulong Number) : INoSerializationVerificationN
 /// <summary>From LogActor: the entries of a range.</summary>
 internal sealed record LogRangeRead(LogRead Request, IReadOnlyList<Entry> Entries) : INoSerializationVerificationNeeded;
 
-/// <summary>From LogActor: the identity file says so, durably.</summary>
+/// <summary>From LogActor: the identity file is durable.</summary>
 internal sealed record IdentitySaved(NodeIdentity Identity) : INoSerializationVerificationNeeded;
 
 /// <summary>From StorageActor: these entries are applied and visible to readers.</summary>
@@ -19,7 +19,7 @@ internal sealed record EntriesApplied(IReadOnlyList<AppliedEntry> Entries, bool 
     : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// From StorageActor: the store is durable, and the older of its two durable states has applied this entry.
+/// From StorageActor: a checkpoint is durable, and the older of the two checkpoints has this applied index.
 /// </summary>
 internal sealed record StoreCheckpointed(LogIndex OlderDurable) : INoSerializationVerificationNeeded;
 
@@ -30,17 +30,17 @@ internal sealed record LogTruncated(LogIndex FirstIndex) : INoSerializationVerif
 internal sealed record SnapshotOpened(ulong TransferId, LogIndex Index, long TotalBytes)
     : INoSerializationVerificationNeeded;
 
-/// <summary>From SnapshotActor: the next part of a pinned state.</summary>
+/// <summary>From SnapshotActor: the next chunk of a pinned state.</summary>
 internal sealed record SnapshotRead(ulong TransferId, ReadOnlyMemory<byte> Data, bool IsEnd)
     : INoSerializationVerificationNeeded;
 
-/// <summary>From SnapshotActor: this much of a snapshot is written aside.</summary>
+/// <summary>From SnapshotActor: this many bytes of a snapshot are staged.</summary>
 internal sealed record SnapshotWritten(long Bytes) : INoSerializationVerificationNeeded;
 
-/// <summary>From SnapshotActor: the snapshot lies aside as a store, or why it cannot be used.</summary>
+/// <summary>From SnapshotActor: the snapshot is staged as a store, or is unusable for the given reason.</summary>
 internal sealed record SnapshotChecked(string? Problem) : INoSerializationVerificationNeeded;
 
-/// <summary>From StorageActor: the snapshot is the store now.</summary>
+/// <summary>From StorageActor: the snapshot has replaced the store.</summary>
 internal sealed class StoreSwapped : INoSerializationVerificationNeeded
 {
     /// <summary>The one instance.</summary>
@@ -51,7 +51,7 @@ internal sealed class StoreSwapped : INoSerializationVerificationNeeded
     }
 }
 
-/// <summary>From LogActor and StorageActor: the disk is full for this part of the node, or is not any more.</summary>
+/// <summary>From LogActor and StorageActor: the disk is full for the log or the store, or has space again.</summary>
 internal sealed record DiskSpaceChanged(DiskPart Part, bool IsFull) : INoSerializationVerificationNeeded;
 
 /// <summary>From LogActor: the node's space.</summary>
@@ -61,27 +61,26 @@ internal sealed record DiskMeasured(DiskMeasure Disk) : INoSerializationVerifica
 internal sealed record ClusterSeen(ClusterView View) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// From MembershipActor to RaftActor: change the members. Answered with <see cref="AnswerChangeEffect"/>.
+/// From MembershipActor to RaftActor: change the members. The response is an <see cref="AnswerChangeEffect"/>.
 /// </summary>
 internal sealed record ProposeChange(ulong ChangeId, MemberChange Change) : INoSerializationVerificationNeeded;
 
-/// <summary>To RaftActor: hand leadership over. MembershipActor is told <see cref="AnswerChangeEffect"/>.</summary>
+/// <summary>To RaftActor: transfer leadership. MembershipActor gets an <see cref="AnswerChangeEffect"/>.</summary>
 internal sealed record ProposeTransfer(ulong ChangeId, MemberId Target) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// From ClientActor to RaftActor: put this batch in the log. Answered with <see cref="AnswerBatchEffect"/>.
+/// From ClientActor to RaftActor: propose this batch. The response is an <see cref="AnswerBatchEffect"/>.
 /// </summary>
 internal sealed record ProposeBatch(ulong BatchId, ReadOnlyMemory<byte> Payload) : INoSerializationVerificationNeeded
 {
-    /// <summary>The term that the node must lead in to take it; none for whichever it is.</summary>
+    /// <summary>The term in which the node must lead to accept it; none for any term.</summary>
     public Term OnlyIn { get; init; }
 
-    /// <summary>Where it stands among the batches of its node; null if that does not matter.</summary>
+    /// <summary>Its position among its node's batches; null if the order does not matter.</summary>
     public BatchPlace? Place { get; init; }
 }
 
 /// <summary>
-/// From ClientActor to RaftActor: from when on are reads linearizable here? Answered with
-/// <see cref="AnswerReadEffect"/>.
+/// From ClientActor to RaftActor: request a read index. The response is an <see cref="AnswerReadEffect"/>.
 /// </summary>
 internal sealed record AskReadIndex(ulong RequestId) : INoSerializationVerificationNeeded;

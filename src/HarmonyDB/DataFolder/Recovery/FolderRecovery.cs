@@ -11,9 +11,9 @@ using HarmonyDB.Telemetry;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// Opens log and store of a locked folder, and decides what becomes of damage. A damaged store is set aside and made
-/// again by replaying the log, if that goes back to its beginning. A damaged log, or a store that the log alone cannot
-/// make again, takes the member with it: docs/architecture.md has the reasoning.
+/// Opens the log and store of a locked directory, and handles corruption. A corrupt store is quarantined and rebuilt by
+/// replaying the log, if the log is complete. If the log is corrupt, or cannot rebuild the store, the member must be
+/// replaced. docs/architecture.md has the reasoning.
 /// </summary>
 internal sealed class FolderRecovery
 {
@@ -22,11 +22,11 @@ internal sealed class FolderRecovery
     private readonly Func<Guid> _newBirthId;
     private readonly Action<string> _tell;
 
-    /// <summary>Creates it.</summary>
-    /// <param name="settings">Names the folder and the node.</param>
+    /// <summary>Creates the recovery of one directory.</summary>
+    /// <param name="settings">Names the directory and the node.</param>
     /// <param name="disk">The disk.</param>
-    /// <param name="newBirthId">Makes a birth id for a folder that begins anew.</param>
-    /// <param name="tell">Takes what an operator should read.</param>
+    /// <param name="newBirthId">Creates a birth id for a directory that is reinitialized.</param>
+    /// <param name="tell">Receives messages for the operator.</param>
     public FolderRecovery(HarmonySettings settings, Disk disk, Func<Guid> newBirthId, Action<string> tell)
     {
         _settings = settings;
@@ -37,9 +37,9 @@ internal sealed class FolderRecovery
 
     private string Folder => _settings.DataDirectory;
 
-    /// <summary>Opens both.</summary>
-    /// <param name="identity">Whose folder it is; another one if it begins anew.</param>
-    /// <exception cref="DataFolderException">Something is damaged that this node cannot do without.</exception>
+    /// <summary>Opens the log and the store.</summary>
+    /// <param name="identity">The directory's identity. It is replaced if the directory is reinitialized.</param>
+    /// <exception cref="DataFolderException">A file that this node cannot do without is corrupt.</exception>
     public (SegmentedLog Log, OpenStore Store) Open(ref FolderIdentity identity)
     {
         if (_disk.FileExists(DataDirectoryRecovery.UnfinishedPath(Folder)))
@@ -102,7 +102,7 @@ internal sealed class FolderRecovery
         }
     }
 
-    /// <summary>How the store of a folder is opened.</summary>
+    /// <summary>The options for opening a directory's store.</summary>
     public StoreOptions StoreOptions(FolderIdentity identity) => new()
     {
         Disk = _disk,
@@ -152,7 +152,7 @@ internal sealed class FolderRecovery
         return log;
     }
 
-    // Null if there is none to go on from, and why. Nothing is changed then.
+    // Returns null and the reason if there is no usable store. Nothing is changed then.
     private OpenStore? TryOpenStore(
         FolderIdentity identity, SegmentedLog log, out string damage, bool isSecondTry = false)
     {
@@ -178,7 +178,7 @@ internal sealed class FolderRecovery
                 return store;
             }
 
-            // The disk lost what it had flushed: the log was shortened only after that.
+            // The disk lost flushed data: the log is truncated only after the store is durable.
             store.Store.Dispose();
             damage = mark == 0 ? $"'{path}' is empty." : $"'{path}' has gone back to entry {mark}.";
         }
@@ -187,7 +187,7 @@ internal sealed class FolderRecovery
             damage = e.Message;
             if (e.IsUnreadable && StoreFileCheck.IsReadable(path, _disk, e.Page))
             {
-                // The device was away for some seconds.
+                // The device was unavailable for some seconds.
                 return isSecondTry
                     ? throw new DataFolderException($"Reading page {e.Page} of '{path}' fails intermittently. Check "
                         + "the disk, then start this node again.", e)
@@ -205,7 +205,7 @@ internal sealed class FolderRecovery
         _tell($"{damage} It is quarantined as '{taken}'.");
     }
 
-    // Touches what a start needs: damage there shows now and not later.
+    // Reads the pages that a start needs, so that their corruption shows now and not later.
     private OpenStore OpenStore(FolderIdentity identity, SegmentedLog log)
     {
         Store? store = null;
@@ -255,7 +255,7 @@ internal sealed class FolderRecovery
             throw new DataFolderException($"{damage} {obstacle}", cause);
         }
 
-        // What the exception advises is for a folder that is as it was.
+        // The exception's advice applies only to an unchanged directory.
         string finding = cause is LogDamagedException log ?
             $"The log '{log.Path}' is corrupt at byte {log.Offset}: {log.Finding}." : damage;
         FolderIdentity anew = Quarantine.TakeFolder(_disk, Folder, identity, _newBirthId, finding);
@@ -265,14 +265,14 @@ internal sealed class FolderRecovery
             + "under a new id, and waits until the others have a quorum without it.");
         return anew;
     }
-    // What keeps this node from joining anew, with the remedy; null if nothing does.
+    // Why this node cannot rejoin as a new member, with the remedy; null if it can.
     private string? RebuildBlocker(FolderIdentity identity, ClusterConfiguration? configuration)
     {
         const string Remedy = "Put an intact copy of the whole directory back; harmony store salvage recovers what is "
             + "readable of a store.";
 
-        // Without those whom a change half done removes: the cluster goes on without them. And without learners, who
-        // cannot give a member its place again.
+        // Exclude the members that a joint configuration removes, since the cluster continues without them. Exclude
+        // learners, which cannot readmit a member.
         bool hasLearners = configuration?.Members.Any(m => m.IsLearner && m.Id.Value != identity.MemberId) ?? false;
         string[] others =
         [
@@ -303,7 +303,7 @@ internal sealed class FolderRecovery
                 + $"add it there and start this node again: it has the data. If not: {Remedy}";
     }
 
-    /// <summary>The newest configuration that can be read although log or store is damaged; null if none can.</summary>
+    /// <summary>The newest configuration that can be read although log or store is corrupt; null if none can.</summary>
     private ClusterConfiguration? FindConfiguration(FolderIdentity identity, SegmentedLog? log)
     {
         (ulong Index, ClusterConfiguration? Configuration) newest = default;
@@ -319,10 +319,10 @@ internal sealed class FolderRecovery
         catch (Exception e) when (e
             is StoreDamagedException or FileNotFoundException or NotSupportedException or KeyspaceCorruptException)
         {
-            // Then the log has it, or nobody.
+            // Then only the log can have it.
         }
 
-        // The store is behind the log: members that came since are in there, as far as it can be read.
+        // The store is behind the log. Members that joined since are in the log, as far as it can be read.
         var inLog = (log is null
             ? ConfigurationReader.ReadDamaged(
                 _disk, NodeFiles.LogPath(Folder), FolderIdentity.LogOwnerOf(identity.BirthId))
@@ -332,7 +332,7 @@ internal sealed class FolderRecovery
             return newest.Configuration;
         }
 
-        // That a part of a log names nobody else does not say that nobody came later.
+        // A partial log that lists no other member does not prove that none joined later.
         bool mayLack = log is null && newest.Configuration is null && inLog.Configuration.Members.Count == 1;
         return mayLack ? null : inLog.Configuration;
     }

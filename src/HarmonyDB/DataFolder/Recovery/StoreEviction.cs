@@ -6,7 +6,7 @@ using HarmonyDB.Storage.Files;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The way out for a follower that has no room to apply the log, or for the leader's snapshot beside its own store: it
+/// Recovery for a follower that has no space to apply the log, or for the leader's snapshot beside its own store: it
 /// deletes its files and rejoins under a new id, as after corruption.
 /// </summary>
 /// <remarks>
@@ -24,7 +24,7 @@ internal sealed class StoreEviction
     private ulong _applied;
     private TimeSpan _firstFailure;
 
-    /// <summary>Whether a node with these settings may rejoin, and knows whom to ask.</summary>
+    /// <summary>Whether a node with these settings may rejoin, and knows peers to ask.</summary>
     public static bool IsAllowed(HarmonySettings settings) => settings.CanRejoin;
 
     /// <summary>Measures the space with and without the node's files. For the log's thread.</summary>
@@ -42,7 +42,7 @@ internal sealed class StoreEviction
             files.Log.FirstIndex > 1 ? Math.Max(0, forSnapshot / 11 * 10) : 0);
     }
 
-    /// <summary>Deletes the store of a closed data directory, opens it, and deletes the log set aside.</summary>
+    /// <summary>Deletes the store of a closed data directory, opens it, and deletes the quarantined log.</summary>
     /// <remarks>After a crash in between, the next start finds the store missing, and rejoins too.</remarks>
     public static T Run<T>(Disk disk, string directory, Func<T> open)
     {

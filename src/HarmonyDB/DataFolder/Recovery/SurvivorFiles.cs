@@ -9,8 +9,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.DataFolder;
 
 /// <summary>
-/// The files of a member whose cluster is gone, locked and open. Unlike a starting node it never gives them up in the
-/// hope of a peer's: a corrupt store is rebuilt from the log, or else reported.
+/// The files of a member whose cluster is gone, locked and open. Unlike a starting node it never discards them in
+/// favour of a peer's: a corrupt store is rebuilt from the log, or else reported.
 /// </summary>
 internal sealed class SurvivorFiles : IDisposable
 {
@@ -131,7 +131,7 @@ internal sealed class SurvivorFiles : IDisposable
     }
 
     /// <summary>Applies every entry of the log that the store lacks, without making it durable.</summary>
-    /// <returns>The store, which stays this object's.</returns>
+    /// <returns>The store, which this object still owns.</returns>
     /// <exception cref="DataFolderException">An entry cannot be read or applied.</exception>
     public Store ApplyLog(Action<double> progress, CancellationToken cancellationToken)
     {

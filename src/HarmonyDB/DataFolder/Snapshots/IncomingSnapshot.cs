@@ -32,10 +32,14 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
     /// <summary>Whether the last operation failed because the disk is full.</summary>
     public bool LackedSpace { get; private set; }
 
-    /// <summary>How much of the snapshot has been taken: what <see cref="Replica.SnapshotWritten"/> is told.</summary>
+    /// <summary>
+    /// How many bytes of the snapshot have been accepted, as reported to <see cref="Replica.SnapshotWritten"/>.
+    /// </summary>
     public long LengthBytes => _receiver?.LengthBytes ?? 0;
 
-    /// <summary>Verifies and writes a part of the stream. The part at offset 0 replaces what was here.</summary>
+    /// <summary>
+    /// Verifies and writes a chunk of the stream. The chunk at offset 0 replaces the directory's content.
+    /// </summary>
     /// <returns>Null, or why the snapshot cannot be used. It is deleted then.</returns>
     /// <exception cref="DeviceFailedException">The device failed: the node stops.</exception>
     public string? Write(WriteSnapshotEffect part) => Attempt(() =>
@@ -88,7 +92,7 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
         disk.FlushDirectory(_directory);
     });
 
-    /// <summary>Deletes what is here.</summary>
+    /// <summary>Deletes the directory's content.</summary>
     /// <exception cref="DeviceFailedException">The device failed: the node stops.</exception>
     public void Discard()
     {
@@ -99,7 +103,7 @@ internal sealed class IncomingSnapshot(Disk disk, string dataDirectory, Guid sto
         }
         catch (DiskFullException)
         {
-            // Some file systems need space to delete. What is left goes with the next snapshot or start.
+            // Some file systems need space to delete. Any remainder is deleted at the next snapshot or start.
         }
     }
 

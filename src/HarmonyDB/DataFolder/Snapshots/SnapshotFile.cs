@@ -26,7 +26,7 @@ public static class SnapshotFile
     /// </summary>
     /// <param name="database">The database, on a node with or without data, or over the network.</param>
     /// <param name="path">A new file. It is compressed with gzip if its name ends in <c>.gz</c>.</param>
-    /// <param name="cancellationToken">Ends it; no file is left.</param>
+    /// <param name="cancellationToken">Cancels the save; no file is left.</param>
     /// <exception cref="IOException">The file exists or cannot be written, or there is no space.</exception>
     /// <exception cref="InvalidDataException">What was written is not a valid snapshot.</exception>
     /// <exception cref="HarmonyException"><see cref="IHarmonyDb.SnapshotAsync"/> has failed.</exception>
@@ -42,12 +42,12 @@ public static class SnapshotFile
             : SnapshotWriter.SaveAsync(database.SnapshotAsync(cancellationToken), file, scratch, cancellationToken);
     }
 
-    /// <summary>Reads all of a snapshot, verifies it as a restore would, and says what is in it.</summary>
+    /// <summary>Reads all of a snapshot, verifies it as a restore would, and describes its content.</summary>
     /// <param name="path">The file.</param>
     /// <param name="scratchDirectory">
     /// An existing directory. It is used only for a snapshot of etcd, which is converted there and deleted again.
     /// </param>
-    /// <param name="cancellationToken">Ends it between two parts of the file.</param>
+    /// <param name="cancellationToken">Cancels it between two chunks of the file.</param>
     /// <exception cref="InvalidDataException">The file is not a snapshot, or is truncated or corrupt.</exception>
     /// <exception cref="IOException">It cannot be read, or there is no space.</exception>
     public static SnapshotContent Inspect(
@@ -59,7 +59,7 @@ public static class SnapshotFile
     /// <param name="scratchDirectory">An existing directory, used only for a snapshot of etcd.</param>
     /// <param name="skipHashCheck">As <see cref="NewClusterOptions.SkipHashCheck"/>.</param>
     /// <param name="progress">As <see cref="NewClusterOptions.Progress"/>.</param>
-    /// <param name="cancellationToken">Ends it between two parts of the file.</param>
+    /// <param name="cancellationToken">Cancels it between two chunks of the file.</param>
     public static SnapshotContent Inspect(
         string path, string scratchDirectory, bool skipHashCheck, Action<double>? progress,
         CancellationToken cancellationToken = default)

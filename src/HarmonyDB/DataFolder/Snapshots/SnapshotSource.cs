@@ -27,7 +27,7 @@ internal sealed class SnapshotSource : IDisposable
     {
     }
 
-    /// <summary>Takes over a state.</summary>
+    /// <summary>Takes ownership of a pinned state.</summary>
     /// <param name="store">The store.</param>
     /// <param name="state">Pins the state; the source disposes it.</param>
     public SnapshotSource(Store store, ReadTransaction state)

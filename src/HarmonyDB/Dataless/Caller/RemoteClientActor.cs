@@ -10,7 +10,7 @@ namespace HarmonyDB.Dataless;
 
 /// <summary>
 /// The root actor of a node without data. It keeps a channel to every member, sends calls to one healthy member, and
-/// tells its child <see cref="ClientActor"/>, which forwards the node's writes, who leads.
+/// notifies its child <see cref="ClientActor"/>, which forwards the node's writes, of the leader.
 /// </summary>
 internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
 {

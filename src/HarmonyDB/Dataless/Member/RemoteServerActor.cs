@@ -7,8 +7,8 @@ using HarmonyDB.Messages;
 namespace HarmonyDB.Dataless;
 
 /// <summary>
-/// A member's end of the channels to nodes without data: serves their calls, and tells them who leads. It outlives
-/// rebuilds of the node's store. Their writes do not pass here; they go to the leader's <c>ClientActor</c>.
+/// A member's end of the channels to nodes without data: serves their calls, and notifies them of the leader. It
+/// outlives rebuilds of the node's store. Their writes do not pass here; they go to the leader's <c>ClientActor</c>.
 /// </summary>
 internal sealed class RemoteServerActor : ReceiveActor, IWithTimers
 {

@@ -26,7 +26,7 @@ internal sealed class EventStreamWriter
     private bool _isVersion3;
     private long _sweepUnits;
 
-    /// <summary>Creates it for a transaction, which stays its owner's.</summary>
+    /// <summary>Creates a writer for a transaction, which the caller still owns.</summary>
     public EventStreamWriter(WriteTransaction transaction, DeferredIndex deferred)
     {
         _trees = new StreamTrees(transaction);
@@ -144,7 +144,7 @@ internal sealed class EventStreamWriter
             stream = stream with { Position = _isVersion3 ? counters.Position : 0 };
         }
 
-        // A record can be deferred only if the events alone say what it becomes.
+        // A record can be deferred only if its new value follows from the events alone.
         stream = stream with { Highest = command.Append.Last };
         if (isNew || counters.Deferral is null || newest != stream.Highest)
         {

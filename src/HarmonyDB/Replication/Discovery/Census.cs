@@ -74,7 +74,7 @@ internal sealed class Census(string ownAddress, TimeSpan retryInterval)
     public bool HasAnswered(CensusEntry entry) =>
         entry.Report is { } report && report.HeardBirthId == Self?.Identity?.BirthId;
 
-    /// <summary>Whether this node has joined, and every other has answered or is not waited for any more.</summary>
+    /// <summary>Whether this node has joined, and every other node has responded or is no longer awaited.</summary>
     public bool IsComplete(TimeSpan now) =>
         Self is not null && Others.All(entry => HasAnswered(entry) || now - entry.SeenAt >= SilenceTimeout);
 

@@ -250,7 +250,7 @@ internal sealed class ClusterDiscovery
 
     private string? Lose(CensusEntry self, CensusEntry winner, TimeSpan now)
     {
-        // A node that has not answered yet may serve this node's database.
+        // A node that has not responded yet may serve this node's database.
         IsHeld |= !_hasServed;
         if (!_census.IsComplete(now))
         {

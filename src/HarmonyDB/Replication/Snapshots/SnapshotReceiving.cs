@@ -6,8 +6,8 @@ using SnapshotProgress = HarmonyDB.Client.SnapshotProgress;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// The receiver's side of a snapshot. It takes the chunks in order and has the host write and verify them. Only then
-/// does it tell Raft, which decides whether to install the snapshot; the member's own state is untouched until then.
+/// The receiver's side of a snapshot. It accepts the chunks in order and has the host write and verify them. Only then
+/// does it notify Raft, which decides whether to install the snapshot; the member's own state is untouched until then.
 /// Pure.
 /// </summary>
 /// <remarks>
@@ -28,10 +28,11 @@ internal sealed class SnapshotReceiving
     private Incoming? _incoming;
     private bool _hasFiles;
 
-    // Effects that the host has not reported yet. A transfer begins only without any, so no report is of another.
+    // Effects that the host has not reported yet. A transfer begins only when there are none, so a report never belongs
+    // to an earlier transfer.
     private int _unreported;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates the stream.</summary>
     /// <param name="emit">Takes effects.</param>
     /// <param name="send">Takes messages to members.</param>
     /// <param name="pinTimeout">How long an unfinished snapshot is kept while its sender is silent.</param>
@@ -59,8 +60,8 @@ internal sealed class SnapshotReceiving
     }
 
     /// <summary>
-    /// What the leader is told with each response; null if no snapshot is arriving, or if its sender seems to be gone.
-    /// A new leader begins no transfer of its own while it is told of one.
+    /// The progress reported to the leader with each response; null if no snapshot is arriving, or if its sender seems
+    /// to be gone. A new leader begins no transfer of its own while one is reported.
     /// </summary>
     public SnapshotProgress? Progress(TimeSpan now)
     {
@@ -89,7 +90,7 @@ internal sealed class SnapshotReceiving
 
         if (chunk.Snapshot.Index <= node.Commit)
         {
-            // It brings nothing new. Raft tells the leader so, and replication continues from there.
+            // The snapshot contains nothing new. Raft reports that to the leader, and replication continues from there.
             Answer(chunk, chunk.Offset + chunk.Data.Length, SnapshotStatus.Complete);
             Offer(chunk, node);
             return;
@@ -145,7 +146,7 @@ internal sealed class SnapshotReceiving
         }
     }
 
-    /// <summary>The host has made a store of the snapshot, or could not write or use it.</summary>
+    /// <summary>The host has built a store from the snapshot, or could not write or use it.</summary>
     public void Checked(string? problem, RaftNode node)
     {
         _unreported--;
@@ -171,8 +172,8 @@ internal sealed class SnapshotReceiving
     }
 
     /// <summary>
-    /// Called after each event. Deletes what was received as soon as it will not be installed: Raft did not take it,
-    /// its sender is gone, or the member has caught up by entries.
+    /// Called after each event. Deletes what was received as soon as it will not be installed: Raft rejected it, its
+    /// sender is gone, or the member has caught up by entries.
     /// </summary>
     /// <param name="node">Raft, which has decided about any snapshot that it was offered.</param>
     /// <param name="isInstalling">Whether the snapshot is replacing the store.</param>
@@ -258,7 +259,8 @@ internal sealed class SnapshotReceiving
 
         if (newBytes < 0 || (newBytes == 0 && !chunk.IsLast))
         {
-            // The response to a duplicate may have been lost. While the host writes, its report brings the next one.
+            // The response to a duplicate may have been lost. While the host writes, its report triggers the next
+            // response.
             if (_unreported == 0)
             {
                 Answer(chunk, incoming.WrittenBytes, SnapshotStatus.Receiving);
@@ -267,7 +269,7 @@ internal sealed class SnapshotReceiving
             return;
         }
 
-        // The chunk comes again when the disk has caught up, or when there is a leader to install the snapshot for.
+        // The chunk is resent when the disk has caught up, or when there is a leader to install the snapshot for.
         if (_unreported >= MaxUnreported || (chunk.IsLast && chunk.Term < node.Term && !FollowsLeader(node)))
         {
             return;

@@ -6,7 +6,7 @@ using SnapshotProgress = HarmonyDB.Client.SnapshotProgress;
 namespace HarmonyDB.Replication;
 
 /// <summary>
-/// Which members are receiving a snapshot. They tell the leader, and the leader's report tells the followers. So every
+/// Which members are receiving a snapshot. They report to the leader, whose report informs the followers. So every
 /// member keeps the entries that follow the snapshot, and can continue from it if it is the leader by then. Pure.
 /// </summary>
 /// <param name="pinTimeout">How long a leader remembers a receiver that has become silent.</param>

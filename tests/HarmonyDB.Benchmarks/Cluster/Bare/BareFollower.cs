@@ -2,7 +2,7 @@ using Akka.Actor;
 
 namespace HarmonyDB.Benchmarks.Cluster.Bare;
 
-/// <summary>Flushes each batch, and answers with how many it has.</summary>
+/// <summary>Flushes each batch, and responds with its count.</summary>
 internal sealed class BareFollower : ReceiveActor
 {
     private long _batches;

@@ -4,7 +4,7 @@ using Akka.Actor;
 namespace HarmonyDB.Benchmarks.Cluster.Bare;
 
 /// <summary>
-/// Sends what has gathered to the followers, flushes it meanwhile, and answers when the first of them has it too. One
+/// Sends the pending batch to the followers, flushes it meanwhile, and responds when the first follower has it too. One
 /// batch at a time.
 /// </summary>
 internal sealed class BareLeader : ReceiveActor
@@ -57,7 +57,7 @@ internal sealed class BareLeader : ReceiveActor
         _log.Append(batch);
     }
 
-    /// <summary>A request, and whoever waits for its answer.</summary>
+    /// <summary>A request, and the caller that waits for its response.</summary>
     /// <param name="bytes">Valid until then.</param>
     internal sealed class Put(ReadOnlySequence<byte> bytes)
         : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)

@@ -1,12 +1,12 @@
 namespace HarmonyDB.Benchmarks.Cluster.Load;
 
 /// <summary>
-/// Finds the gRPC status in a header block of an answer. The connection told its peer to keep no dynamic table
+/// Finds the gRPC status in a header block of a response. The connection told its peer to keep no dynamic table
 /// (SETTINGS_HEADER_TABLE_SIZE 0), so every field stands for itself and the rest need not be understood.
 /// </summary>
 internal static class HeaderStatus
 {
-    /// <summary>An answer without a status, or with one that is not understood.</summary>
+    /// <summary>A response without a status, or with one that is not understood.</summary>
     public const int Missing = -1;
 
     private const int HuffmanFlag = 0x80;

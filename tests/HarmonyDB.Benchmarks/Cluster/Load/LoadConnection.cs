@@ -44,7 +44,7 @@ internal sealed class LoadConnection : IDisposable
     private int _unreportedBytes;
     private long _issued;
 
-    // The server takes no more for now: only an answer or a window update changes that.
+    // The server takes no more for now: only a response or a window update changes that.
     private bool _isHeldBack;
 
     /// <summary>Connects.</summary>
@@ -65,7 +65,7 @@ internal sealed class LoadConnection : IDisposable
     /// <summary>Calls that ended otherwise, by what they ended with.</summary>
     public SortedDictionary<string, long> Failures { get; } = [];
 
-    /// <summary>Makes calls until the end, and waits for the answers to the last ones.</summary>
+    /// <summary>Makes calls until the end, and waits for the responses to the last ones.</summary>
     /// <param name="begin">From when on calls are counted, by <see cref="Stopwatch.GetTimestamp"/>.</param>
     /// <param name="end">When calls end.</param>
     public void Run(long begin, long end)
@@ -105,7 +105,7 @@ internal sealed class LoadConnection : IDisposable
         "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.CopyTo(_output);
         _outputLength = 24;
 
-        // No pushes, no dynamic table in answers, and windows that never fill.
+        // No pushes, no dynamic table in responses, and windows that never fill.
         ReadOnlySpan<(ushort Id, uint Value)> settings = [(1, 0), (2, 0), (4, WindowBytes)];
         var payload = Frame(settings.Length * 6, type: 4, flags: 0, stream: 0);
         foreach (var (id, value) in settings)

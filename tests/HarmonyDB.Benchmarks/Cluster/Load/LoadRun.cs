@@ -15,7 +15,7 @@ internal static class LoadRun
     /// </summary>
     public static TimeSpan WarmUpDuration { get; } = TimeSpan.FromSeconds(20) / (1 + Warmup);
 
-    /// <summary>As much load, which nobody measures.</summary>
+    /// <summary>The same load, unmeasured.</summary>
     public static void WarmUp(IServerCluster cluster, Workload workload) =>
         Measure(cluster, workload, WarmUpDuration, seed: 0);
 

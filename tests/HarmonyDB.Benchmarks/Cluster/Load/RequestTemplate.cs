@@ -34,7 +34,7 @@ internal sealed class RequestTemplate
     /// <summary>Length of the message with its gRPC prefix.</summary>
     public int LengthBytes => _frame.Length;
 
-    /// <summary>An answer that is shorter lacks what was asked for.</summary>
+    /// <summary>A response that is shorter lacks what was asked for.</summary>
     public int AnswerBytesMinimum { get; }
 
     /// <summary>Puts of a value.</summary>

@@ -12,13 +12,13 @@ internal sealed record Workload
     /// <summary>Whether each key is asked for once, in order; the load ends with the last one.</summary>
     public bool InOrder { get; init; }
 
-    /// <summary>Requests under way at once, over all connections.</summary>
+    /// <summary>Requests in flight at once, over all connections.</summary>
     public required int InFlight { get; init; }
 
     /// <summary>
-    /// Requests per second that are due whether or not answers come (an open loop: latency counts from when a request
+    /// Requests per second that are due whether or not responses come (an open loop: latency counts from when a request
     /// was due, so a server that stalls cannot slow the clients that would have seen it); 0 for the next request with
-    /// each answer.
+    /// each response.
     /// </summary>
     public double PerSecond { get; init; }
 
