@@ -1,8 +1,8 @@
 namespace HarmonyDB.Model;
 
 /// <summary>
-/// How far the exploration goes. Within these bounds it takes every interleaving; what lies beyond one is not looked
-/// at. A fault that a budget bounds may happen so often on the way to any one state.
+/// How far the exploration goes. Within these bounds it takes every interleaving; states beyond them are not explored.
+/// A fault that a budget bounds may happen so often on the way to any one state.
 /// </summary>
 internal sealed record Bounds
 {

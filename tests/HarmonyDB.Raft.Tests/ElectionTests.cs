@@ -25,7 +25,7 @@ public sealed class ElectionTests
         cluster[1].HoldDisk = true;
         cluster[1].AdvanceToDeadline();
 
-        // The requests wait for its disk. Were its term to move on meanwhile, none of them would ever be answered in
+        // The requests wait for its disk. Were its term to move on meanwhile, none of them would ever get a response in
         // time.
         cluster[1].Advance(TimeSpan.FromMilliseconds(900));
         Assert.Equal((Role.Candidate, new Term(1)), (cluster[1].Node.Role, cluster[1].Node.Term));

@@ -517,7 +517,7 @@ public sealed class RemoteClientTests : ClientContractTests
             var attempts = 0;
             do
             {
-                // On a machine that stalls for a moment the time may be over before the node has answered.
+                // On a machine that stalls for a moment the time may be over before the node has responded.
                 refused = await Assert.ThrowsAsync<RequestTimeoutException>(async () =>
                     await client.WatchAsync(new WatchRequest(Bytes("a"))).GetAsyncEnumerator().MoveNextAsync());
             }

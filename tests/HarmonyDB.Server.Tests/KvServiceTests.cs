@@ -9,7 +9,7 @@ using SortTarget = HarmonyDB.Server.Etcd.RangeRequest.Types.SortTarget;
 
 namespace HarmonyDB.Server.Tests;
 
-/// <summary>Every field of the KV service reaches the database, and every answer its client.</summary>
+/// <summary>Every field of the KV service reaches the database, and every response reaches its client.</summary>
 public sealed class KvServiceTests : ServerFixture
 {
     private static readonly ByteString Key = ByteString.CopyFromUtf8("a");

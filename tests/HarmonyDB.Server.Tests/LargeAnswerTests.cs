@@ -159,7 +159,7 @@ public sealed class LargeAnswerTests : IClassFixture<LargeAnswerTests.FullNode>
     [InlineData(RangeSortTarget.Value, RangeSortOrder.None)]
     public async Task S1_ASortedReadWithALimit_TakesMemoryForTheLimitOnly(RangeSortTarget target, RangeSortOrder order)
     {
-        // Three keys sorted and answered take 3.3 KB at most; all 2,500 sorted take 800 KB.
+        // A sorted response of three keys takes 3.3 KB at most; all 2,500 sorted take 800 KB.
         var request = new Db.RangeRequest("k"u8.ToArray(), "l"u8.ToArray()) { SortTarget = target, SortOrder = order };
         var all = await _full.Node!.Database.RangeAsync(request);
         using var share = new AnswerBudget(4 * 1024).Begin();

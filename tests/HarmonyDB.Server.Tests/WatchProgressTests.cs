@@ -39,7 +39,7 @@ public sealed class WatchProgressTests : ServerFixture
         Assert.True(await next);
         Assert.True(watch.Current.IsProgress);
 
-        // What was answered is not asked for again.
+        // A request that got its response is not repeated.
         next = watch.MoveNextAsync().AsTask();
         second.Answers.Writer.Complete(new RequestTimeoutException("The node makes its store anew."));
         var third = await _opened.Reader.ReadAsync();

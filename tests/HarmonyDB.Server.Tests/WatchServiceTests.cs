@@ -385,7 +385,7 @@ public sealed class WatchServiceTests : ServerFixture
         using var stream = await OpenAsync();
         for (var i = 0; i < count; i++)
         {
-            // Every other one cannot be, and is answered without a watch of its own.
+            // Every second watch is invalid, and gets a response without being created.
             var request = Create(i % 2 == 0 ? $"{i}" : "b", watchId: i + 1);
             request.CreateRequest.RangeEnd = ByteString.CopyFromUtf8(i % 2 == 0 ? "" : "a");
             await stream.WriteAsync(request);

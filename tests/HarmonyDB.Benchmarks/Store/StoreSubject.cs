@@ -39,7 +39,7 @@ internal abstract class StoreSubject
     /// <summary>Moves a cursor over all entries, and reads 8 bytes of each value.</summary>
     public abstract Timing ScanByCursor();
 
-    /// <summary>Removes the file and what lies beside it.</summary>
+    /// <summary>Removes the file and its companion files.</summary>
     public void Delete()
     {
         var folder = System.IO.Path.GetDirectoryName(Path)!;

@@ -7,7 +7,7 @@ namespace HarmonyDB.Faults.DiskStall;
 /// <summary>Separates the elections that a late timer on any node explains from the unexplained ones.</summary>
 internal static partial class ElectionCauses
 {
-    // Two of the longest election timeouts: one until a leader is missed, one for an election that nobody won.
+    // Two of the longest election timeouts: one until a leader is missed, one for an election without a winner.
     private static readonly TimeSpan Before = TimeSpan.FromMilliseconds(1200);
 
     /// <summary>Counts the terms whose campaign no late timer explains.</summary>

@@ -5,7 +5,7 @@ namespace HarmonyDB.Faults.FlushOrder;
 /// <summary>
 /// Proves from traces that no write was acknowledged before it was durable: for each acknowledged put, the log entry
 /// with its token must have been written and flushed on a majority of the nodes, and on the leader if it is the leader
-/// that answers, before the first byte of the response was sent.
+/// that responds, before the first byte of the response was sent.
 /// </summary>
 internal static class FlushOrderChecker
 {
@@ -60,7 +60,7 @@ internal static class FlushOrderChecker
             return $"{put.Token}: answered by {answering.Name} when {durable} of {nodes.Count} nodes had flushed it";
         }
 
-        // A majority without the leader commits an entry too, but the leader applies, and so answers, only what is
+        // A majority without the leader commits an entry too, but the leader applies, and so acknowledges, only what is
         // durable in its own log.
         return answering.Name != leader || (answering.TryGetDurable(put.Token, out var own) && own <= answered)
             ? null

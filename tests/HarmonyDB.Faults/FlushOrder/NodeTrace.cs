@@ -5,7 +5,7 @@ using HarmonyDB.Server.Etcd;
 namespace HarmonyDB.Faults.FlushOrder;
 
 /// <summary>
-/// What one node did to its log and when it answered clients, read from the trace of its system calls.
+/// What one node did to its log and when it responded to clients, read from the trace of its system calls.
 /// </summary>
 internal sealed class NodeTrace
 {
@@ -108,8 +108,7 @@ internal sealed class NodeTrace
     }
 
     /// <summary>
-    /// When this node began to send the response to the put that had this revision; false when another node answered
-    /// it.
+    /// When this node began to send the response to the put that had this revision; false when another node responded.
     /// </summary>
     public bool TryGetAnswered(long revision, out long microseconds) =>
         _answers.TryGetValue(revision, out microseconds);

@@ -24,7 +24,7 @@ internal static class Tracer
 
     /// <summary>The command that a node is run under.</summary>
     /// <param name="folder">The node's directory, where the trace goes.</param>
-    /// <param name="calls">What to trace beside writes, flushes and answers.</param>
+    /// <param name="calls">What to trace besides writes, flushes and responses.</param>
     /// <param name="more">More arguments for strace.</param>
     public static IReadOnlyList<string> Command(string folder, string calls = "", params ReadOnlySpan<string> more) =>
     [

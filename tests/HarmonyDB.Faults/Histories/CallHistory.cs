@@ -27,6 +27,6 @@ internal sealed class CallHistory
         }
     }
 
-    /// <summary>Counts a write that was answered.</summary>
+    /// <summary>Counts a write that was acknowledged.</summary>
     public void CountAnsweredWrite() => Interlocked.Increment(ref _answered);
 }

@@ -35,7 +35,7 @@ internal sealed class Compactor : IAsyncDisposable
     /// </summary>
     public long Revision { get; private set; }
 
-    /// <summary>How many compactions were answered.</summary>
+    /// <summary>How many compactions were acknowledged.</summary>
     public int Count { get; private set; }
 
     /// <summary>A response that a watcher that keeps up must never receive; null if there was none.</summary>

@@ -7,7 +7,7 @@ namespace HarmonyDB.Faults.Histories;
 /// <param name="id">The lease.</param>
 /// <param name="timeToLive">What was granted.</param>
 /// <param name="granted">When the granting began.</param>
-/// <param name="answered">When it was answered.</param>
+/// <param name="answered">When the response arrived.</param>
 internal sealed class LeaseRecord(long id, TimeSpan timeToLive, long granted, long answered)
 {
     private readonly Lock _gate = new();
@@ -19,14 +19,14 @@ internal sealed class LeaseRecord(long id, TimeSpan timeToLive, long granted, lo
     public TimeSpan TimeToLive { get; } = timeToLive;
 
     /// <summary>
-    /// When the last renewal that was answered began: until one time to live after it, the lease must be there.
+    /// When the last renewal that was acknowledged began: until one time to live after it, the lease must be there.
     /// </summary>
     public long Renewed { get; private set; } = granted;
 
     /// <summary>When the last renewal ended, acknowledged or not: the lease was not extended after that.</summary>
     public long LetGo { get; private set; } = answered;
 
-    /// <summary>Renewals that were answered.</summary>
+    /// <summary>Renewals that were acknowledged.</summary>
     public int Renewals { get; private set; }
 
     /// <summary>Whether its client ended it itself, or tried to.</summary>

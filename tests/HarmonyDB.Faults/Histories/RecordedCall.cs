@@ -16,7 +16,7 @@ internal sealed class RecordedCall(long id, long begin)
     /// <summary>When it began.</summary>
     public long Begin { get; } = begin;
 
-    /// <summary>When the response was there; the end of time if none came.</summary>
+    /// <summary>When the response arrived; the end of time if none came.</summary>
     public long End { get; private set; } = long.MaxValue;
 
     /// <summary>What it compares.</summary>
@@ -63,7 +63,7 @@ internal sealed class RecordedCall(long id, long begin)
     /// <summary>Whether it must be explained by one order of all calls that respects their times.</summary>
     public bool IsLinearizable => Outcome == CallOutcome.Answered && !IsSerializable && AsOf == Newest;
 
-    /// <summary>It was answered.</summary>
+    /// <summary>Records the response.</summary>
     public void Answer(bool succeeded, long revision, IReadOnlyList<KeyVersion> seen, long end)
     {
         (Outcome, Succeeded, Revision, Seen, End) = (CallOutcome.Answered, succeeded, revision, seen, end);

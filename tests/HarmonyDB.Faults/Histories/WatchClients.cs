@@ -49,7 +49,7 @@ internal sealed class WatchClients : IAsyncDisposable
     /// <summary>Those that watched until they were stopped.</summary>
     public IReadOnlySet<WatchRecord> Running => _running;
 
-    /// <summary>Waits until each that still watches was told the last of its events up to a revision.</summary>
+    /// <summary>Waits until each active watcher has received the last of its events up to a revision.</summary>
     /// <param name="history">All events.</param>
     /// <param name="longest">The timeout; a watcher that is still behind then fails the later check.</param>
     /// <param name="cancellationToken">Ends it.</param>

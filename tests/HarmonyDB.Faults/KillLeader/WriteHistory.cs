@@ -20,7 +20,7 @@ internal sealed class WriteHistory
     public int UnknownCount =>
         Volatile.Read(ref _begun) - Volatile.Read(ref _refused) - Volatile.Read(ref _acknowledged);
 
-    /// <summary>Records a write before it is sent: unknown until the response is there.</summary>
+    /// <summary>Records a write before it is sent: unknown until the response arrives.</summary>
     public void Begin(string key, string value)
     {
         if (!_writes.TryAdd(key, new Write(value, WriteOutcome.Unknown, 0)))

@@ -115,7 +115,7 @@ internal sealed class LifecycleNode(IServiceProvider services)
         }
     }
 
-    // A database serves if it answers a linearizable read, whatever its health check says.
+    // A database is serving if it completes a linearizable read, whatever its health check says.
     private async Task ProbeServiceAsync()
     {
         for (ulong last = 0; ; await Task.Delay(ProbeInterval))

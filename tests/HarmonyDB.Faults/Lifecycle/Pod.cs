@@ -22,7 +22,7 @@ internal sealed class Pod(string name, string root) : IDisposable
     /// <summary>Whether it runs and has joined an Akka.Cluster.</summary>
     public bool IsUp => IsRunning && Process!["up"] > 0;
 
-    /// <summary>Whether a readiness probe passes: ASP.NET Core answers 200 unless the check is Unhealthy.</summary>
+    /// <summary>Whether a readiness probe passes: ASP.NET Core returns 200 unless the check is Unhealthy.</summary>
     public bool IsReady => IsRunning && _health.Split(' ')[0] is "Healthy" or "Degraded";
 
     public void Start(int seed, Action<string[]> record)

@@ -8,7 +8,7 @@ namespace HarmonyDB.Faults.Registers;
 /// </summary>
 internal static class Judgement
 {
-    /// <summary>With fewer answered calls, a run proves nothing.</summary>
+    /// <summary>With fewer completed calls, a run proves nothing.</summary>
     public const int AnsweredMinimum = 100;
 
     /// <summary>Reads all nodes, judges the histories, prints the figures and the verdict.</summary>

@@ -21,7 +21,7 @@ internal sealed class RegisterCall(int register, long value, long begin)
     public long Begin { get; } = begin;
 
     /// <summary>
-    /// When the response was there; the end of time for a write without a response, which may have happened or may yet.
+    /// When the response arrived; the end of time for a write without a response, which may have happened or may yet.
     /// </summary>
     public long End { get; private set; } = long.MaxValue;
 
@@ -45,7 +45,7 @@ internal sealed class RegisterCall(int register, long value, long begin)
     /// <summary>It was a write, and made this revision.</summary>
     /// <param name="revision">The revision.</param>
     /// <param name="saw">What it took the place of; <see cref="ClientOperation.SawNothing"/> if it did not ask.</param>
-    /// <param name="end">When the response was there.</param>
+    /// <param name="end">When the response arrived.</param>
     public void Wrote(long revision, long saw, long end) => (Revision, Saw, End) = (revision, saw, end);
 
     /// <summary>It did not happen.</summary>

@@ -12,7 +12,7 @@ internal sealed class RegisterHistory
     private readonly List<RegisterCall> _calls = [];
     private long _lastValue;
 
-    /// <summary>Number of calls that were answered.</summary>
+    /// <summary>Number of calls that got a response.</summary>
     public int AnsweredCount
     {
         get

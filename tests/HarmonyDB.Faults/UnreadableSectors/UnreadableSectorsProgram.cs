@@ -7,9 +7,9 @@ using HarmonyDB.Testing;
 namespace HarmonyDB.Faults.UnreadableSectors;
 
 /// <summary>
-/// <c>unreadable-sectors</c> (B24): a real device cannot read any more what lies behind its first part, where the rest
-/// of a store is. Touched in a mapping, that would end the process. Each record is read right or refused, and salvage
-/// saves those that can be read.
+/// <c>unreadable-sectors</c> (B24): a real device can no longer read beyond its first region, where the rest of a store
+/// is. Touched in a mapping, that would end the process. Each record is read right or refused, and salvage saves those
+/// that can be read.
 /// </summary>
 internal static class UnreadableSectorsProgram
 {

@@ -11,8 +11,8 @@ using HarmonyDB.Storage.Tree;
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// Where clients reach a node: collects their requests, proposes it in batches, asks one read index for all reads that
-/// wait, and answers. What was proposed is never proposed again, by anyone, unless it is a request of a session.
+/// Where clients reach a node: collects their requests, proposes them in batches, requests one read index for all reads
+/// that wait, and responds. What was proposed is never proposed again, by anyone, unless it is a request of a session.
 /// </summary>
 internal sealed class FrontDoor
 {

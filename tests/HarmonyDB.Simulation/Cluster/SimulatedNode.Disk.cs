@@ -45,8 +45,7 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// An operator empties the directory, if there is one, and has the node join the cluster: it starts as soon as it
-    /// is told to.
+    /// An operator empties the directory, if there is one, and has the node join the cluster: it starts on request.
     /// </summary>
     public void SetUp()
     {

@@ -90,8 +90,8 @@ internal sealed class Operators(ClusterSimulation simulation)
     }
 
     /// <summary>
-    /// Everything is well and has been for a while: what was asked must have been answered, and what was done must have
-    /// lasted.
+    /// The cluster has been healthy for a while: every request must have a response, and every completed change must
+    /// have lasted.
     /// </summary>
     public void CheckAnswers()
     {

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Simulation;
 
 /// <summary>
-/// The search of Wing and Gong: place an operation that could be next, continue with the rest, and take it back if that
+/// The search of Wing and Gong: place an operation that could be next, continue with the rest, and backtrack if that
 /// leads nowhere. With Lowe's memory: a set of placed operations and a state that led nowhere once are not gone into
 /// again. One use.
 /// </summary>

@@ -397,7 +397,7 @@ public sealed class ClientSessionTests : ClientScenario
     private static (ulong Id, ulong Sequence, ulong AnsweredThrough) Session(Command command) =>
         (command.Session.Id, command.Session.Sequence, command.Session.AnsweredThrough);
 
-    // The first request, answered; the session is there.
+    // Completes the first request, so that the session exists.
     private void Register()
     {
         Follow(term: 2);

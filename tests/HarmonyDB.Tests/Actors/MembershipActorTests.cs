@@ -11,7 +11,7 @@ using Xunit;
 namespace HarmonyDB.Tests.Actors;
 
 /// <summary>
-/// Changes of the members on their way to the leader: forwarded once, retried only when nothing happened, answered by
+/// Changes of the members on their way to the leader: forwarded once, retried only when nothing happened, completed by
 /// the deadline.
 /// </summary>
 public sealed class MembershipActorTests : TestKit
@@ -152,7 +152,7 @@ public sealed class MembershipActorTests : TestKit
     {
         _members.Tell(new SubmitChange(Change, Timeout), TestActor);
 
-        // Its mailbox is in order, a stop is not: once this one is answered the change is there.
+        // Its mailbox is in order, a stop is not: once this one gets its response, the change has arrived.
         _members.Tell(new ForwardedChange(0xBAD, 1, Change), _peer.Ref);
         Forwarded();
         Sys.Stop(_members);

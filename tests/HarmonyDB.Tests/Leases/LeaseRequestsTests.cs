@@ -89,7 +89,7 @@ public sealed class LeaseRequestsTests
         _questions.Proved(Now);
         Assert.Equal([(1UL, LeaseOutcome.Found), (2UL, LeaseOutcome.Found)], Answers());
 
-        // Its answer may have been lost.
+        // Its response may have been lost.
         Ask(1, 7);
         _questions.ProofBegun();
         _questions.Proved(Now);

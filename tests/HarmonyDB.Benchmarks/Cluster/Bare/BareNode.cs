@@ -12,9 +12,9 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace HarmonyDB.Benchmarks.Cluster.Bare;
 
 /// <summary>
-/// What Kestrel, Akka.Remote and the disk take of a put, without any database: a request's bytes go to the other
-/// members, and are answered when two of three files have flushed them. Nothing is decoded, agreed on, applied or kept.
-/// It is to a cluster what a loop of write and flush is to the log.
+/// What Kestrel, Akka.Remote and the disk cost per put, without any database: a request's bytes go to the other
+/// members, and are acknowledged when two of three files have flushed them. Nothing is decoded, agreed on, applied or
+/// kept. It is to a cluster what a loop of write and flush is to the log.
 /// </summary>
 internal static class BareNode
 {

@@ -1,7 +1,7 @@
 namespace HarmonyDB.Benchmarks.Cluster.Load;
 
 /// <summary>
-/// Finds the gRPC status in a header block of a response. The connection told its peer to keep no dynamic table
+/// Finds the gRPC status in a header block of a response. The connection instructed its peer to keep no dynamic table
 /// (SETTINGS_HEADER_TABLE_SIZE 0), so every field stands for itself and the rest need not be understood.
 /// </summary>
 internal static class HeaderStatus
