@@ -95,7 +95,7 @@ try
             return await ClusterScorecard.RunAsync(
                 only, arguments.Options.Where(option => option.Key != "--only"), args.Contains(Check));
         case RequestsBenchmark.Verb:
-            StopInGoodOrder();
+            StopGracefully();
             return await RequestsBenchmark.RunAsync(
                 new RequestsBenchmarkOptions(
                     TimeSpan.FromSeconds(arguments.Number("--seconds", 5, 1, 3600)),
@@ -106,14 +106,14 @@ try
                     args.Contains(Check)),
                 stopping.Token);
         case ClientsBenchmark.Verb:
-            StopInGoodOrder();
+            StopGracefully();
             return await new ClientsBenchmark(
                 only,
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 3, 1, 3600)),
                 arguments.Number("--rounds", 3, 1, 1_000))
                 .RunAsync(arguments.Text("--of", "etcd,this").Split(','), args.Contains(Check), stopping.Token);
         case "builds":
-            StopInGoodOrder();
+            StopGracefully();
             return await new BuildsBenchmark(
                 new StandardLoads(arguments.Number("--value-bytes", 256, 0, 1 << 20), only),
                 TimeSpan.FromSeconds(arguments.Number("--seconds", 2, 1, 3600)),
@@ -156,13 +156,13 @@ try
             return await BulkElections.RunAsync(
                 arguments.Number("--mib", 5 << 10, 64, 1 << 20), args.Contains(Check), stopping.Token);
         case CollectionsBenchmark.Verb:
-            StopInGoodOrder();
+            StopGracefully();
             return await new CollectionsBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
         case "journal":
-            StopInGoodOrder();
+            StopGracefully();
             return await new JournalBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
         case LargeJournalBenchmark.Verb:
-            StopInGoodOrder();
+            StopGracefully();
             using (var large = new LargeJournalBenchmark(arguments, stopping.Token))
             {
                 return await large.RunAsync(args.Contains(Check));
@@ -171,7 +171,7 @@ try
         case JournalNode.Verb:
             return await JournalNode.RunAsync(arguments);
         case ProjectionsBenchmark.Verb:
-            StopInGoodOrder();
+            StopGracefully();
             return await new ProjectionsBenchmark(arguments, only, stopping.Token).RunAsync(args.Contains(Check));
         case ProjectionNode.Verb:
             return await ProjectionNode.RunAsync(
@@ -229,7 +229,7 @@ catch (Exception exception)
 }
 
 // Suspended servers would not notice that this process has exited.
-void StopInGoodOrder() => Console.CancelKeyPress += (_, pressed) =>
+void StopGracefully() => Console.CancelKeyPress += (_, pressed) =>
 {
     pressed.Cancel = true;
     stopping.Cancel();

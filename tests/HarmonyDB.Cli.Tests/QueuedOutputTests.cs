@@ -6,7 +6,7 @@ namespace HarmonyDB.Cli.Tests;
 
 public sealed class QueuedOutputTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(30);
 
     [Fact]
     public void Write_WhileTheOutputIsBlocked_KeepsWhatFitsAndCountsTheRest()
@@ -24,7 +24,7 @@ public sealed class QueuedOutputTests
         string line = new('x', (QueuedOutput.MaxQueuedCharacters / 4) - 1);
 
         output.WriteLine("first");
-        Assert.True(entered.Wait(Patience));
+        Assert.True(entered.Wait(WaitLimit));
         for (int i = 0; i < 10; i++)
         {
             output.WriteLine(line);
@@ -32,7 +32,7 @@ public sealed class QueuedOutputTests
 
         Assert.False(output.Drain(TimeSpan.Zero));
         unblocked.Set();
-        Assert.True(output.Drain(Patience));
+        Assert.True(output.Drain(WaitLimit));
         Assert.Equal(
             ["first", line, line, line, line, "[WARNING] 6 lines were dropped because this output was blocked.", ""],
             written.ToString().Split('\n'));

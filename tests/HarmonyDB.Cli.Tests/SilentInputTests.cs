@@ -8,7 +8,7 @@ namespace HarmonyDB.Cli.Tests;
 /// <summary>A standard input that stays silent, like an idle user or an idle pipe.</summary>
 public sealed class SilentInputTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(30);
 
     private readonly SilentStream _input = new();
 
@@ -20,7 +20,7 @@ public sealed class SilentInputTests : IDisposable
     public async Task Command_Interrupted_Ends(params string[] arguments)
     {
         var run = new CommandRun { ByteInput = _input, Stopping = _input.Waiting.Token };
-        await Task.Run(() => run.RunAsync(arguments)).WaitAsync(Patience);
+        await Task.Run(() => run.RunAsync(arguments)).WaitAsync(WaitLimit);
 
         Assert.Equal((ExitCode.Interrupted, "error: interrupted\n"), (run.ExitCode, run.Error));
     }
@@ -36,7 +36,7 @@ public sealed class SilentInputTests : IDisposable
         {
             var run = new CommandRun { ByteInput = _input, Stopping = _input.Waiting.Token };
             await Task.Run(() => run.RunAsync(
-                ["store", tool, Path.Combine(folder.FullName, "new.hdb"), "-", .. options])).WaitAsync(Patience);
+                ["store", tool, Path.Combine(folder.FullName, "new.hdb"), "-", .. options])).WaitAsync(WaitLimit);
 
             Assert.Equal((ExitCode.Interrupted, "error: interrupted\n"), (run.ExitCode, run.Error));
             Assert.DoesNotContain(folder.GetFiles(), file => file.Extension != ".lock");
@@ -61,7 +61,7 @@ public sealed class SilentInputTests : IDisposable
 
             var run = new CommandRun { ByteInput = _input, Stopping = _input.Waiting.Token };
             await Task.Run(() => run.RunAsync("store", "restore", Path.Combine(folder.FullName, "new.hdb"), "-"))
-                .WaitAsync(Patience);
+                .WaitAsync(WaitLimit);
 
             Assert.Equal((ExitCode.Interrupted, "error: interrupted\n"), (run.ExitCode, run.Error));
             Assert.Contains("restored to", run.Output, StringComparison.Ordinal);

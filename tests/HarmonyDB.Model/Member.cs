@@ -95,7 +95,7 @@ internal sealed class Member
         Carry(action, message, effects);
         while (Node.HasReady)
         {
-            CarryOut(Node.TakeReady(), effects);
+            Execute(Node.TakeReady(), effects);
         }
         _incoming = null;
         new MemberView(this).CheckAfter(before, isRestarted: action.Kind == MemberActionKind.Crash);
@@ -164,7 +164,7 @@ internal sealed class Member
         Node = Start();
     }
 
-    private void CarryOut(Ready ready, MemberEffects effects)
+    private void Execute(Ready ready, MemberEffects effects)
     {
         foreach (var message in ready.Messages)
         {

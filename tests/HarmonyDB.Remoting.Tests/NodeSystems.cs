@@ -9,7 +9,7 @@ namespace HarmonyDB.Remoting.Tests;
 
 /// <summary>A base for tests of ActorSystems that are configured as a node's.</summary>
 public abstract class NodeSystems()
-    : Akka.TestKit.Xunit2.TestKit($"akka.test.single-expect-default = {RemoteSystem.Patience.TotalSeconds}s")
+    : Akka.TestKit.Xunit2.TestKit($"akka.test.single-expect-default = {RemoteSystem.WaitLimit.TotalSeconds}s")
 {
     private readonly List<ActorSystem> _systems = [];
 

@@ -73,7 +73,7 @@ public sealed class ReconnectTests : Akka.TestKit.Xunit2.TestKit
                 await FishForMessageAsync<ActorIdentity>(
                     identity => identity.Subject?.Path.Uid == probe.Path.Uid, TimeSpan.FromMilliseconds(200));
             });
-            Shutdown(peer, RemoteSystem.Patience, verifySystemShutdown: true);
+            Shutdown(peer, RemoteSystem.WaitLimit, verifySystemShutdown: true);
         }
 
         var nobody = Sys.ActorSelection($"akka.tcp://peer@127.0.0.1:{peerPort}/user/nobody");

@@ -10,7 +10,7 @@ namespace HarmonyDB.Remoting.Tests;
 internal static class RemoteSystem
 {
     /// <summary>For what takes its time on a busy machine, wherever that time is not what is tested.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(1);
 
     public static Config Config(int port = 0, string more = "") => ConfigurationFactory.ParseString($$"""
         akka {
@@ -34,7 +34,7 @@ internal static class RemoteSystem
               acceptable-heartbeat-pause = 10s
             }
           }
-          test { single-expect-default = {{Patience.TotalSeconds}}s, filter-leeway = {{Patience.TotalSeconds}}s }
+          test { single-expect-default = {{WaitLimit.TotalSeconds}}s, filter-leeway = {{WaitLimit.TotalSeconds}}s }
         }
         """).WithFallback(ConfigurationFactory.ParseString(more));
 

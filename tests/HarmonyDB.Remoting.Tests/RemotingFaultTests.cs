@@ -33,7 +33,7 @@ public sealed class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
         old.Tell("heard", TestActor);
         before.ExpectMsg("heard");
 
-        Shutdown(peer, RemoteSystem.Patience, verifySystemShutdown: true);
+        Shutdown(peer, RemoteSystem.WaitLimit, verifySystemShutdown: true);
         ExpectTerminated(old);
         var after = CreateTestProbe(Peer(port), "probe");
         AwaitAssert(
@@ -42,7 +42,7 @@ public sealed class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
                 selection.Tell("after", TestActor);
                 after.ExpectMsg("after", TimeSpan.FromMilliseconds(100));
             },
-            RemoteSystem.Patience);
+            RemoteSystem.WaitLimit);
 
         old.Tell("to the dead", TestActor);
         selection.Tell("to the living", TestActor);
@@ -56,7 +56,7 @@ public sealed class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
     {
         var peer = Peer();
         var path = RemoteSystem.PathOf(peer, "/user/anybody");
-        Shutdown(peer, RemoteSystem.Patience, verifySystemShutdown: true);
+        Shutdown(peer, RemoteSystem.WaitLimit, verifySystemShutdown: true);
         Sys.EventStream.Subscribe(TestActor, typeof(DeadLetter));
 
         Sys.ActorSelection(path).Tell("lost", TestActor);
@@ -84,7 +84,7 @@ public sealed class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
         {
             stranger.Send(Encoding.Latin1.GetBytes(says));
             stranger.Shutdown(SocketShutdown.Send);
-            stranger.ReceiveTimeout = (int)RemoteSystem.Patience.TotalMilliseconds;
+            stranger.ReceiveTimeout = (int)RemoteSystem.WaitLimit.TotalMilliseconds;
             Assert.Equal(0, ReceiveOrReset(stranger));
         }
 
@@ -159,10 +159,10 @@ public sealed class RemotingFaultTests : Akka.TestKit.Xunit2.TestKit
     {
         foreach (var peer in _peers)
         {
-            Shutdown(peer, RemoteSystem.Patience);
+            Shutdown(peer, RemoteSystem.WaitLimit);
         }
 
-        Shutdown(RemoteSystem.Patience, verifySystemShutdown: true);
+        Shutdown(RemoteSystem.WaitLimit, verifySystemShutdown: true);
     }
 
     private ActorSystem Peer(int port = 0, string more = "")

@@ -69,11 +69,11 @@ public sealed class RemotingTests : Akka.TestKit.Xunit2.TestKit
 
     protected override void AfterAll()
     {
-        Shutdown(_peer, RemoteSystem.Patience, verifySystemShutdown: true);
-        Shutdown(RemoteSystem.Patience, verifySystemShutdown: true);
+        Shutdown(_peer, RemoteSystem.WaitLimit, verifySystemShutdown: true);
+        Shutdown(RemoteSystem.WaitLimit, verifySystemShutdown: true);
     }
 
     private IActorRef Resolve() =>
-        Sys.ActorSelection(RemoteSystem.PathOf(_peer, "/system/probe")).ResolveOne(RemoteSystem.Patience).GetAwaiter()
+        Sys.ActorSelection(RemoteSystem.PathOf(_peer, "/system/probe")).ResolveOne(RemoteSystem.WaitLimit).GetAwaiter()
             .GetResult();
 }

@@ -135,8 +135,8 @@ public sealed class TlsTests : Akka.TestKit.Xunit2.TestKit
 
     protected override void AfterAll()
     {
-        _peers.ForEach(p => Shutdown(p, RemoteSystem.Patience));
-        Shutdown(RemoteSystem.Patience, verifySystemShutdown: true);
+        _peers.ForEach(p => Shutdown(p, RemoteSystem.WaitLimit));
+        Shutdown(RemoteSystem.WaitLimit, verifySystemShutdown: true);
     }
 
     private ActorSystem Peer(string tls, string more = "")
@@ -150,7 +150,7 @@ public sealed class TlsTests : Akka.TestKit.Xunit2.TestKit
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
         {
-            ReceiveTimeout = (int)RemoteSystem.Patience.TotalMilliseconds,
+            ReceiveTimeout = (int)RemoteSystem.WaitLimit.TotalMilliseconds,
         };
         socket.Connect(IPAddress.Loopback, RemoteSystem.AddressOf(system).Port!.Value);
         return socket;

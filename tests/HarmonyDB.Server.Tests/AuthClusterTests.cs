@@ -38,7 +38,7 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
             EtcdClient client = second.Connect(user);
             await AssertSameAsync(second, client);
 
-            using var deadline = new CancellationTokenSource(Patience);
+            using var deadline = new CancellationTokenSource(WaitLimit);
             await using var watch = client.WatchAsync(new() { Key = Bytes("k") }).GetAsyncEnumerator(deadline.Token);
             Assert.True(await watch.MoveNextAsync());
 
@@ -129,7 +129,7 @@ public sealed class AuthClusterTests(AuthNode first) : IClassFixture<AuthNode>
 
     private static async Task UntilAsync(Func<Task<bool>> condition)
     {
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitLimit);
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(25));
         while (!await condition())
         {

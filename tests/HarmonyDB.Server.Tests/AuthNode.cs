@@ -13,7 +13,7 @@ namespace HarmonyDB.Server.Tests;
 /// </summary>
 public sealed class AuthNode : IAsyncLifetime
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(60);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("harmony-auth-");
     private readonly List<EtcdClient> _clients = [];
@@ -107,8 +107,8 @@ public sealed class AuthNode : IAsyncLifetime
             Endpoints = [(url ?? Url).ToString()],
             Credentials = user is null ? null : new UserCredentials(user, password ?? PasswordOf(user)),
             Tls = tls,
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         }));
         return _clients[^1];
     }

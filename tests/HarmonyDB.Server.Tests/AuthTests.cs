@@ -27,8 +27,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
     private const string BadToken = "etcdserver: invalid auth token";
     private const string BadPassword = "etcdserver: authentication failed, invalid user ID or password";
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
-    private readonly CancellationTokenSource _deadline = new(Patience);
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = WaitLimit };
+    private readonly CancellationTokenSource _deadline = new(WaitLimit);
 
     public void Dispose()
     {
@@ -39,7 +39,7 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
     [Fact]
     public async Task Cve202633413_WithoutALogin_EveryMethodButTheOpenOnesIsRejected()
     {
-        string[] paths = [.. EtcdApi.CreateMethods(node.Database, new Db.AnswerBudget(1 << 20), Patience).ServedPaths];
+        string[] paths = [.. EtcdApi.CreateMethods(node.Database, new Db.AnswerBudget(1 << 20), WaitLimit).ServedPaths];
         Assert.DoesNotContain(paths, path => MethodAccess.Of(path) == Access.Denied);
         Assert.Equal(Access.Denied, MethodAccess.Of("/etcdserverpb.KV/Unlisted"));
         Assert.Equal(17, paths.Count(path => path.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal)));
@@ -84,7 +84,8 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
             EtcdMethods.MemberList, EtcdMethods.Status, EtcdMethods.Alarm, EtcdMethods.Authenticate,
             EtcdMethods.AuthStatus,
         ];
-        foreach (string path in EtcdApi.CreateMethods(node.Database, new Db.AnswerBudget(1 << 20), Patience).ServedPaths
+        foreach (string path in EtcdApi.CreateMethods(node.Database, new Db.AnswerBudget(1 << 20), WaitLimit)
+            .ServedPaths
             .Where(path =>
                 path == EtcdMethods.Compact || !allowed.Any(start => path.StartsWith(start, StringComparison.Ordinal))))
         {
@@ -419,7 +420,7 @@ public sealed partial class AuthTests(AuthNode node) : IClassFixture<AuthNode>, 
         using var release = new ManualResetEventSlim();
         using var leaves = new CancellationTokenSource();
         Task<bool> running =
-            hasher.RunAsync(() => release.Wait(Patience) && !Thread.CurrentThread.IsThreadPoolThread, default);
+            hasher.RunAsync(() => release.Wait(WaitLimit) && !Thread.CurrentThread.IsThreadPoolThread, default);
         Task<bool> waiting = hasher.RunAsync(() => release.IsSet, default);
         Task<bool> leaving = hasher.RunAsync(() => true, leaves.Token);
 

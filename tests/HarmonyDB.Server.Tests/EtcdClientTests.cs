@@ -174,8 +174,8 @@ public sealed class EtcdClientTests : ServerFixture
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [ClosedEndpoint(), Server.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         await client.PutAsync(new Wire.PutRequest { Key = Text("a"), Value = Text("x") });
         Assert.Single((await client.RangeAsync(new Wire.RangeRequest { Key = Text("a") })).Kvs);
@@ -188,8 +188,8 @@ public sealed class EtcdClientTests : ServerFixture
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [ClosedEndpoint(), ClosedEndpoint()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         var failed = await Assert.ThrowsAsync<EtcdException>(
             () => client.PutAsync(new Wire.PutRequest { Key = Text("a") }));
@@ -265,7 +265,7 @@ public sealed class EtcdClientTests : ServerFixture
         }
         while (Database.Requests == 0);
 
-        await told.Task.WaitAsync(Patience);
+        await told.Task.WaitAsync(WaitLimit);
     }
 
     [Fact]
@@ -293,7 +293,7 @@ public sealed class EtcdClientTests : ServerFixture
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [busy.LocalEndPoint!.ToString()!, Server.Endpoint.ToString()],
-            RequestTimeout = Patience,
+            RequestTimeout = WaitLimit,
             ConnectTimeout = TimeSpan.FromMilliseconds(500),
         });
 
@@ -311,7 +311,7 @@ public sealed class EtcdClientTests : ServerFixture
         {
             Endpoints = [busy.LocalEndPoint.ToString()!],
             RequestTimeout = TimeSpan.FromMilliseconds(200),
-            ConnectTimeout = Patience,
+            ConnectTimeout = WaitLimit,
         });
         Assert.False(
             (await Assert.ThrowsAsync<EtcdException>(() => alone.PutAsync(new Wire.PutRequest { Key = Text("a") })))
@@ -330,13 +330,13 @@ public sealed class EtcdClientTests : ServerFixture
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [busy.LocalEndPoint!.ToString()!, Server.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         await Assert.ThrowsAsync<EtcdException>(
             () => client.WithTimeout(TimeSpan.FromMilliseconds(100)).PutAsync(new Wire.PutRequest { Key = Text("a") }));
         Assert.Equal(Server.Url, client.Current);
-        await client.WithTimeout(Patience).PutAsync(new Wire.PutRequest { Key = Text("a") });
+        await client.WithTimeout(WaitLimit).PutAsync(new Wire.PutRequest { Key = Text("a") });
         Assert.Equal(1, Database.Requests);
     }
 
@@ -349,8 +349,8 @@ public sealed class EtcdClientTests : ServerFixture
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [narrow.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         await using var first = client.WatchAsync(new WatchCreateRequest { Key = Text("a") }).GetAsyncEnumerator();
         await using var second = client.WatchAsync(new WatchCreateRequest { Key = Text("b") }).GetAsyncEnumerator();
@@ -365,13 +365,13 @@ public sealed class EtcdClientTests : ServerFixture
         var client = TwiceTheSameServer();
         await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Text("a") }).GetAsyncEnumerator();
         await using var derived =
-            client.WithTimeout(Patience).WatchAsync(new WatchCreateRequest { Key = Text("a") }).GetAsyncEnumerator();
+            client.WithTimeout(WaitLimit).WatchAsync(new WatchCreateRequest { Key = Text("a") }).GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync() && await derived.MoveNextAsync());
         var waiting = new[] { watch.MoveNextAsync().AsTask(), derived.MoveNextAsync().AsTask() };
         client.Dispose();
         foreach (var next in waiting)
         {
-            var failed = await Assert.ThrowsAsync<EtcdException>(() => next.WaitAsync(Patience));
+            var failed = await Assert.ThrowsAsync<EtcdException>(() => next.WaitAsync(WaitLimit));
             Assert.Equal((GrpcStatusCode.Cancelled, "the client was disposed of"), (failed.StatusCode, failed.Detail));
         }
     }
@@ -405,7 +405,7 @@ public sealed class EtcdClientTests : ServerFixture
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [relay.Endpoint, Server.Endpoint.ToString()],
-            RequestTimeout = Patience,
+            RequestTimeout = WaitLimit,
             KeepAliveTimeout = TimeSpan.FromSeconds(1),
         });
         using var end = new CancellationTokenSource();
@@ -414,7 +414,7 @@ public sealed class EtcdClientTests : ServerFixture
         Assert.True(await watch.MoveNextAsync());
         relay.FallSilent();
         var next = watch.MoveNextAsync().AsTask();
-        await again.Task.WaitAsync(Patience);
+        await again.Task.WaitAsync(WaitLimit);
         await end.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
     }
@@ -448,8 +448,8 @@ public sealed class EtcdClientTests : ServerFixture
         new(new EtcdClientOptions
         {
             Endpoints = [$"127.0.0.1:{Server.Endpoint.Port}", $"http://127.0.0.1:{Server.Endpoint.Port}"],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
 
     private Task<PutResponse> PutAsync(string key, string value) =>

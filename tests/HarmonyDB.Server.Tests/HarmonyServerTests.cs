@@ -172,8 +172,8 @@ public sealed class HarmonyServerTests : ServerFixture
         await UntilAsync(() => !CanConnect());
         Assert.False(stopping.IsCompleted);
         gate.SetResult();
-        await running.WaitAsync(Patience);
-        await stopping.WaitAsync(Patience);
+        await running.WaitAsync(WaitLimit);
+        await stopping.WaitAsync(WaitLimit);
 
         await using var successor = await HarmonyServer.StartAsync(
             Database, new HarmonyServerOptions { Port = Server.Endpoint.Port });
@@ -194,13 +194,13 @@ public sealed class HarmonyServerTests : ServerFixture
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [server.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         var hanging = client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("a") });
         await UntilAsync(() => Database.Requests == 1);
-        await server.StopAsync().WaitAsync(Patience);
-        await cut.Task.WaitAsync(Patience);
+        await server.StopAsync().WaitAsync(WaitLimit);
+        await cut.Task.WaitAsync(WaitLimit);
         var failed = await Assert.ThrowsAsync<EtcdException>(() => hanging);
         Assert.Contains(failed.StatusCode, (GrpcStatusCode[])[GrpcStatusCode.Unavailable, GrpcStatusCode.Cancelled]);
     }
@@ -282,8 +282,8 @@ public sealed class HarmonyServerTests : ServerFixture
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [server.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         var request = new RangeRequest { Key = ByteString.CopyFromUtf8("a") };
         await client.RangeAsync(request);

@@ -15,7 +15,7 @@ public sealed class LargeResponsesTests
     // More than the rest of a few responses takes.
     private const int OverheadBytes = 10_000;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     private TaskCompletionSource _isTaken = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -81,7 +81,7 @@ public sealed class LargeResponsesTests
 
         // Also when it is the one that has more to take.
         sent.Add(SendAsync(responses, doesNot, Put(Value(3))));
-        await isOver.Task.WaitAsync(Patience);
+        await isOver.Task.WaitAsync(WaitLimit);
 
         // There is room again at once, and for as much when all is taken.
         sent.Add(SendAsync(responses, reads, Put(Value(4))));

@@ -42,7 +42,7 @@ public sealed class LeaderRequirementTests : ServerFixture
     public async Task Leader_ThatWasThereAMomentAgo_IsNotLookedForAgain()
     {
         var clock = new Clock();
-        var requirement = new LeaderRequirement(Database, Patience, clock);
+        var requirement = new LeaderRequirement(Database, WaitLimit, clock);
         await requirement.ThrowIfUnmetAsync(isLongLived: false, default);
         Database.Leader = 0;
         clock.Milliseconds = 9;
@@ -103,7 +103,7 @@ public sealed class LeaderRequirementTests : ServerFixture
 
     private static async Task<GrpcStatus> EndAsync(HttpResponseMessage response)
     {
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitLimit);
         await response.Content.CopyToAsync(Stream.Null, deadline.Token);
         return StatusOf(response);
     }

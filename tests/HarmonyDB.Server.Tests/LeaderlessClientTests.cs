@@ -33,7 +33,7 @@ public sealed class LeaderlessClientTests : ServerFixture
             client => client.LeaseKeepAliveAsync(new LeaseKeepAliveRequest { ID = 5 }),
         ])
         {
-            using var client = ClientOf(Patience, isolated, Server);
+            using var client = ClientOf(WaitLimit, isolated, Server);
             await call(client);
             Assert.Equal(Server.Url, client.Current);
         }
@@ -46,7 +46,7 @@ public sealed class LeaderlessClientTests : ServerFixture
     {
         _isolated.Wait = _ => Task.CompletedTask;
         await using var isolated = await ServeIsolatedAsync();
-        using var client = ClientOf(Patience, isolated, Server);
+        using var client = ClientOf(WaitLimit, isolated, Server);
         var read = new Wire.RangeRequest { Key = Key, Serializable = true };
         await client.RangeAsync(read);
         await client.TxnAsync(new Wire.TxnRequest { Success = { new RequestOp { RequestRange = read } } });
@@ -81,7 +81,7 @@ public sealed class LeaderlessClientTests : ServerFixture
     {
         Database.Leader = 0;
         Database.Watch = (_, cancellation) => ForeverAsync(cancellation);
-        using var client = ClientOf(Patience, Server, Server);
+        using var client = ClientOf(WaitLimit, Server, Server);
         var put = client.PutAsync(new Wire.PutRequest { Key = Key });
         using var end = new CancellationTokenSource();
         await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Key }, end.Token)
@@ -102,8 +102,8 @@ public sealed class LeaderlessClientTests : ServerFixture
         using var client = new HarmonyDbClient(new EtcdClientOptions
         {
             Endpoints = [Server.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         var key = "key"u8.ToArray();
         var value = "value"u8.ToArray();
@@ -122,7 +122,7 @@ public sealed class LeaderlessClientTests : ServerFixture
     {
         // Most of them are between two attempts at any time.
         Database.Leader = 0;
-        var client = ClientOf(Patience, Server);
+        var client = ClientOf(WaitLimit, Server);
         var puts = Enumerable.Range(0, 20).Select(_ => client.PutAsync(new Wire.PutRequest { Key = Key })).ToList();
         await UntilAsync(() => Database.Looks >= 100);
         client.Dispose();
@@ -145,14 +145,14 @@ public sealed class LeaderlessClientTests : ServerFixture
             return ForeverAsync(cancellation);
         };
         await using var isolated = await ServeIsolatedAsync();
-        using var client = ClientOf(Patience, isolated, Server);
+        using var client = ClientOf(WaitLimit, isolated, Server);
         using var end = new CancellationTokenSource();
         await using var watch = client.WatchAsync(new WatchCreateRequest { Key = Key }, end.Token)
             .GetAsyncEnumerator(end.Token);
         Assert.True(await watch.MoveNextAsync());
         _isolated.Leader = 0;
         var next = watch.MoveNextAsync().AsTask();
-        await elsewhere.Task.WaitAsync(Patience);
+        await elsewhere.Task.WaitAsync(WaitLimit);
         await end.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
     }
@@ -162,7 +162,7 @@ public sealed class LeaderlessClientTests : ServerFixture
         {
             Endpoints = [.. servers.Select(server => server.Endpoint.ToString())],
             RequestTimeout = timeout,
-            ConnectTimeout = Patience,
+            ConnectTimeout = WaitLimit,
         });
 
     private static async IAsyncEnumerable<HarmonyDB.Client.WatchResponse> ForeverAsync(

@@ -82,7 +82,7 @@ public sealed class LeaseServiceTests : ServerFixture
 
     private Task<EtcdStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>> OpenAsync() =>
         new GrpcTransport(Http, int.MaxValue).OpenAsync<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
-            Server.Url, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, Patience, CancellationToken.None);
+            Server.Url, EtcdMethods.LeaseKeepAlive, LeaseKeepAliveResponse.Parser, WaitLimit, CancellationToken.None);
 
     [Fact]
     public async Task Revoke_OfNoLease_IsNotFound()

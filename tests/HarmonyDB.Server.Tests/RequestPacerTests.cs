@@ -11,7 +11,7 @@ namespace HarmonyDB.Server.Tests;
 /// <summary>How fast connections are read while many calls are worked on.</summary>
 public sealed class RequestPacerTests : ServerFixture
 {
-    private readonly RingingTime _time = new();
+    private readonly ManualTimers _time = new();
     private readonly Stack<RequestPacer.ActiveCall> _calls = new();
     private int _queuedCalls;
 
@@ -29,12 +29,12 @@ public sealed class RequestPacerTests : ServerFixture
         Assert.False(first.IsCompleted);
 
         End(1);
-        Assert.True(await first.WaitAsync(Patience));
+        Assert.True(await first.WaitAsync(WaitLimit));
         Assert.False(second.IsCompleted);
         Assert.True(pacer.IsToWait(), "The first one would come before the second again.");
 
         End(1);
-        Assert.True(await second.WaitAsync(Patience));
+        Assert.True(await second.WaitAsync(WaitLimit));
         Assert.False(pacer.IsToWait());
     }
 
@@ -48,7 +48,7 @@ public sealed class RequestPacerTests : ServerFixture
         {
             var turn = pacer.WaitAsync();
             _time.Ring(26);
-            Assert.Equal(second == 3, await turn.WaitAsync(Patience));
+            Assert.Equal(second == 3, await turn.WaitAsync(WaitLimit));
         }
 
         Assert.False(pacer.IsToWait());
@@ -86,7 +86,7 @@ public sealed class RequestPacerTests : ServerFixture
         Assert.DoesNotContain(waiting, turn => turn.IsCompleted);
         _queuedCalls = 0;
         _time.Ring(1);
-        Assert.All(await Task.WhenAll(waiting).WaitAsync(Patience), Assert.True);
+        Assert.All(await Task.WhenAll(waiting).WaitAsync(WaitLimit), Assert.True);
         Assert.False(_time.IsSet);
     }
 
@@ -97,7 +97,7 @@ public sealed class RequestPacerTests : ServerFixture
         _time.Ring(25);
         Assert.False(turn.IsCompleted);
         _time.Ring(1);
-        Assert.False(await turn.WaitAsync(Patience));
+        Assert.False(await turn.WaitAsync(WaitLimit));
         Assert.False(_time.IsSet);
     }
 
@@ -109,7 +109,7 @@ public sealed class RequestPacerTests : ServerFixture
         var read = transport.Input.ReadAsync().AsTask();
         Assert.False(read.IsCompleted);
         End(1);
-        Assert.Equal(PacedTransport.PacedBytesMin, (await read.WaitAsync(Patience)).Buffer.Length);
+        Assert.Equal(PacedTransport.PacedBytesMin, (await read.WaitAsync(WaitLimit)).Buffer.Length);
     }
 
     [Fact]
@@ -125,7 +125,7 @@ public sealed class RequestPacerTests : ServerFixture
         var transport = await ArrivedAsync(PacedTransport.PacedBytesMin, Crowded(calls: 1));
         var read = transport.Input.ReadAsync().AsTask();
         _time.Ring(26);
-        transport.Input.AdvanceTo((await read.WaitAsync(Patience)).Buffer.Start);
+        transport.Input.AdvanceTo((await read.WaitAsync(WaitLimit)).Buffer.Start);
         Assert.True(transport.Input.ReadAsync().IsCompleted);
     }
 
@@ -140,12 +140,12 @@ public sealed class RequestPacerTests : ServerFixture
         var clock = Stopwatch.StartNew();
         await Client.PutAsync(
             new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[512 * 1024]) })
-                .WaitAsync(Patience);
+                .WaitAsync(WaitLimit);
 
         // However slow the machine is, no turn came before the pause was over.
         Assert.True(clock.Elapsed > RequestPacer.PauseMax / 2, $"It was read at once: {clock.Elapsed}");
         gate.SetResult();
-        await hanging.WaitAsync(Patience);
+        await hanging.WaitAsync(WaitLimit);
     }
 
     private static async Task<PacedTransport> ArrivedAsync(int bytes, RequestPacer pacer)

@@ -15,12 +15,12 @@ public sealed class RpcStreamTests : IAsyncLifetime
     private const string Path = "/etcdserverpb.Watch/Watch";
     private const string OneWayPath = "/etcdserverpb.Maintenance/Snapshot";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     private readonly HttpClient _http = new(
         new SocketsHttpHandler { UseProxy = false })
     { Timeout = Timeout.InfiniteTimeSpan };
-    private readonly CancellationTokenSource _deadline = new(Patience);
+    private readonly CancellationTokenSource _deadline = new(WaitLimit);
     private HarmonyServer? _server;
 
     /// <summary>What the server does with a stream; an echo unless a test says otherwise.</summary>
@@ -36,7 +36,7 @@ public sealed class RpcStreamTests : IAsyncLifetime
                     OneWayPath, SnapshotRequest.Parser, CountDownAsync),
             ]);
         var options =
-            new HarmonyServerOptions { Port = 0, MaxStreams = 2, MaxRequestBytes = 1024, StopTimeout = Patience };
+            new HarmonyServerOptions { Port = 0, MaxStreams = 2, MaxRequestBytes = 1024, StopTimeout = WaitLimit };
         _server = await HarmonyServer.StartAsync(new FakeDatabase(), methods, options, default);
     }
 
@@ -65,7 +65,7 @@ public sealed class RpcStreamTests : IAsyncLifetime
     public async Task OneMessageIn_AnyNumberOut()
     {
         using var stream = await new GrpcTransport(_http, int.MaxValue).OpenAsync<SnapshotRequest, SnapshotResponse>(
-            _server!.Url, OneWayPath, SnapshotResponse.Parser, Patience, _deadline.Token, new SnapshotRequest());
+            _server!.Url, OneWayPath, SnapshotResponse.Parser, WaitLimit, _deadline.Token, new SnapshotRequest());
         for (var i = 3; i > 0; i--)
         {
             Assert.Equal((ulong)i, (await stream.ReadAsync(_deadline.Token))!.RemainingBytes);
@@ -99,7 +99,7 @@ public sealed class RpcStreamTests : IAsyncLifetime
             await EchoAsync(stream);
         };
         (await OpenAsync()).Dispose();
-        await cancelled.Task.WaitAsync(Patience);
+        await cancelled.Task.WaitAsync(WaitLimit);
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class RpcStreamTests : IAsyncLifetime
         // With which words is a matter of time: the connection may end before its last frames are read. RpcInvokerTests
         // has them.
         Assert.Equal(GrpcStatusCode.Unavailable, exception.StatusCode);
-        await stopping.WaitAsync(Patience / 2);
+        await stopping.WaitAsync(WaitLimit / 2);
     }
 
     [Fact]
@@ -221,7 +221,7 @@ public sealed class RpcStreamTests : IAsyncLifetime
     }
 
     private Task<EtcdStream<WatchRequest, WatchResponse>> OpenAsync() => new GrpcTransport(_http, int.MaxValue)
-        .OpenAsync<WatchRequest, WatchResponse>(_server!.Url, Path, WatchResponse.Parser, Patience, _deadline.Token);
+        .OpenAsync<WatchRequest, WatchResponse>(_server!.Url, Path, WatchResponse.Parser, WaitLimit, _deadline.Token);
 
     private Task<WatchResponse?> ReadAsync(EtcdStream<WatchRequest, WatchResponse> stream) =>
         stream.ReadAsync(_deadline.Token).AsTask();

@@ -10,7 +10,7 @@ namespace HarmonyDB.Server.Tests;
 public sealed class ServerCertificatesTests : IDisposable
 {
     private readonly TestAuthority _authority = new();
-    private readonly RingingTime _time = new();
+    private readonly ManualTimers _time = new();
     private readonly RecordingLoggerFactory _log = new();
 
     public void Dispose()

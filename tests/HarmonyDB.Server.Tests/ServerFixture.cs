@@ -15,7 +15,7 @@ namespace HarmonyDB.Server.Tests;
 public abstract class ServerFixture : IAsyncLifetime
 {
     /// <summary>The end of every wait in these tests; reached only by a defect.</summary>
-    protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    protected static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     private HarmonyServer? _server;
     private EtcdClient? _client;
@@ -37,12 +37,12 @@ public abstract class ServerFixture : IAsyncLifetime
         _client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [_server.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         _http = new HttpClient(
             new SocketsHttpHandler { UseProxy = false })
-        { BaseAddress = _server.Url, Timeout = Patience };
+        { BaseAddress = _server.Url, Timeout = WaitLimit };
     }
 
     public async Task DisposeAsync()
@@ -111,7 +111,7 @@ public abstract class ServerFixture : IAsyncLifetime
     /// <summary>Reads until the server closes; what a reset cut off counts as closed, too.</summary>
     private protected static async Task<byte[]> ReadToEndAsync(Socket socket)
     {
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitLimit);
         var received = new List<byte>();
         var buffer = new byte[4096];
         try
@@ -131,7 +131,7 @@ public abstract class ServerFixture : IAsyncLifetime
 
     private protected static async Task UntilAsync(Func<bool> condition)
     {
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitLimit);
         while (!condition())
         {
             deadline.Token.ThrowIfCancellationRequested();

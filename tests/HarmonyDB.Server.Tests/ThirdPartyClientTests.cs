@@ -39,7 +39,7 @@ public sealed class ThirdPartyClientTests : ServerFixture
 
         for (var i = 0; i <= sizes.Length; i++)
         {
-            var size = await response.ReadLineAsync().WaitAsync(Patience);
+            var size = await response.ReadLineAsync().WaitAsync(WaitLimit);
             var chunk = new char[int.Parse(size!, NumberStyles.HexNumber, CultureInfo.InvariantCulture)];
             await response.ReadBlockAsync(chunk);
             await response.ReadLineAsync();
@@ -90,13 +90,13 @@ public sealed class ThirdPartyClientTests : ServerFixture
             0, 0, (byte)headers.Length, 1, 4, 0, 0, 0, 1, .. headers, // HEADERS
             0, 0, (byte)data.Length, 0, 0, 0, 0, 0, 1, .. data, // DATA
         ]);
-        await watching.Task.WaitAsync(Patience);
+        await watching.Task.WaitAsync(WaitLimit);
 
         using var stream = new NetworkStream(socket);
 
         socket.Shutdown(SocketShutdown.Send);
 
-        Assert.Null(await Record.ExceptionAsync(() => stream.CopyToAsync(Stream.Null).WaitAsync(Patience)));
+        Assert.Null(await Record.ExceptionAsync(() => stream.CopyToAsync(Stream.Null).WaitAsync(WaitLimit)));
     }
 
     [Fact]
@@ -153,5 +153,5 @@ public sealed class ThirdPartyClientTests : ServerFixture
 
     private Task<EtcdStream<Wire.WatchRequest, Wire.WatchResponse>> OpenAsync(GrpcTransport transport) =>
         transport.OpenAsync(
-            Server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, Patience, default, Create, goesOn: true);
+            Server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, WaitLimit, default, Create, goesOn: true);
 }

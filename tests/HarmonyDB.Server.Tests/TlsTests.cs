@@ -17,7 +17,7 @@ namespace HarmonyDB.Server.Tests;
 /// </summary>
 public sealed class TlsTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     private readonly TestAuthority _authority = new();
     private readonly FakeDatabase _database = new();
@@ -35,7 +35,7 @@ public sealed class TlsTests : IAsyncLifetime
             MaxUnpacedCalls = 1,
             RequestHeadersTimeout = TimeSpan.FromSeconds(3),
             LoggerFactory = _log,
-            Time = new RingingTime(),
+            Time = new ManualTimers(),
         });
     }
 
@@ -123,14 +123,14 @@ public sealed class TlsTests : IAsyncLifetime
         using var socket = await ConnectAsync();
         await socket.SendAsync((byte[])[22, 3, 1, 0, (byte)(hello.Length + 4), 1, 0, 0, (byte)hello.Length, .. hello]);
         var received = new byte[answer.Length];
-        await socket.ReceiveAsync(received).WaitAsync(Patience);
+        await socket.ReceiveAsync(received).WaitAsync(WaitLimit);
         Assert.Equal(answer, received);
     }
 
     [Fact]
     public async Task ClearText_IsToldThatThePortSpeaksTls()
     {
-        using var http = new HttpClient { BaseAddress = new Uri($"http://{_server!.Endpoint}"), Timeout = Patience };
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{_server!.Endpoint}"), Timeout = WaitLimit };
         using var response = await http.GetAsync("/health");
         Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
         Assert.Equal("{\"error\":\"this port speaks TLS: use https://\"}", await response.Content.ReadAsStringAsync());
@@ -138,8 +138,8 @@ public sealed class TlsTests : IAsyncLifetime
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [$"http://{_server.Endpoint}"],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         var refused = await Assert.ThrowsAsync<EtcdException>(
             () => client.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("a") }));
@@ -156,11 +156,11 @@ public sealed class TlsTests : IAsyncLifetime
             [.. "POST /v3/kv/put HTTP/1.1\r\nContent-Length: 16777216\r\n\r\n"u8, .. new byte[16 * 1024 * 1024]];
         for (var sent = 0; sent < request.Length;)
         {
-            sent += await socket.SendAsync(request.AsMemory(sent)).AsTask().WaitAsync(Patience);
+            sent += await socket.SendAsync(request.AsMemory(sent)).AsTask().WaitAsync(WaitLimit);
         }
 
         var received = new byte[1024];
-        var count = await socket.ReceiveAsync(received).WaitAsync(Patience);
+        var count = await socket.ReceiveAsync(received).WaitAsync(WaitLimit);
         Assert.StartsWith(
             "HTTP/1.1 400", System.Text.Encoding.ASCII.GetString(received, 0, count), StringComparison.Ordinal);
     }
@@ -238,15 +238,15 @@ public sealed class TlsTests : IAsyncLifetime
             return gate.Task.WaitAsync(token);
         };
         var hanging = client.RangeAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("k") });
-        await begun.Task.WaitAsync(Patience);
+        await begun.Task.WaitAsync(WaitLimit);
         _database.Wait = _ => Task.CompletedTask;
         var clock = Stopwatch.StartNew();
         await client.PutAsync(
             new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[512 * 1024]) })
-                .WaitAsync(Patience);
+                .WaitAsync(WaitLimit);
         Assert.True(clock.Elapsed > RequestPacer.PauseMax / 2, $"It was read at once: {clock.Elapsed}");
         gate.SetResult();
-        await hanging.WaitAsync(Patience);
+        await hanging.WaitAsync(WaitLimit);
     }
 
     [Fact]
@@ -304,7 +304,7 @@ public sealed class TlsTests : IAsyncLifetime
     {
         try
         {
-            return await connection.ReadAsync(new byte[64]).AsTask().WaitAsync(Patience);
+            return await connection.ReadAsync(new byte[64]).AsTask().WaitAsync(WaitLimit);
         }
         catch (IOException exception)
             when (exception.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })
@@ -318,15 +318,15 @@ public sealed class TlsTests : IAsyncLifetime
         {
             Endpoints = [$"{host}:{(server ?? _server!).Endpoint.Port}"],
             Tls = tls,
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
 
     private HttpClient Browse(TlsClientOptions tls, Version version) =>
         new(new SocketsHttpHandler { ConnectCallback = new TlsConnector(tls).ConnectAsync, UseProxy = false })
         {
             BaseAddress = _server!.Url,
-            Timeout = Patience,
+            Timeout = WaitLimit,
             DefaultRequestVersion = version,
             DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };

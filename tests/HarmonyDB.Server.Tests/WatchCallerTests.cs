@@ -10,7 +10,7 @@ namespace HarmonyDB.Server.Tests;
 /// <summary>The client's watches of servers that are not HarmonyDB's, or of another cluster than before.</summary>
 public sealed class WatchCallerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Watch_ServerAcceptsItWithItsFirstAnswer_Begins()
@@ -63,7 +63,7 @@ public sealed class WatchCallerTests
 
     private static IAsyncEnumerator<WatchResponse> Watch(
         HttpClient http, long startRevision = 0, bool progressNotify = false) =>
-        new WatchCaller(new GrpcTransport(http, int.MaxValue), [new Uri("http://127.0.0.1:2379")], Patience)
+        new WatchCaller(new GrpcTransport(http, int.MaxValue), [new Uri("http://127.0.0.1:2379")], WaitLimit)
             .WatchAsync(
                 new WatchCreateRequest { StartRevision = startRevision, ProgressNotify = progressNotify }, null, 0,
                 default)

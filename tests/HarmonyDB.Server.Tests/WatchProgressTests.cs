@@ -22,8 +22,8 @@ public sealed class WatchProgressTests : ServerFixture
         using var client = new HarmonyDbClient(new EtcdClientOptions
         {
             Endpoints = [Server.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         await using var watch = Watch(client);
         Assert.True(await watch.MoveNextAsync());
@@ -56,8 +56,8 @@ public sealed class WatchProgressTests : ServerFixture
         using var client = new HarmonyDbClient(new EtcdClientOptions
         {
             Endpoints = [Server.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         await using var watch = Watch(client);
         Assert.True(await watch.MoveNextAsync());
@@ -101,8 +101,8 @@ public sealed class WatchProgressTests : ServerFixture
         using var client = new HarmonyDbClient(new EtcdClientOptions
         {
             Endpoints = [Server.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         await using var watch = Watch(client);
         var created = watch.MoveNextAsync().AsTask();

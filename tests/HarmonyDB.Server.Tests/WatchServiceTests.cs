@@ -437,7 +437,7 @@ public sealed class WatchServiceTests : ServerFixture
         Assert.True(await watch.MoveNextAsync());
         Tell("a", Events(13, "a") with { IsFragment = true });
         _told["a"].Writer.Complete(new CompactedRevisionException(13, 20));
-        Assert.True(await watch.MoveNextAsync().AsTask().WaitAsync(Patience));
+        Assert.True(await watch.MoveNextAsync().AsTask().WaitAsync(WaitLimit));
         Assert.Equal(
             (true, 20L, 0), (watch.Current.Canceled, watch.Current.CompactRevision, watch.Current.Events.Count));
         Assert.False(await watch.MoveNextAsync());
@@ -453,8 +453,8 @@ public sealed class WatchServiceTests : ServerFixture
         using var client = new EtcdClient(new EtcdClientOptions
         {
             Endpoints = [Server.Endpoint.ToString(), full.Endpoint.ToString()],
-            RequestTimeout = Patience,
-            ConnectTimeout = Patience,
+            RequestTimeout = WaitLimit,
+            ConnectTimeout = WaitLimit,
         });
         await using var watch = client.WatchAsync(new Wire.WatchCreateRequest { Key = ByteString.CopyFromUtf8("a") })
             .GetAsyncEnumerator();
@@ -501,11 +501,11 @@ public sealed class WatchServiceTests : ServerFixture
         Prepare();
         return await new GrpcTransport(_http, int.MaxValue)
             .OpenAsync<Wire.WatchRequest, Wire.WatchResponse>(
-                Server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, Patience, default);
+                Server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, WaitLimit, default);
     }
 
     private static async Task<Wire.WatchResponse> ReadAsync(EtcdStream<Wire.WatchRequest, Wire.WatchResponse> stream) =>
-        (await stream.ReadAsync().AsTask().WaitAsync(Patience))!;
+        (await stream.ReadAsync().AsTask().WaitAsync(WaitLimit))!;
 
     private async IAsyncEnumerable<WatchResponse> WatchAsync(
         WatchRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -146,7 +146,7 @@ public sealed class WatchStreamTests : ServerFixture
         await wholes.EnterAsync(turn, CancellationToken.None);
         await wholes.SendAsync(1, parts, (_, _) => new ValueTask(cutOff.Task), () => cutOff.TrySetResult())
             .AsTask()
-            .WaitAsync(Patience);
+            .WaitAsync(WaitLimit);
     }
 
     [Fact]
@@ -193,7 +193,7 @@ public sealed class WatchStreamTests : ServerFixture
                 await using var caller = new StreamCaller(() => { });
                 var large = new LargeResponses(0, TimeSpan.FromDays(1));
                 using var watches = new WatchStream(
-                    Database, stream, new WholeRevisions(Patience), large, new(1), caller);
+                    Database, stream, new WholeRevisions(WaitLimit), large, new(1), caller);
                 await watches.RunAsync();
             });
         var methods = new RpcMethodTable(Wire.RpcReflection.Descriptor.Services, [watch]);
@@ -210,7 +210,7 @@ public sealed class WatchStreamTests : ServerFixture
 
     private static async Task<Wire.WatchResponse?> ReadAsync(
         EtcdStream<Wire.WatchRequest, Wire.WatchResponse> stream) =>
-        await stream.ReadAsync().AsTask().WaitAsync(Patience);
+        await stream.ReadAsync().AsTask().WaitAsync(WaitLimit);
 
     private static async IAsyncEnumerable<WatchResponse> CreatedAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -284,5 +284,5 @@ public sealed class WatchStreamTests : ServerFixture
 
     private async Task<EtcdStream<Wire.WatchRequest, Wire.WatchResponse>> OpenAsync(HarmonyServer server) =>
         await new GrpcTransport(_http, int.MaxValue).OpenAsync<Wire.WatchRequest, Wire.WatchResponse>(
-            server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, Patience, default);
+            server.Url, EtcdMethods.Watch, Wire.WatchResponse.Parser, WaitLimit, default);
 }

@@ -12,7 +12,7 @@ namespace HarmonyDB.Server.Tests;
 [Collection(nameof(TraceTests))]
 public sealed class WebSocketTests(AuthNode node) : IClassFixture<AuthNode>, IDisposable
 {
-    private readonly CancellationTokenSource _deadline = new(Patience);
+    private readonly CancellationTokenSource _deadline = new(WaitLimit);
     private readonly ClientWebSocket _socket = new() { Options = { Proxy = null, CollectHttpResponseDetails = true } };
 
     public void Dispose()

@@ -42,8 +42,8 @@ public sealed class QuorumsTests
     {
         SeedSettings drawn = SeedSettings.Draw(seed, 3, TimeSpan.FromSeconds(30), Canary.None);
         var simulation = new ClusterSimulation(drawn with { Faults = new HashSet<FaultKind>() }, new Trace(0));
-        Assert.True(
-            simulation.RunUntil(5 * TimeSpan.TicksPerSecond, () => simulation.IsBorn && simulation.Nodes.Any(Leads)));
+        Assert.True(simulation.RunUntil(
+            5 * TimeSpan.TicksPerSecond, () => simulation.IsBootstrapped && simulation.Nodes.Any(Leads)));
         leader = simulation.Nodes.Single(Leads);
         return simulation;
     }

@@ -502,7 +502,7 @@ public sealed partial class EtcdClient : IDisposable
                 // Wait out an election by trying all nodes in rounds. A call that the deadline interrupts has an
                 // unknown outcome, so no attempt starts shortly before the deadline.
                 var isTurnOver = (attempt + 1) % Endpoints.Count == 0;
-                if (!CanAskAnother(exception) || deadline.IsOver || (isTurnOver && !isWithoutLeader)
+                if (!CanFailOver(exception) || deadline.IsOver || (isTurnOver && !isWithoutLeader)
                     || (isWithoutLeader && deadline.Remaining < _timeout / 10))
                 {
                     throw;
@@ -527,6 +527,6 @@ public sealed partial class EtcdClient : IDisposable
     /// <summary>
     /// A write that may have taken effect is never resent: the caller must learn that the outcome is unknown.
     /// </summary>
-    private static bool CanAskAnother(EtcdException exception) =>
+    private static bool CanFailOver(EtcdException exception) =>
         exception.StatusCode == GrpcStatusCode.Unavailable && !exception.MayHaveHappened;
 }

@@ -52,7 +52,7 @@ internal sealed class JournalCaller(EtcdClient etcd)
         bool hasBegun = false;
 
         // A call's first response is no progress: a query that always breaks off after it must end.
-        var patience = new Patience(follows ? null : etcd.RequestTimeout);
+        var patience = new WaitLimit(follows ? null : etcd.RequestTimeout);
         try
         {
             while (true)

@@ -36,7 +36,7 @@ internal static class EtcdErrors
     // Etcd gives these no code of their own; its clients know them by the text.
     public static readonly GrpcStatus LockLeaseEnded = new(GrpcStatusCode.Unknown, "mutex: session is expired");
     public static readonly GrpcStatus NotElected = new(GrpcStatusCode.Unknown, "election: not leader");
-    public static readonly GrpcStatus NobodyElected = new(GrpcStatusCode.Unknown, "election: no leader");
+    public static readonly GrpcStatus ElectionNoLeader = new(GrpcStatusCode.Unknown, "election: no leader");
     public static readonly GrpcStatus LeaderNotGiven = new(GrpcStatusCode.Unknown, "\"leader\" field must be provided");
 
     /// <summary>
@@ -52,7 +52,7 @@ internal static class EtcdErrors
     /// For a watch stream that exceeds the server's capacity. etcd's clients resume after a short delay, unlike after a
     /// reset.
     /// </summary>
-    public static readonly GrpcStatus WatchWithoutRoom = new(
+    public static readonly GrpcStatus WatchOverCapacity = new(
         GrpcStatusCode.Unavailable, "etcdserver: too many large events wait for watchers");
 
     /// <summary>The one text by which etcd's clients know that a write may or may not have happened.</summary>

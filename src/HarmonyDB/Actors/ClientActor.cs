@@ -19,7 +19,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
 
     // RaftActor responds to every local proposal, whatever the outcome. Timing one out earlier would report an unknown
     // outcome for a batch that may still be cleanly rejected.
-    private static readonly TimeSpan UntilAnswered = TimeSpan.FromDays(3650);
+    private static readonly TimeSpan NoDeadline = TimeSpan.FromDays(3650);
 
     private readonly LimitSettings _limits;
     private readonly Func<ulong> _clusterId;
@@ -288,7 +288,7 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
     {
         if (_leader is { IsSelf: true } leader && leader.Term == own.Term
             && _writes.TryTrack(
-                Sender, own.BatchId, own.Payload.Length, _clock(), UntilAnswered, leader, out ulong batchId))
+                Sender, own.BatchId, own.Payload.Length, _clock(), NoDeadline, leader, out ulong batchId))
         {
             KeepTime();
             Propose(new ProposeBatch(batchId, own.Payload) { OnlyIn = own.Term });

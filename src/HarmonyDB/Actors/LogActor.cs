@@ -71,7 +71,7 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
     {
         _raft = Sender;
         _meter.Time("write to the log", write);
-        TellSpace();
+        ReportSpace();
         if (_log.GatheredAppends >= FlushAfterAppends)
         {
             FlushGathered();
@@ -121,10 +121,10 @@ internal sealed class LogActor : ReceiveActor, IWithTimers
             _meter.Time("write to the log", _log.Vouch);
         }
 
-        TellSpace();
+        ReportSpace();
     }
 
-    private void TellSpace()
+    private void ReportSpace()
     {
         bool isFull = _log.IsStalled || !_files.Reserve.IsHeld;
         if (isFull != _toldFull && !_raft.IsNobody())

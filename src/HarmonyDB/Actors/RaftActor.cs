@@ -222,7 +222,7 @@ internal sealed class RaftActor : ReceiveActor
     private void Tick()
     {
         TimeSpan now = _settings.Clock();
-        _meter.Rang(_firesAt, now);
+        _meter.RecordTick(_firesAt, now);
         _firesAt = _tickAt = TimeSpan.MaxValue;
         _replica.Tick(now);
     }

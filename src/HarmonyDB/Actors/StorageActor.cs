@@ -184,7 +184,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
 
         _raft.Tell(new EntriesApplied(applied, _files.Keyspace.Auth.IsEnabled));
         _observer.Tell(RevisionApplied.Instance);
-        TellProgress(applied[^1].Index.Value);
+        ReportProgress(applied[^1].Index.Value);
         // Once the new format is durable, an older release rejects the data directory.
         bool hasMigrated = _files.Keyspace.ClusterVersion > versionBefore && applied[0].Index.Value > 1;
         _bytesSinceCheckpoint += hasMigrated ? _settings.CheckpointBytes : bytes;
@@ -195,7 +195,7 @@ internal sealed class StorageActor : ReceiveActor, IWithTimers
     }
 
     // Covers only the entries that were in the log at the start. Later ones are not part of the recovery.
-    private void TellProgress(ulong applied)
+    private void ReportProgress(ulong applied)
     {
         _progress?.ReportApplied(applied, _replaysFrom, _replaysTo);
         if (applied >= _replaysTo)

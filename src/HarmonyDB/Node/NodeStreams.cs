@@ -25,7 +25,7 @@ internal static class NodeStreams
         ulong topic = StreamLayout.Topic(query.Of, query.Journal.Span, query.Name.Span);
         NodeIncarnation? incarnation = null;
         StreamSignals.Subscription? subscription = null;
-        var patience = new Patience(query.Follows ? null : timeout);
+        var patience = new WaitLimit(query.Follows ? null : timeout);
         try
         {
             for (StreamPage? page = null; page is not { IsLast: true };)

@@ -10,8 +10,8 @@ internal sealed class DiskSpace
 {
     // A successor whose disk is also full transfers leadership in turn. The interval keeps leadership from circulating
     // rapidly.
-    private static readonly TimeSpan HandOverIntervalMinimum = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan HandOverIntervalMaximum = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MinTransferInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxTransferInterval = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
     // No new data is accepted meanwhile, so a follower that is only slow needs much less.
@@ -23,7 +23,7 @@ internal sealed class DiskSpace
     private bool _logIsFull;
     private bool _storeIsFull;
     private TimeSpan _handOverAt;
-    private TimeSpan _handOverInterval = HandOverIntervalMinimum;
+    private TimeSpan _transferInterval = MinTransferInterval;
 
     /// <summary>Starts with free space.</summary>
     /// <param name="emit">Receives the effects.</param>
@@ -59,7 +59,7 @@ internal sealed class DiskSpace
 
         _fullSince = now;
         _handOverAt = now;
-        _handOverInterval = HandOverIntervalMinimum;
+        _transferInterval = MinTransferInterval;
         _emit(IsFull
             ? new NoticeEffect(
                 NoticeKind.DiskSpace,
@@ -74,7 +74,7 @@ internal sealed class DiskSpace
     /// Whether the disk has only just filled. Followers that lag can then still get their entries: they may have no
     /// space for a snapshot, and a successor may have deleted those entries.
     /// </summary>
-    public bool LetsFollowersCatchUp(TimeSpan now) => IsFull && now < _fullSince + CatchUpTime;
+    public bool IsInCatchUpPeriod(TimeSpan now) => IsFull && now < _fullSince + CatchUpTime;
 
     /// <summary>Transfers leadership if that is due.</summary>
     /// <param name="node">The core.</param>
@@ -94,10 +94,10 @@ internal sealed class DiskSpace
         }
         else if (node.TransferLeadership().Status == TransferStatus.Started)
         {
-            _handOverAt = now + _handOverInterval;
-            _handOverInterval = _handOverInterval * 2 < HandOverIntervalMaximum
-                ? _handOverInterval * 2
-                : HandOverIntervalMaximum;
+            _handOverAt = now + _transferInterval;
+            _transferInterval = _transferInterval * 2 < MaxTransferInterval
+                ? _transferInterval * 2
+                : MaxTransferInterval;
         }
         else
         {

@@ -9,7 +9,7 @@ namespace HarmonyDB.Replication;
 internal sealed partial class Replica
 {
     // In election timeouts. Long enough for a follower to restart.
-    private const int FollowerPatience = 10;
+    private const int FollowerTimeoutFactor = 10;
 
     private bool _keepsLogOnFullDisk;
     private DiskMeasure? _disk;
@@ -54,7 +54,7 @@ internal sealed partial class Replica
     // A follower that is down does not delay anything.
     private bool AwaitsFollowers(RaftNode node)
     {
-        if (!_space.LetsFollowersCatchUp(_now) || node.Role != Role.Leader)
+        if (!_space.IsInCatchUpPeriod(_now) || node.Role != Role.Leader)
         {
             return false;
         }
@@ -137,7 +137,7 @@ internal sealed partial class Replica
     // which is accounted for with the snapshot.
     private LogIndex FollowersNeedFrom(RaftNode node)
     {
-        TimeSpan heardSince = _now - (FollowerPatience * _options.RaftOptions(node.Id).ElectionTimeoutMaximum);
+        TimeSpan heardSince = _now - (FollowerTimeoutFactor * _options.RaftOptions(node.Id).ElectionTimeoutMaximum);
         return node.Peers.Where(p => p.State != ProgressState.Snapshot && p.HeardAt >= heardSince)
             .Select(p => p.Match.Next)
             .Aggregate(new LogIndex(ulong.MaxValue), LogIndex.Min);

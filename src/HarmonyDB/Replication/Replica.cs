@@ -117,7 +117,7 @@ internal sealed partial class Replica
     {
         get
         {
-            TimeSpan next = Greets
+            TimeSpan next = SendsHello
                 ? _bootstrap.NextDue(_identity, Configuration)
                 : _discovery?.NextStep ?? TimeSpan.MaxValue;
             next = _restoreCheck?.EndsAt < next ? _restoreCheck.EndsAt : next;
@@ -166,7 +166,7 @@ internal sealed partial class Replica
 
     // Probe peers only while there is no leader: this node may have been removed, or be in the wrong cluster. Stop once
     // its removal is known.
-    private bool Greets => _discovery is null && (_node is null || (_node.Leader.IsNone && !_removal.IsKnown));
+    private bool SendsHello => _discovery is null && (_node is null || (_node.Leader.IsNone && !_removal.IsKnown));
 
     /// <summary>
     /// Returns the effects since the last call, in execution order. The list is valid until the next call.
@@ -192,7 +192,7 @@ internal sealed partial class Replica
     public void Tick(TimeSpan now)
     {
         _now = now;
-        if (Greets)
+        if (SendsHello)
         {
             _effects.AddRange(_bootstrap.Due(_identity, Configuration, now));
             Warn(_bootstrap.Reminder.Remind(_identity, now));

@@ -31,7 +31,7 @@ internal sealed class TickMeter
     /// <summary>The timer fired.</summary>
     /// <param name="due">When it was due. Both times are on the monotonic clock.</param>
     /// <param name="now">When it did.</param>
-    public void Rang(TimeSpan due, TimeSpan now)
+    public void RecordTick(TimeSpan due, TimeSpan now)
     {
         TimeSpan late = now > due ? now - due : TimeSpan.Zero;
         TimeSpan collectorPauses = GC.GetTotalPauseDuration();

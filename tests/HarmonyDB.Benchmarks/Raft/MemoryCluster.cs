@@ -44,7 +44,7 @@ internal sealed class MemoryCluster
     {
         var node = _nodes[0];
         node.Tick(node.NextDeadline);
-        CarryOut(node);
+        Execute(node);
         Deliver();
         _leader = node.Role == Role.Leader
             ? node
@@ -66,7 +66,7 @@ internal sealed class MemoryCluster
         }
 
         LeaderAllocatedBytes += GC.GetAllocatedBytesForCurrentThread() - before;
-        CarryOut(Leader);
+        Execute(Leader);
         Deliver();
         if (Leader.Commit != last)
         {
@@ -82,11 +82,11 @@ internal sealed class MemoryCluster
             var before = GC.GetAllocatedBytesForCurrentThread();
             node.Step(message);
             Count(node, before);
-            CarryOut(node);
+            Execute(node);
         }
     }
 
-    private void CarryOut(RaftNode node)
+    private void Execute(RaftNode node)
     {
         while (node.HasReady)
         {

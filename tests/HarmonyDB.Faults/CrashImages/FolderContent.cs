@@ -56,14 +56,14 @@ internal sealed record FolderContent(LogContent? Log, StoreContent? Store)
 
         if (store is not null)
         {
-            GoOn(store, log);
+            Continue(store, log);
         }
 
         return (before, new FolderContent(
             log is null ? null : LogContent.Read(log), store is null ? null : StoreContent.Read(store)));
     }
 
-    private static void GoOn(Store store, SegmentedLog? log)
+    private static void Continue(Store store, SegmentedLog? log)
     {
         using (var transaction = store.BeginWrite())
         {

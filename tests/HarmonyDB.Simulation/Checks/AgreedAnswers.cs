@@ -107,7 +107,7 @@ internal sealed class AgreedAnswers
         long saw = _state.GetValueOrDefault(key);
         if (command.Put is { } put)
         {
-            _state[key] = FrontDoor.WriterOf(put.Value.Span);
+            _state[key] = RequestRouter.WriterOf(put.Value.Span);
             _revision++;
         }
         else if (_state.Remove(key))

@@ -68,7 +68,7 @@ internal sealed class ClusterChecks
         }
 
         NodeRecord record = node.Record;
-        record.WasBorn = true;
+        record.WasBootstrapped = true;
         Require(raft.Term >= record.Term, node, $"its term fell from {record.Term} to {raft.Term}");
         Require(raft.Commit >= record.Commit, node, $"its commit index fell from {record.Commit} to {raft.Commit}");
         Require(

@@ -14,7 +14,7 @@ internal sealed class NodeRecord
     private ulong _durableTerm;
 
     /// <summary>Whether it ever belonged to the cluster.</summary>
-    public bool WasBorn { get; set; }
+    public bool WasBootstrapped { get; set; }
 
     /// <summary>The hard state that its disk holds.</summary>
     public LogHardState Durable { get; private set; }

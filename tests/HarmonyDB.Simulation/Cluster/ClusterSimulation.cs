@@ -113,7 +113,7 @@ internal sealed class ClusterSimulation : IDisposable
     public bool IsHealed { get; private set; }
 
     /// <summary>Whether all initial members have joined the cluster.</summary>
-    public bool IsBorn => Nodes.Take(Settings.Nodes).All(n => n.Record.WasBorn);
+    public bool IsBootstrapped => Nodes.Take(Settings.Nodes).All(n => n.Record.WasBootstrapped);
 
     /// <summary>How many nodes stopped, or did not start, because their files were corrupt.</summary>
     public int DamageFoundCount { get; set; }
@@ -121,7 +121,7 @@ internal sealed class ClusterSimulation : IDisposable
     /// <summary>
     /// How many data directories were quarantined as corrupt and recreated, to rejoin in place of their old member.
     /// </summary>
-    public int BeganAnewCount { get; set; }
+    public int RejoinCount { get; set; }
 
     /// <summary>Reusable buffers of snapshots that are no longer read.</summary>
     public Stack<MemoryStream> SpareStreams { get; } = new();
@@ -166,7 +166,7 @@ internal sealed class ClusterSimulation : IDisposable
             Checks.StateCount, Trace.Hash, Faults)
         {
             DamageFound = DamageFoundCount,
-            BeganAnew = BeganAnewCount,
+            BeganAnew = RejoinCount,
             StreamResults = Streams?.Acknowledged.Count ?? 0,
         };
     }

@@ -51,7 +51,7 @@ internal sealed class SimulatedLogDevice
         {
             case AppendEffect or InstallSnapshotEffect:
                 FlushGathered(replica);
-                TellSpace(replica);
+                ReportSpace(replica);
                 break;
             case ReadLogEffect read:
                 replica.LogRangeRead(read.Request, _log.Read(read.Request));
@@ -110,7 +110,7 @@ internal sealed class SimulatedLogDevice
             _log.Vouch();
         }
 
-        TellSpace(replica);
+        ReportSpace(replica);
     }
 
     private void FlushGathered(Replica replica)
@@ -137,7 +137,7 @@ internal sealed class SimulatedLogDevice
         }
     }
 
-    private void TellSpace(Replica replica)
+    private void ReportSpace(Replica replica)
     {
         bool isFull = _log.IsStalled || !_files.Reserve.IsHeld;
         if (isFull)

@@ -19,7 +19,7 @@ internal sealed partial class SimulatedNode
             Record.Crashed(_files.Log);
         }
 
-        FrontDoor? door = _door;
+        RequestRouter? door = _door;
         Release();
         Disk.Crash(kind);
         if (_simulation.Settings.Canary == Canary.RottenTail)
@@ -185,7 +185,7 @@ internal sealed partial class SimulatedNode
                     $"n{Number + 1} set its folder aside, although nothing in it was damaged.");
             }
 
-            _simulation.BeganAnewCount++;
+            _simulation.RejoinCount++;
             _simulation.DamageFoundCount++;
             _folder.Lost();
             Record.Wiped();
@@ -227,7 +227,7 @@ internal sealed partial class SimulatedNode
         _log = new SimulatedLogDevice(_simulation, this, _files, _random);
         _store = new SimulatedStore(_simulation, this, _files, _random);
         _snapshots = new SimulatedSnapshots(_simulation, this, _files, _random);
-        _door = new FrontDoor(_simulation, this, _random);
+        _door = new RequestRouter(_simulation, this, _random);
         _store.Begin();
         _timerAt = long.MaxValue;
         AfterEvent();

@@ -29,7 +29,7 @@ internal sealed partial class SimulatedNode : IDisposable
     private SimulatedLogDevice? _log;
     private SimulatedStore? _store;
     private SimulatedSnapshots? _snapshots;
-    private FrontDoor? _door;
+    private RequestRouter? _door;
     private int _lifetime;
     private long _timerAt;
     private long _timerToken;
@@ -280,7 +280,7 @@ internal sealed partial class SimulatedNode : IDisposable
 
     private void AfterEvent()
     {
-        CarryOut();
+        Execute();
         if (IsUp)
         {
             _simulation.Checks.AfterEvent(this);
@@ -288,7 +288,7 @@ internal sealed partial class SimulatedNode : IDisposable
         }
     }
 
-    private void CarryOut()
+    private void Execute()
     {
         IReadOnlyList<ReplicaEffect> effects = _replica!.TakeEffects();
         _simulation.Checks.Decided(this);
@@ -374,7 +374,7 @@ internal sealed partial class SimulatedNode : IDisposable
                 $"n{Number + 1} stopped, although it lost nothing and nobody removed it: {reason}");
         }
 
-        FrontDoor door = _door!;
+        RequestRouter door = _door!;
         Release();
         _lifetime++;
         door.ConnectionsLost();

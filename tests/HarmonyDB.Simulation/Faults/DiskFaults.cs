@@ -110,5 +110,5 @@ internal sealed class DiskFaults(ClusterSimulation simulation, FaultSchedule sch
     // A directory without a cluster is as good as a new one, and refused when it is damaged.
     private bool CanBeLost(SimulatedNode node) =>
         node is { IsUp: true, Folder: { IsBlank: false, RemovalAsked: false }, Disk.IsDamaged: false }
-            && simulation.IsBorn && simulation.Quorums.CanLose(node);
+            && simulation.IsBootstrapped && simulation.Quorums.CanLose(node);
 }

@@ -297,7 +297,8 @@ internal sealed class FaultSchedule
     {
         // A minority at most, and none before the cluster is there: a directory without a cluster is as good as a new
         // one.
-        if (!node.Folder.IsBlank && _simulation.IsBorn && _simulation.Quorums.CanLose(node) && LeavesAFounder(node))
+        if (!node.Folder.IsBlank && _simulation.IsBootstrapped && _simulation.Quorums.CanLose(node)
+            && LeavesAFounder(node))
         {
             node.Wipe();
             node.StartIn(_random.Ticks(10, 500));

@@ -7,7 +7,7 @@ namespace HarmonyDB.Storage.Tests.Tree;
 /// <summary>Checkpoints that leave the disk to others.</summary>
 public sealed class StoreSteadyCheckpointTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(60);
 
     private readonly SimulatedDisk _inner = StoreFixture.CreateDisk();
     private readonly MapFaultDisk _disk;
@@ -28,7 +28,7 @@ public sealed class StoreSteadyCheckpointTests : IDisposable
     public void CheckpointSteadily_RestsThreeTimesAsLongAsTheDeviceTakes(int takes, int? rests)
     {
         _disk.WritesOutIn = TimeSpan.FromMilliseconds(takes);
-        _store.CheckpointSteadily(_rests.Add, Patience);
+        _store.CheckpointSteadily(_rests.Add, WaitLimit);
         long parts = (_store.Statistics.FileBytes + (1 << 20) - 1) >> 20;
         Assert.True(parts > 3);
         Assert.Equal(
@@ -57,10 +57,10 @@ public sealed class StoreSteadyCheckpointTests : IDisposable
             if (_rests.Count == 2)
             {
                 other.Start();
-                Assert.True(SpinWait.SpinUntil(() => (other.ThreadState & ThreadState.WaitSleepJoin) != 0, Patience));
+                Assert.True(SpinWait.SpinUntil(() => (other.ThreadState & ThreadState.WaitSleepJoin) != 0, WaitLimit));
             }
-        }, Patience);
-        Assert.True(other.Join(Patience));
+        }, WaitLimit);
+        Assert.True(other.Join(WaitLimit));
         Assert.Equal(2, _rests.Count);
     }
 
@@ -68,7 +68,7 @@ public sealed class StoreSteadyCheckpointTests : IDisposable
     public void N1_CheckpointSteadily_DeviceDoesNotTakeAPart_StoreFailsAndKeepsTheOlderState()
     {
         _disk.FailsToWriteOut = true;
-        Assert.Throws<StoreFailedException>(() => _store.CheckpointSteadily(_rests.Add, Patience));
+        Assert.Throws<StoreFailedException>(() => _store.CheckpointSteadily(_rests.Add, WaitLimit));
         _disk.FailsToWriteOut = false;
         Assert.Throws<StoreFailedException>(_store.Checkpoint);
         using SimulatedDisk durable = _inner.CrashedCopy(CrashKind.PowerLost, 1);

@@ -54,7 +54,7 @@ internal sealed class FollowerOnDisk : IDisposable
         {
             foreach (ReplicaEffect effect in effects)
             {
-                CarryOut(effect);
+                Execute(effect);
             }
         }
     }
@@ -65,7 +65,7 @@ internal sealed class FollowerOnDisk : IDisposable
         Files.Dispose();
     }
 
-    private void CarryOut(ReplicaEffect effect)
+    private void Execute(ReplicaEffect effect)
     {
         switch (effect)
         {

@@ -60,7 +60,7 @@ public sealed class SnapshotInstallationTests
         using (var follower = new FollowerOnDisk(disk))
         {
             Tail(follower);
-            GoOn(follower, transferId: 1);
+            Continue(follower, transferId: 1);
             expected = Hash(follower.Files);
         }
 
@@ -76,7 +76,7 @@ public sealed class SnapshotInstallationTests
             done = Record.Exception(() =>
             {
                 Tail(follower);
-                GoOn(follower, transferId: 1);
+                Continue(follower, transferId: 1);
             }) is null;
             List<RaftMessage> told = follower.Sent;
             disk.ClearFaults();
@@ -87,7 +87,7 @@ public sealed class SnapshotInstallationTests
             bool isNew = again.Restored.Applied.Value >= SnapshotIndex;
             AssertKept(told, again.Restored, isNew, context);
             (old, installed) = isNew ? (old, installed + 1) : (old + 1, installed);
-            GoOn(again, transferId: 2);
+            Continue(again, transferId: 2);
             Assert.Equal(
                 (NextIndex, NextIndex, NextIndex),
                 (again.Files.Log.FirstIndex, again.Files.Log.LastIndex, again.Files.Keyspace.AppliedIndex));
@@ -109,7 +109,7 @@ public sealed class SnapshotInstallationTests
         using var follower = new FollowerOnDisk(disk);
         using (ReadTransaction old = follower.Files.BeginRead())
         {
-            GoOn(follower, transferId: 1);
+            Continue(follower, transferId: 1);
             follower.Files.DeleteReplacedStores();
 
             Assert.Equal((OldIndex, NextIndex), (old.Mark, follower.Files.Keyspace.AppliedIndex));
@@ -213,7 +213,7 @@ public sealed class SnapshotInstallationTests
             DeposedLeader, Self, TailTerm, new LogIndex(OldIndex), new Term(1), tail, new LogIndex(OldIndex))));
     }
 
-    private static void GoOn(FollowerOnDisk follower, ulong transferId)
+    private static void Continue(FollowerOnDisk follower, ulong transferId)
     {
         Send(follower, transferId);
         Next(follower);

@@ -19,7 +19,7 @@ namespace HarmonyDB.Tests.EndToEnd;
 public sealed class LocalNodeTests : IAsyncLifetime
 {
     private const int TestTimeoutMilliseconds = 90_000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     private readonly TemporaryFolder _folder = new();
     private readonly StallingLoggerProvider _reopening = new("Recovery");
@@ -44,8 +44,8 @@ public sealed class LocalNodeTests : IAsyncLifetime
     public async Task DisposeAsync()
     {
         _reopening.Dispose();
-        await _node.StopAsync(Patience);
-        await _system.Terminate().WaitAsync(Patience);
+        await _node.StopAsync(WaitLimit);
+        await _system.Terminate().WaitAsync(WaitLimit);
         _folder.Dispose();
     }
 
@@ -55,7 +55,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
         bool? hasStopped = null;
         using CancellationTokenRegistration _ =
             _node.Incarnation.Stopping.Register(() => hasStopped = _node.Completion.IsCompleted);
-        NodeStopReason reason = await _node.StopAsync(Patience);
+        NodeStopReason reason = await _node.StopAsync(WaitLimit);
         Assert.Equal((false, false), (hasStopped, reason.Failed));
     }
 
@@ -105,7 +105,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
     [Fact]
     public async Task ReadOfOneKey_NodeStopsMeanwhile_HasNoResult()
     {
-        var reads = new NodeReads(_node, Patience);
+        var reads = new NodeReads(_node, WaitLimit);
         await Assert.ThrowsAsync<NodeStoppedException>(async () => await reads.ReadAsync(
             "a"u8.ToArray(),
             _node.Incarnation,
@@ -163,7 +163,7 @@ public sealed class LocalNodeTests : IAsyncLifetime
     public async Task Snapshot_AbandonedWithoutBeingDisposedOf_KeepsItsTurnForAsLongAsItsState()
     {
         const int AtATime = 8;
-        var time = new RingingTime();
+        var time = new ManualTimers();
         NodeMaintenance maintenance = Maintenance(time);
         for (int i = 0; i < AtATime; i++)
         {
@@ -182,14 +182,14 @@ public sealed class LocalNodeTests : IAsyncLifetime
 
     private async Task ReadTwoKeysAsync(Func<bool> read)
     {
-        var options = new RequestOptions(Patience, UsesSession: false);
+        var options = new RequestOptions(WaitLimit, UsesSession: false);
         foreach (byte[] key in (byte[][])["a"u8.ToArray(), "b"u8.ToArray()])
         {
             await _node.Gateway.WriteAsync(
                 new Command { Put = new PutRequest(key, default).ToCommand() }, options, default);
         }
 
-        await new NodeReads(_node, Patience).ReadRangeAsync(
+        await new NodeReads(_node, WaitLimit).ReadRangeAsync(
             "a"u8.ToArray(), RangeEnd.ToLastKey, read, static (_, read) => read(), ReadConsistency.Serializable,
             default);
     }

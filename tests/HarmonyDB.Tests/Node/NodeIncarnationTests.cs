@@ -10,7 +10,7 @@ namespace HarmonyDB.Tests.Node;
 public sealed class NodeIncarnationTests : TestKit
 {
     private const int RequestsMaximum = 1000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(30);
 
     private readonly NodeIncarnation _incarnation = new(RequestsMaximum);
 
@@ -40,16 +40,16 @@ public sealed class NodeIncarnationTests : TestKit
     public async Task ActorsAsync_TooManyBeforeTheyAreThere_IsRefusedAtOnce()
     {
         using var cancellation = new CancellationTokenSource();
-        Task<NodeActors> cancelled = _incarnation.ActorsAsync(Patience, cancellation.Token).AsTask();
+        Task<NodeActors> cancelled = _incarnation.ActorsAsync(WaitLimit, cancellation.Token).AsTask();
         for (int i = 1; i < RequestsMaximum; i++)
         {
-            _ = _incarnation.ActorsAsync(Patience, default).AsTask();
+            _ = _incarnation.ActorsAsync(WaitLimit, default).AsTask();
         }
 
         await Assert.ThrowsAsync<TooManyRequestsException>(
             () => _incarnation.ActorsAsync(TimeSpan.Zero, default).AsTask());
         await cancellation.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.WaitAsync(Patience));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.WaitAsync(WaitLimit));
         await Assert.ThrowsAsync<RequestTimeoutException>(
             () => _incarnation.ActorsAsync(TimeSpan.Zero, default).AsTask());
     }

@@ -16,7 +16,7 @@ public sealed class BacklogTests
         cluster.Run(TimeSpan.FromSeconds(3));
         ReplicaCluster.Node leader = cluster.Leader;
         leader.Replica.Propose(77, new byte[1001]);
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
         Assert.Equal(BatchOutcome.Invalid, Assert.Single(leader.Told.OfType<AnswerBatchEffect>()).Outcome);
     }
 
@@ -26,12 +26,12 @@ public sealed class BacklogTests
         var cluster = new ReplicaCluster(options => options with { MaximumUnappliedEntries = 20 }, "n1", "n2", "n3");
         cluster.Run(TimeSpan.FromSeconds(3));
         ReplicaCluster.Node leader = cluster.Leader;
-        leader.StoreStands = true;
+        leader.IsStoreStalled = true;
         cluster.Write(20);
         Assert.Empty(leader.Told.OfType<AnswerBatchEffect>());
 
         leader.Replica.Propose(77, new byte[] { 1 }, place: new BatchPlace("n2", 1, 0));
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
 
         AnswerBatchEffect answer = Assert.Single(leader.Told.OfType<AnswerBatchEffect>());
         Assert.Equal((77UL, BatchOutcome.Overloaded), (answer.BatchId, answer.Outcome));
@@ -40,13 +40,13 @@ public sealed class BacklogTests
 
         leader.Replica.Propose(80, new byte[] { 1 }, place: new BatchPlace("n1", 1, 0) { IsOwn = true });
         leader.Replica.Propose(81, new byte[] { 1 }, place: new BatchPlace("n1", 2, 1) { IsOwn = true });
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
         Assert.Equal(2, leader.Told.OfType<AnswerBatchEffect>()
             .Count(a => a.BatchId is 80 or 81 && a.Outcome == BatchOutcome.Overloaded));
 
         // The store resumes. If that response gets lost the batch comes again, and what was forwarded after it must not
         // be taken before.
-        leader.StoreStands = false;
+        leader.IsStoreStalled = false;
         leader.Replica.Applied(
         [
             .. leader.Applied.Where(e => e.Index > leader.Replica.View.Applied)
@@ -54,7 +54,7 @@ public sealed class BacklogTests
         ]);
         leader.Replica.Propose(78, new byte[] { 1 }, place: new BatchPlace("n2", 2, 1));
         leader.Replica.Propose(79, new byte[] { 1 }, place: new BatchPlace("n2", 3, 0));
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
         cluster.Run(TimeSpan.FromSeconds(1));
         Assert.Equal(
             BatchOutcome.NotTaken, leader.Told.OfType<AnswerBatchEffect>().Single(a => a.BatchId == 78).Outcome);

@@ -56,7 +56,7 @@ public sealed class BatchOrderTests
         ReplicaCluster.Node leader = _cluster.Leader;
         leader.Told.Clear();
         leader.Replica.Propose(number, new byte[] { 1 }, place: new BatchPlace(origin, number, after));
-        _cluster.CarryOut(leader);
+        _cluster.Execute(leader);
         _cluster.Run(TimeSpan.FromMilliseconds(100));
         return Assert.Single(leader.Told.OfType<AnswerBatchEffect>()).Outcome;
     }

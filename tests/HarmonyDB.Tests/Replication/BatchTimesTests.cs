@@ -22,7 +22,7 @@ public sealed class BatchTimesTests
         cluster.Loses = (_, _, message) => message is PeerFrame { Message: AppendEntries };
         leader.Replica.SetTime(proposed);
         leader.Replica.Propose(7, new byte[] { 1 });
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
         cluster.Run(TimeSpan.FromMilliseconds(100));
         cluster.Loses = (_, _, _) => false;
         cluster.Run(TimeSpan.FromSeconds(1));

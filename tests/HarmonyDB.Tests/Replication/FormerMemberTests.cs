@@ -165,7 +165,7 @@ public sealed class FormerMemberTests
 
         leader.Replica.Receive(
             new PeerFrame(leader.Replica.View.Identity.ClusterId, asked), ReplicaCluster.Address(away));
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
 
         Assert.Contains(told, m => m is MemberRemoved removed && removed.To == id);
         Assert.Equal((term, true), (leader.Replica.View.Term, leader.Replica.View.IsLeader));

@@ -102,7 +102,7 @@ public sealed class FullFollowerTests
         _cluster.Write(1);
         _cluster.Leader.Replica.StoreCheckpointed(new Raft.LogIndex(1));
         _cluster.Leader.Replica.TakeEffects();
-        Array.ForEach(nodes, node => node.StoreStands = true);
+        Array.ForEach(nodes, node => node.IsStoreStalled = true);
         _cluster.Write(3);
         Array.ForEach(nodes, node => SetFull(node, true));
     }

@@ -19,7 +19,7 @@ public sealed class LeaseReadTests
             new[] { "a", "b", "c" }.Select(name => cluster[name]).Single(node => node.Replica.View.Role == Role.Leader);
 
         leader.Replica.ReadIndex(7, cluster.Now);
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
 
         // A caller that requests a lease read checks there.
         Assert.Equal(leaseReads, leader.Replica.View.LeaseUntil > cluster.Now);

@@ -183,12 +183,12 @@ public sealed class MembershipTests
                 .Where(id => id != leader.Replica.View.Leader),
         ];
         leader.Replica.ProposeChange(98, new UpdateMember(others[0], "nowhere:4053"));
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
         cluster.Run(TimeSpan.FromMilliseconds(50));
         Assert.Equal(
             ChangeOutcome.Done, leader.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 98).Outcome);
         leader.Replica.ProposeChange(99, new UpdateMember(others[1], "nowhere2:4053"));
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
         Assert.Equal(
             ChangeOutcome.Busy, leader.Told.OfType<AnswerChangeEffect>().Single(a => a.ChangeId == 99).Outcome);
 
@@ -228,7 +228,7 @@ public sealed class MembershipTests
         var alone = new ReplicaCluster("n1");
         alone.Run(AWhile);
         alone["n1"].Replica.ProposeChange(1, new UpdateMember(new MemberId(1), "n9:4053"));
-        alone.CarryOut(alone["n1"]);
+        alone.Execute(alone["n1"]);
         Assert.Equal(ChangeOutcome.Done, alone["n1"].Told.OfType<AnswerChangeEffect>().Single().Outcome);
 
         // It is still where it was, and says so.
@@ -245,7 +245,7 @@ public sealed class MembershipTests
         cluster.Loses = (_, _, message) => message is PeerFrame { Message: AppendEntriesResponse };
         ReplicaCluster.Node leader = LeaderAfter(cluster, gone);
         leader.Replica.ProposeChange(99, update);
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
         Assert.Equal(ChangeOutcome.Busy, leader.Told.OfType<AnswerChangeEffect>().Single().Outcome);
 
         cluster.Loses = (_, _, _) => false;
@@ -270,7 +270,7 @@ public sealed class MembershipTests
 
         leader.Replica.ProposeChange(77, new ReplaceMember(goes, comes));
         leader.Replica.ProposeChange(78, new RemoveMember(comes));
-        cluster.CarryOut(leader);
+        cluster.Execute(leader);
         cluster.Run(AWhile);
 
         AnswerChangeEffect[] answers = [.. leader.Told.OfType<AnswerChangeEffect>().Where(a => a.ChangeId >= 77)];
@@ -506,7 +506,7 @@ public sealed class MembershipTests
             from == deposed.Name
             || (to == deposed.Name && message is not PeerFrame { Message: AppendEntries { Entries.Count: > 0 } });
         deposed.Replica.ProposeChange(99, new AddMember("n4:4053", IsLearner: true));
-        cluster.CarryOut(deposed);
+        cluster.Execute(deposed);
         cluster.Run(AWhile);
 
         Assert.NotEqual(deposed.Name, cluster.Leader.Name);

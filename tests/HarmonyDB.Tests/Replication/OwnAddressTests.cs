@@ -52,7 +52,7 @@ public sealed class OwnAddressTests
         var cluster = new ReplicaCluster("n1");
         cluster.Run(AWhile);
         cluster["n1"].Replica.ProposeChange(1, new AddMember("n1:5053", IsLearner: false));
-        cluster.CarryOut(cluster["n1"]);
+        cluster.Execute(cluster["n1"]);
         cluster.Restart("n1", "n1:5053");
         cluster.Run(AWhile);
         Assert.Equal("n1:5053", Assert.Single(cluster["n1"].Replica.View.Configuration!.Members).RaftAddress);

@@ -19,7 +19,7 @@ public sealed class ReadTests
         cluster.Write(1);
 
         follower.Replica.ReadIndex(7, cluster.Now);
-        cluster.CarryOut(follower);
+        cluster.Execute(follower);
         cluster.Run(TimeSpan.FromMilliseconds(100));
         Assert.Empty(follower.Told.OfType<AnswerReadEffect>());
 
@@ -34,12 +34,12 @@ public sealed class ReadTests
         var cluster = new ReplicaCluster("a", "b", "c");
         cluster.Run(TimeSpan.FromSeconds(3));
         ReplicaCluster.Node leader = cluster.Leader;
-        leader.StoreStands = true;
+        leader.IsStoreStalled = true;
         cluster.Write(1);
         for (ulong i = 1; i <= 1500; i++)
         {
             leader.Replica.ReadIndex(i, cluster.Now);
-            cluster.CarryOut(leader);
+            cluster.Execute(leader);
             cluster.Run(TimeSpan.FromMilliseconds(10));
         }
 
@@ -49,7 +49,7 @@ public sealed class ReadTests
             leader.Told.OfType<AnswerReadEffect>());
 
         leader.Told.Clear();
-        leader.StoreStands = false;
+        leader.IsStoreStalled = false;
         cluster.Write(1);
         Assert.Equal(1024, leader.Told.OfType<AnswerReadEffect>().Count(a => a.Confirmed));
     }

@@ -173,7 +173,7 @@ internal sealed class ReplicaCluster
         {
             Node leader = Leader;
             leader.Replica.Propose((ulong)i, new byte[] { 1 });
-            CarryOut(leader);
+            Execute(leader);
         }
 
         Run(TimeSpan.FromMilliseconds(200));
@@ -185,7 +185,7 @@ internal sealed class ReplicaCluster
         foreach (Node node in _nodes.Values.Where(n => !Down.Contains(n.Name)))
         {
             node.Replica.StoreCheckpointed(node.Replica.View.Applied);
-            CarryOut(node);
+            Execute(node);
         }
     }
 
@@ -194,7 +194,7 @@ internal sealed class ReplicaCluster
         Node leader = Leader;
         leader.Told.RemoveAll(e => e is AnswerChangeEffect);
         ask(leader.Replica);
-        CarryOut(leader);
+        Execute(leader);
         Run(TimeSpan.FromSeconds(1));
         return leader.Told.OfType<AnswerChangeEffect>().Single();
     }
@@ -211,7 +211,7 @@ internal sealed class ReplicaCluster
             foreach ((string name, Node node) in _nodes.Where(n => !Down.Contains(n.Key)))
             {
                 node.Replica.Tick(_now);
-                CarryOut(node);
+                Execute(node);
             }
 
             while (_network.TryDequeue(out (string From, string To, IPeerMessage Message) sent))
@@ -219,13 +219,13 @@ internal sealed class ReplicaCluster
                 if (_nodes.TryGetValue(sent.To[..sent.To.IndexOf(':')], out Node? node) && !Down.Contains(node.Name))
                 {
                     node.Replica.Receive(sent.Message, sent.From);
-                    CarryOut(node);
+                    Execute(node);
                 }
             }
         }
     }
 
-    public void CarryOut(Node node)
+    public void Execute(Node node)
     {
         for (IReadOnlyList<ReplicaEffect> effects = node.Replica.TakeEffects();
             effects.Count > 0;
@@ -233,12 +233,12 @@ internal sealed class ReplicaCluster
         {
             foreach (ReplicaEffect effect in effects)
             {
-                CarryOut(node, effect);
+                Execute(node, effect);
             }
         }
     }
 
-    private void CarryOut(Node node, ReplicaEffect effect)
+    private void Execute(Node node, ReplicaEffect effect)
     {
         switch (effect)
         {
@@ -273,7 +273,7 @@ internal sealed class ReplicaCluster
                 break;
             case ApplyEffect apply:
                 node.Applied.AddRange(apply.Entries);
-                if (node.StoreStands)
+                if (node.IsStoreStalled)
                 {
                     break;
                 }
@@ -281,7 +281,7 @@ internal sealed class ReplicaCluster
                 node.Replica.Applied([.. apply.Entries.Select(e => new AppliedEntry(e.Index, e.Term, []))]);
                 break;
             default:
-                if (!node.Snapshots.CarryOut(node, effect))
+                if (!node.Snapshots.Execute(node, effect))
                 {
                     node.Told.Add(effect);
                 }
@@ -345,7 +345,7 @@ internal sealed class ReplicaCluster
         public List<Entry> Applied { get; } = [];
 
         /// <summary>Whether its store is stalled, so that entries are no longer reported as applied.</summary>
-        public bool StoreStands { get; set; }
+        public bool IsStoreStalled { get; set; }
 
         /// <summary>Effects for clients and operators.</summary>
         public List<ReplicaEffect> Told { get; } = [];

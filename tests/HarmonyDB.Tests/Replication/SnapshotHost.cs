@@ -17,12 +17,12 @@ internal sealed class SnapshotHost
     /// <summary>The length of the snapshots that it sends.</summary>
     public int StreamBytes { get; set; } = 300_000;
 
-    /// <summary>Whether the verification after a restart waits for <see cref="GoOn"/>.</summary>
+    /// <summary>Whether the verification after a restart waits for <see cref="Continue"/>.</summary>
     public bool ResumesSlowly { get; set; }
 
     /// <summary>What a start would find.</summary>
     public PartialSnapshot? Partial =>
-        _resumable is { } transfer && BytesAside > 0 ? new PartialSnapshot(transfer, BytesAside) : null;
+        _resumable is { } transfer && StagedBytes > 0 ? new PartialSnapshot(transfer, StagedBytes) : null;
 
     /// <summary>Indexes of the snapshots that were installed.</summary>
     public List<ulong> Installed { get; } = [];
@@ -37,7 +37,7 @@ internal sealed class SnapshotHost
     public List<long> Written { get; } = [];
 
     /// <summary>The number of staged bytes.</summary>
-    public long BytesAside => _incoming.Length;
+    public long StagedBytes => _incoming.Length;
 
     /// <summary>Whether the verification of a received snapshot never finishes.</summary>
     public bool ChecksForEver { get; set; }
@@ -49,7 +49,7 @@ internal sealed class SnapshotHost
     public long RoomBytes { get; set; } = long.MaxValue;
 
     /// <summary>The offset from which its disk stalls.</summary>
-    public long StandsStillFrom { get; set; } = long.MaxValue;
+    public long StallsFrom { get; set; } = long.MaxValue;
 
     /// <summary>The number of chunks that wait for the stalled disk.</summary>
     public int PartsWaiting => _waiting.OfType<WriteSnapshotEffect>().Count();
@@ -66,20 +66,20 @@ internal sealed class SnapshotHost
     public void Lose(long bytes) => _incoming.SetLength(_incoming.Length - bytes);
 
     /// <summary>Ends the disk's stall.</summary>
-    public void GoOn(ReplicaCluster.Node node)
+    public void Continue(ReplicaCluster.Node node)
     {
-        StandsStillFrom = long.MaxValue;
+        StallsFrom = long.MaxValue;
         ResumesSlowly = false;
         ReplicaEffect[] waiting = [.. _waiting];
         _waiting.Clear();
         foreach (ReplicaEffect effect in waiting)
         {
-            CarryOut(node, effect);
+            Execute(node, effect);
         }
     }
 
     /// <summary>Whether the effect was one about snapshots.</summary>
-    public bool CarryOut(ReplicaCluster.Node node, ReplicaEffect effect)
+    public bool Execute(ReplicaCluster.Node node, ReplicaEffect effect)
     {
         Replica replica = node.Replica;
         switch (effect)
@@ -112,7 +112,7 @@ internal sealed class SnapshotHost
                 return _sources.Remove(close.TransferId);
             case WriteSnapshotEffect or CheckSnapshotEffect or DiscardSnapshotEffect when _waiting.Count > 0:
             case ResumeSnapshotEffect when ResumesSlowly:
-            case WriteSnapshotEffect late when late.Offset >= StandsStillFrom:
+            case WriteSnapshotEffect late when late.Offset >= StallsFrom:
                 _waiting.Enqueue(effect);
                 return true;
             case WriteSnapshotEffect when Refusals > 0:

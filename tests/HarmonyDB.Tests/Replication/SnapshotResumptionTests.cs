@@ -47,7 +47,7 @@ public sealed class SnapshotResumptionTests
     {
         SetSize(SnapshotWindow.RetainedBytes + (20 * Chunk));
         StallAt(SnapshotWindow.RetainedBytes + (10 * Chunk));
-        Receiver.Lose(Receiver.BytesAside - Chunk);
+        Receiver.Lose(Receiver.StagedBytes - Chunk);
         _cluster.Restart(_away);
         Finish();
 
@@ -62,7 +62,7 @@ public sealed class SnapshotResumptionTests
         Receiver.ResumesSlowly = true;
         _cluster.Loses = (_, _, _) => false;
         _cluster.Run(TimeSpan.FromMinutes(11));
-        Receiver.GoOn(_cluster[_away]);
+        Receiver.Continue(_cluster[_away]);
         Finish();
 
         Assert.Equal((10 * Chunk, 1), (Receiver.Written[0], _first.Snapshots.Opened));
@@ -136,9 +136,9 @@ public sealed class SnapshotResumptionTests
         StallAt(10 * Chunk);
         _cluster.Loses = (_, _, message) => message is SnapshotChunk;
         _cluster.Run(TimeSpan.FromMinutes(9));
-        Assert.Equal(10 * Chunk, Receiver.BytesAside);
+        Assert.Equal(10 * Chunk, Receiver.StagedBytes);
         _cluster.Run(TimeSpan.FromMinutes(2));
-        Assert.Equal(0, Receiver.BytesAside);
+        Assert.Equal(0, Receiver.StagedBytes);
     }
 
     [Fact]
@@ -166,9 +166,9 @@ public sealed class SnapshotResumptionTests
         long most = 0;
         for (int i = 0; i < 100 && Receiver.Installed.Count == 0; i++)
         {
-            long before = Receiver.BytesAside;
+            long before = Receiver.StagedBytes;
             _cluster.Run(TimeSpan.FromMilliseconds(10));
-            most = Math.Max(most, Receiver.BytesAside - before);
+            most = Math.Max(most, Receiver.StagedBytes - before);
         }
 
         Assert.Equal(windowBytes, most);
@@ -217,7 +217,7 @@ public sealed class SnapshotResumptionTests
         _cluster.Loses = (_, _, message) => message is SnapshotChunk;
         MakeLeader(_second);
 
-        Assert.Equal(0, Receiver.BytesAside);
+        Assert.Equal(0, Receiver.StagedBytes);
     }
 
     private static ulong Id(ReplicaCluster.Node node) => node.Replica.View.Identity.MemberId;
@@ -240,7 +240,7 @@ public sealed class SnapshotResumptionTests
     {
         _cluster.Loses = (_, _, message) => message is SnapshotChunk chunk && chunk.Offset == offset;
         _cluster.Run(AWhile);
-        Assert.Equal(offset, Receiver.BytesAside);
+        Assert.Equal(offset, Receiver.StagedBytes);
     }
 
     private void MakeLeader(ReplicaCluster.Node node) =>

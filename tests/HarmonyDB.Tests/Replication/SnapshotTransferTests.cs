@@ -95,7 +95,7 @@ public sealed class SnapshotTransferTests
             byte[] data = chunk.Data.ToArray();
             data[17] ^= 4;
             cluster[to].Replica.Receive(chunk with { Data = data });
-            cluster.CarryOut(cluster[to]);
+            cluster.Execute(cluster[to]);
             return true;
         };
         cluster.Run(AWhile);
@@ -150,13 +150,13 @@ public sealed class SnapshotTransferTests
     {
         ReplicaCluster cluster = Behind(out string away);
         SnapshotHost receiver = cluster[away].Snapshots;
-        receiver.StandsStillFrom = standsStillFrom;
+        receiver.StallsFrom = standsStillFrom;
         cluster.Run(TimeSpan.FromMinutes(9));
         Assert.Equal((partsWaiting, 1), (receiver.PartsWaiting, cluster.Leader.Snapshots.Opened));
         cluster.Run(TimeSpan.FromMinutes(2));
         Assert.Equal((partsWaiting, 2), (receiver.PartsWaiting, cluster.Leader.Snapshots.Opened));
 
-        receiver.GoOn(cluster[away]);
+        receiver.Continue(cluster[away]);
         cluster.Run(AWhile);
         Assert.Single(receiver.Installed);
         Assert.Equal(0, cluster.Leader.Snapshots.Open);
@@ -236,7 +236,7 @@ public sealed class SnapshotTransferTests
         cluster.Run(AWhile);
         Assert.Equal((leader, 1), (cluster.Leader.Name, cluster.Leader.Snapshots.Opened));
         cluster.Leader.Replica.Receive(late);
-        cluster.CarryOut(cluster.Leader);
+        cluster.Execute(cluster.Leader);
         cluster.Loses = (_, _, _) => false;
         cluster.Run(AWhile);
         Assert.Single(cluster[away].Snapshots.Installed);
@@ -254,7 +254,7 @@ public sealed class SnapshotTransferTests
         cluster.Write(3);
 
         receiver.Replica.SnapshotChecked(null);
-        cluster.CarryOut(receiver);
+        cluster.Execute(receiver);
         Assert.Single(receiver.Snapshots.Installed);
         cluster.Run(AWhile);
         Assert.Equal(cluster.Leader.Replica.View.Applied, receiver.Replica.View.Applied);
@@ -273,7 +273,7 @@ public sealed class SnapshotTransferTests
         var leader = new MemberId(next.Replica.View.Identity.MemberId);
         receiver.Snapshots.ChecksForEver = true;
         receiver.Replica.Receive(first! with { From = leader, Term = first.Term.Next, IsLast = true });
-        cluster.CarryOut(receiver);
+        cluster.Execute(receiver);
 
         receiver.Replica.SnapshotChecked(null);
         Assert.Equal((leader, first.Term.Next), (receiver.Replica.View.Leader, receiver.Replica.View.Term));

@@ -14,7 +14,7 @@ public sealed class RequestGatewayTests : TestKit
 {
     private const int MaxRequests = 100;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Sweep = TimeSpan.FromMilliseconds(100);
 
@@ -42,7 +42,7 @@ public sealed class RequestGatewayTests : TestKit
         _client.Reply(Applied(7));
         _client.Reply(Applied(8));
 
-        Assert.Equal(7, (await write.WaitAsync(Patience)).Revision);
+        Assert.Equal(7, (await write.WaitAsync(WaitLimit)).Revision);
     }
 
     [Theory]
@@ -57,7 +57,7 @@ public sealed class RequestGatewayTests : TestKit
 
         _ = gateway.WriteAsync(command, options, CancellationToken.None);
 
-        Assert.Equal(user, _client.ExpectMsg<SubmitCommand>(Patience).Command.Caller?.User);
+        Assert.Equal(user, _client.ExpectMsg<SubmitCommand>(WaitLimit).Command.Caller?.User);
     }
 
     [Fact]
@@ -97,12 +97,12 @@ public sealed class RequestGatewayTests : TestKit
         TestProbe next = CreateTestProbe();
         _gateway.Connect(next);
 
-        await Assert.ThrowsAsync<OutcomeUnknownException>(() => writes[0].WaitAsync(Patience));
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => writes[0].WaitAsync(WaitLimit));
         foreach (int i in (int[])[2, 3])
         {
             ExpectWrite(next, i);
             next.Reply(Applied(i));
-            Assert.Equal(i, (await writes[i - 1].WaitAsync(Patience)).Revision);
+            Assert.Equal(i, (await writes[i - 1].WaitAsync(WaitLimit)).Revision);
         }
     }
 
@@ -118,8 +118,8 @@ public sealed class RequestGatewayTests : TestKit
         _gateway.Connect(_client);
         _ = WriteAsync(3);
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.WaitAsync(Patience));
-        await Assert.ThrowsAsync<RequestTimeoutException>(() => expired.WaitAsync(Patience));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.WaitAsync(WaitLimit));
+        await Assert.ThrowsAsync<RequestTimeoutException>(() => expired.WaitAsync(WaitLimit));
         ExpectWrite(_client, 3);
     }
 
@@ -176,8 +176,8 @@ public sealed class RequestGatewayTests : TestKit
             _time.Advance(Sweep);
         }
 
-        await Assert.ThrowsAsync<OutcomeUnknownException>(() => write.WaitAsync(Patience));
-        await Assert.ThrowsAsync<RequestTimeoutException>(() => read.WaitAsync(Patience));
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => write.WaitAsync(WaitLimit));
+        await Assert.ThrowsAsync<RequestTimeoutException>(() => read.WaitAsync(WaitLimit));
     }
 
     [Fact]
@@ -187,7 +187,7 @@ public sealed class RequestGatewayTests : TestKit
 
         _gateway.Stop(new NodeStoppedException("It has."));
 
-        await Assert.ThrowsAsync<NodeStoppedException>(() => waiting.WaitAsync(Patience));
+        await Assert.ThrowsAsync<NodeStoppedException>(() => waiting.WaitAsync(WaitLimit));
         await Assert.ThrowsAsync<NodeStoppedException>(() => WriteAsync(2));
     }
 
@@ -197,7 +197,7 @@ public sealed class RequestGatewayTests : TestKit
         _gateway.Connect(_client);
         using var release = new ManualResetEventSlim();
         Task blocked = _gateway.WriteAsync(
-            Put(0), new RequestOptions(Timeout, false), _ => release.Wait(Patience), default);
+            Put(0), new RequestOptions(Timeout, false), _ => release.Wait(WaitLimit), default);
         Task[] others = [WriteAsync(1), WriteAsync(2), WriteAsync(3)];
 
         for (int i = 0; i <= others.Length; i++)
@@ -206,10 +206,10 @@ public sealed class RequestGatewayTests : TestKit
             _client.Reply(Applied(i));
         }
 
-        await Task.WhenAll(others).WaitAsync(Patience);
+        await Task.WhenAll(others).WaitAsync(WaitLimit);
         Assert.False(blocked.IsCompleted);
         release.Set();
-        await blocked.WaitAsync(Patience);
+        await blocked.WaitAsync(WaitLimit);
     }
 
     private static Command Put(int key, int valueBytes = 0) => new()

@@ -61,7 +61,7 @@ internal sealed class ElectionService
         var first = await _turns.FirstAsync(request.Name.Memory, cancellationToken);
         return first.KeyValues.Count > 0
             ? ToWire(first.Header, first.KeyValues[0])
-            : throw Refuse(EtcdErrors.NobodyElected);
+            : throw Refuse(EtcdErrors.ElectionNoLeader);
     }
 
     public async Task<ResignResponse> ResignAsync(ResignRequest request, CancellationToken cancellationToken)

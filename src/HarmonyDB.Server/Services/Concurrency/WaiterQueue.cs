@@ -15,7 +15,7 @@ internal sealed class WaiterQueue
     private static readonly TimeSpan OwnLeaseTimeToLive = TimeSpan.FromSeconds(60);
 
     // A caller that has cancelled must not wait long for an absent leader.
-    private static readonly TimeSpan LeavePatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Db.IHarmonyDb _database;
 
@@ -40,7 +40,7 @@ internal sealed class WaiterQueue
         var owner = lease != 0
             ? lease
             : (await _database.GrantLeaseAsync(new Db.GrantLeaseRequest(OwnLeaseTimeToLive), cancellationToken)).Id;
-        return await JoinOrTakeBackAsync(name, owner, value, 0, cancellationToken);
+        return await JoinOrWithdrawAsync(name, owner, value, 0, cancellationToken);
     }
 
     /// <summary>Waits until an entry is first, and removes it on failure.</summary>
@@ -59,7 +59,7 @@ internal sealed class WaiterQueue
 
                 // The entries before it may have expired, and so may this one. Or an earlier call for the same lease
                 // removed it.
-                place = await JoinOrTakeBackAsync(
+                place = await JoinOrWithdrawAsync(
                     place.Name, place.Own.Lease, place.Own.Value, place.Own.ModRevision, cancellationToken);
             }
 
@@ -105,7 +105,7 @@ internal sealed class WaiterQueue
     /// <summary>Removes an entry that is unchanged. If that fails, it ends with its lease.</summary>
     public async Task LeaveQuietlyAsync(Place place)
     {
-        using var patience = new CancellationTokenSource(LeavePatience);
+        using var patience = new CancellationTokenSource(LeaveTimeout);
         try
         {
             await _database.TxnAsync(
@@ -185,7 +185,7 @@ internal sealed class WaiterQueue
     /// <param name="value">The value of the key, if it does not exist yet.</param>
     /// <param name="known">The entry's last revision that the caller knows; 0 for none.</param>
     /// <param name="cancellationToken">Cancels the call and removes the entry.</param>
-    private async Task<Place> JoinOrTakeBackAsync(
+    private async Task<Place> JoinOrWithdrawAsync(
         ReadOnlyMemory<byte> name,
         long lease,
         ReadOnlyMemory<byte> value,
@@ -217,7 +217,7 @@ internal sealed class WaiterQueue
                 {
                     // The entry is written anyway, and would block others until its lease expires. The caller does not
                     // wait for its removal.
-                    await TakeBackAsync(writing, known);
+                    await WithdrawAsync(writing, known);
                 }
             }
             finally
@@ -260,7 +260,7 @@ internal sealed class WaiterQueue
         return new Place(name, own, first.Key.Span.SequenceEqual(key), joined.Header, before);
     }
 
-    private async Task TakeBackAsync(Task<Place> writing, long known)
+    private async Task WithdrawAsync(Task<Place> writing, long known)
     {
         Place place;
         try

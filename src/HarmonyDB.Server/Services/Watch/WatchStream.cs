@@ -521,7 +521,7 @@ internal sealed class WatchStream : IDisposable
 
     // After a disconnect the data is no longer in the budget, and JSON would copy all of it.
     private ValueTask UnlessCutOff(Func<ValueTask> wait) =>
-        _caller.IsCutOff ? throw new GrpcStatusException(EtcdErrors.WatchWithoutRoom) : wait();
+        _caller.IsCutOff ? throw new GrpcStatusException(EtcdErrors.WatchOverCapacity) : wait();
 
     /// <summary>Sends a fragmented revision whole, to a caller that does not accept fragments.</summary>
     private async ValueTask SendWholeAsync(RunningWatch watch, IAsyncEnumerator<Db.WatchResponse> parts)

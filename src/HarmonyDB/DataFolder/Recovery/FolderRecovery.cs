@@ -81,7 +81,7 @@ internal sealed class FolderRecovery
 
             if (log.FirstIndex == 1 || IncomingSnapshot.IsComplete(_disk, Folder, log))
             {
-                SetStoreAside(damage);
+                QuarantineStore(damage);
             }
             else
             {
@@ -198,7 +198,7 @@ internal sealed class FolderRecovery
         return null;
     }
 
-    private void SetStoreAside(string damage)
+    private void QuarantineStore(string damage)
     {
         string? taken = Quarantine.TakeStore(_disk, Folder);
         NodeMetrics.For(_settings.DatabaseName).FileQuarantined(DiskPart.Store);

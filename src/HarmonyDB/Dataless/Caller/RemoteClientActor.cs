@@ -125,14 +125,14 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         _leader = isSameCluster ? _leader : null;
         if (state.LeaderAddress.Length > 0)
         {
-            TellLeader(state.LeaderAddress);
+            ReportLeader(state.LeaderAddress);
         }
     }
 
     private bool KnowsLeader(MemberChannel channel) =>
         channel.State is { Leader: not 0 } state && state.ClusterId == _cluster.ClusterId;
 
-    private void TellLeader(string? address)
+    private void ReportLeader(string? address)
     {
         var leader = new LeaderKnown(IsSelf: false, address, new Term(_cluster.Term));
         if (leader != _leader)
@@ -178,7 +178,7 @@ internal sealed class RemoteClientActor : ReceiveActor, IWithTimers
         // Writes wait, so that they can go to whichever cluster returns, instead of ending with an unknown outcome.
         if (_leader is not null && !_channels.Values.Any(KnowsLeader))
         {
-            TellLeader(null);
+            ReportLeader(null);
         }
 
         if (_preferred is not { IsHealthy: true } || !KnowsLeader(_preferred))

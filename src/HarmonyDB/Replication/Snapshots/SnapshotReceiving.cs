@@ -19,8 +19,8 @@ internal sealed class SnapshotReceiving
 
     // A silent sender is waited for about as long as it would take to receive the same bytes again.
     private const double AssumedBytesPerSecond = 32 << 20;
-    private const double MinPatienceSeconds = 3;
-    private const double MaxPatienceSeconds = 60;
+    private const double MinWaitSeconds = 3;
+    private const double MaxWaitSeconds = 60;
 
     private readonly Action<ReplicaEffect> _emit;
     private readonly Action<MemberId, IPeerMessage> _send;
@@ -73,7 +73,7 @@ internal sealed class SnapshotReceiving
         // After a start, the wait for the sender begins with the first response to a leader.
         incoming.HeardAt ??= now;
         double patience = Math.Min(
-            MaxPatienceSeconds, MinPatienceSeconds + (incoming.WrittenBytes / AssumedBytesPerSecond));
+            MaxWaitSeconds, MinWaitSeconds + (incoming.WrittenBytes / AssumedBytesPerSecond));
         (MemberId sender, _, _, LogIndex index) = incoming.Transfer;
         return (now - incoming.HeardAt.Value).TotalSeconds < patience
             ? new SnapshotProgress(sender.Value, index.Value, incoming.WrittenBytes, incoming.Latest?.TotalBytes ?? 0)

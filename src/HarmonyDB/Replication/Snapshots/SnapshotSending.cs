@@ -19,7 +19,7 @@ internal sealed class SnapshotSending
     // the store's pages indefinitely.
     private const int TotalToPinTimeout = 144;
     private static readonly TimeSpan ResendAfter = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ProbeAfter = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PauseMinimum = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseMaximum = TimeSpan.FromMinutes(1);
@@ -124,7 +124,7 @@ internal sealed class SnapshotSending
             if (_transfers.Count == TransfersMaximum)
             {
                 Transfer quietest = _transfers.Values.MinBy(t => t.HeardAt)!;
-                if (now - quietest.HeardAt < Patience)
+                if (now - quietest.HeardAt < WaitLimit)
                 {
                     node.SnapshotFailed(request.Peer);
                     continue;
@@ -262,13 +262,13 @@ internal sealed class SnapshotSending
             {
                 Fail(transfer, node, "the entries after it were compacted, so a newer one is needed");
             }
-            else if (transfer.Metadata is null && now - transfer.BeganAt >= Patience)
+            else if (transfer.Metadata is null && now - transfer.BeganAt >= WaitLimit)
             {
                 Fail(transfer, node, "the store's state was not ready in time");
             }
             else if (now >= transfer.DueAt)
             {
-                bool isQuiet = now - transfer.HeardAt >= Patience;
+                bool isQuiet = now - transfer.HeardAt >= WaitLimit;
                 transfer.SentAt = now;
                 transfer.ResendAfter = isQuiet ? ProbeAfter : ResendAfter;
                 transfer.WentBackTo = null;

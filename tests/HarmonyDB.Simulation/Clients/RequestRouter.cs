@@ -14,7 +14,7 @@ namespace HarmonyDB.Simulation;
 /// Where clients reach a node: collects their requests, proposes them in batches, requests one read index for all reads
 /// that wait, and responds. What was proposed is never proposed again, by anyone, unless it is a request of a session.
 /// </summary>
-internal sealed class FrontDoor
+internal sealed class RequestRouter
 {
     private const int CommandOverheadBytes = 64;
     private const int BatchesBetweenCompactions = 32;
@@ -40,7 +40,7 @@ internal sealed class FrontDoor
     private bool _scheduled;
 
     /// <summary>Opens the door of a node.</summary>
-    public FrontDoor(ClusterSimulation simulation, SimulatedNode node, SimulatedRandom random)
+    public RequestRouter(ClusterSimulation simulation, SimulatedNode node, SimulatedRandom random)
     {
         _simulation = simulation;
         _node = node;

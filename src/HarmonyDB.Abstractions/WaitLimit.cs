@@ -5,7 +5,7 @@ namespace HarmonyDB.Client;
 /// <summary>Counts the transient failures in a row of one long read, and limits how long they may last.</summary>
 /// <remarks>Not thread-safe.</remarks>
 /// <param name="limit">Counted from the first failure in a row; null for a read that waits out any outage.</param>
-internal sealed class Patience(TimeSpan? limit)
+internal sealed class WaitLimit(TimeSpan? limit)
 {
     private int _failures;
     private long _firstFailure;
