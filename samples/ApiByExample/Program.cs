@@ -29,7 +29,12 @@ try
     await Examples.ClientAsync();
     await Examples.StatusAsync(db);
     await Examples.BackupsAsync(db, directory);
+
+    // The README's two lines.
+    await db.PutAsync("/greeting"u8.ToArray(), "hello"u8.ToArray());
+    KeyValue? read = await db.GetAsync("/greeting"u8.ToArray());
     await host.StopAsync();
+    return read is null ? 1 : 0;
 }
 finally
 {

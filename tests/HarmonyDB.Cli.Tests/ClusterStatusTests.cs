@@ -74,7 +74,7 @@ public sealed class ClusterStatusTests(RealCluster cluster) : IClassFixture<Real
         Assert.Equal(line, runs[0].Error);
         Assert.EndsWith(line, runs[1].Output, StringComparison.Ordinal);
         JsonElement member = JsonDocument.Parse(runs[2].Output).RootElement.GetProperty("members")[1];
-        Assert.Equal(1L << 30, member.GetProperty("snapshot").GetProperty("received_bytes").GetInt64());
+        Assert.Equal("1073741824", member.GetProperty("snapshot").GetProperty("received_bytes").GetString());
     }
 
     [Fact]

@@ -46,7 +46,9 @@ public sealed class LeaseCommandTests
             "not renewed, trying again until the lease expires: 127.0.0.1:2379: etcdserver: server stopped\n"
                 + "error: 127.0.0.1:2379: etcdserver: requested lease not found\n",
             run.Error);
-        Assert.Equal(TimeSpan.FromSeconds(21), time.Elapsed);
+
+        // Two intervals of 10 s, and two pauses of the backoff.
+        Assert.InRange(time.Elapsed.TotalMilliseconds, 20_015, 20_030);
     }
 
     [Fact]
@@ -56,7 +58,9 @@ public sealed class LeaseCommandTests
             TimeSpan.FromSeconds(30), attempt => attempt == 1 ? null : EtcdErrors.Stopped);
 
         Assert.Equal(ExitCode.Unavailable, run.ExitCode);
-        Assert.Equal(TimeSpan.FromSeconds(30), time.Elapsed);
+
+        // The last pause of the backoff is at most 0.5 s.
+        Assert.InRange(time.Elapsed.TotalMilliseconds, 30_000, 30_500);
     }
 
     [Fact]

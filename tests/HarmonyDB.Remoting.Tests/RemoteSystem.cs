@@ -25,8 +25,7 @@ internal static class RemoteSystem
             dot-netty.tcp { hostname = "127.0.0.1", port = {{port}}, batching.enabled = off }
             default-remote-dispatcher {
               type = Dispatcher
-              executor = "HarmonyDB.Dispatch.PinnedThreadExecutorConfigurator
-              HarmonyDB"
+              executor = "HarmonyDB.Dispatch.PinnedThreadExecutorConfigurator, HarmonyDB"
             }
             transport-failure-detector {
               implementation-class = "HarmonyDB.Dispatch.RunningTimeFailureDetector, HarmonyDB"

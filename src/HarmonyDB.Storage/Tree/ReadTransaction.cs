@@ -55,7 +55,8 @@ public sealed class ReadTransaction : IDisposable
     }
 
     /// <inheritdoc cref="Store.HasRecentCacheMisses"/>
-    public bool HasRecentCacheMisses => _store.HasRecentCacheMisses;
+    /// <exception cref="ObjectDisposedException">The transaction was disposed.</exception>
+    public bool HasRecentCacheMisses => Snapshot.Mapping.HasRecentCacheMisses;
 
     /// <summary>What statistics say about it.</summary>
     internal ReaderInfo Info => new(Id, _name, new TxId(ActiveTxId), Age, IsOusted);

@@ -21,6 +21,6 @@ public sealed record HashCheckSettings
         Interval = reader.Duration("harmony.hash-check.interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24)),
         ScanInterval = reader.Duration(
             "harmony.hash-check.scan-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(365)),
-        ScanMaxBytes = reader.Bytes("harmony.hash-check.scan-max-bytes", 0, long.MaxValue),
+        ScanMaxBytes = reader.Bytes("harmony.hash-check.scan-max-bytes", 1, long.MaxValue),
     };
 }

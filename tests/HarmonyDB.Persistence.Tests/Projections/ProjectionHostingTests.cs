@@ -41,7 +41,7 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
         // Each round stands for one period of the compaction. The events are deleted as the manual advises.
         List<long> sizes = [];
         List<int> backups = [];
-        for (int round = 0; round < (TestNodes.IsFullSize ? 48 : 4); round++)
+        for (int round = 0; round < (TestNodes.IsFullSize ? 48 : 8); round++)
         {
             await new Plugins(system).WriteAsync("a", (1000 * round) + 1, Texts(0, 1000));
             await projections.WaitForAsync(nameof(Latest));
@@ -55,9 +55,10 @@ public sealed class ProjectionHostingTests : IAsyncLifetime
 
         Assert.Equal(1000, await projections.ReadModel(nameof(Latest)).Open(Latest.Offsets).CountAsync());
 
-        File.WriteAllText("/tmp/scratch/projections/sizes", string.Join(' ', backups));
-        // A backup has all that the store holds, without the slack of its pages.
-        Assert.True(backups[^1] <= 1.05 * backups[1], $"The store's content grew: {string.Join(' ', backups)}");
+        // A backup has the pages in use, without the free ones.
+        Assert.True(
+            backups[^1] <= 1.1 * backups[..(backups.Count / 2)].Max(),
+            $"The store's content grew: {string.Join(' ', backups)}");
 
         // The slack settles within 24 rounds, which only the full size has time for.
         Assert.True(

@@ -35,11 +35,11 @@ public sealed class StoreUseAfterEndTests : IDisposable
     {
         _store.Dispose();
 
-        // What it reported when it was opened stays true.
+        // What it reported when it was opened stays true, and cache misses are those of the process.
         string[] facts =
         [
             "Path", "StoreId", "PageSizeBytes", "KeyBytesMaximum", "DurableMark", "OlderDurableMark", "DiscardedTxId",
-            "Dispose",
+            "Dispose", "HasRecentCacheMisses",
         ];
         AssertThrow(typeof(Store), facts, new Dictionary<string, Action>
         {
@@ -170,6 +170,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
                 ["TxId"] = () => _ = transaction.TxId,
                 ["Mark"] = () => _ = transaction.Mark,
                 ["Name"] = () => _ = transaction.Name,
+                ["HasRecentCacheMisses"] = () => _ = transaction.HasRecentCacheMisses,
                 ["TryOpenTree"] = () => transaction.TryOpenTree(StoreFixture.TreeName, out _),
                 ["ListTrees"] = () => transaction.ListTrees(),
                 ["ListStoredTrees"] = () => transaction.ListStoredTrees(),
@@ -184,6 +185,7 @@ public sealed class StoreUseAfterEndTests : IDisposable
             ["TryOpenTree"] = () => tree.TryOpenTree([1], out _),
             ["ListTrees"] = () => tree.ListTrees(),
             ["GetMany"] = () => tree.GetMany(StoreFixture.Key(1), 8, values),
+            ["Prefetch"] = () => tree.Prefetch([]),
             ["ValueOf"] = () => tree.ValueOf(values[0]),
             ["OpenCursor"] = () => tree.OpenCursor(),
             ["Range"] = () => tree.Range(default, default),

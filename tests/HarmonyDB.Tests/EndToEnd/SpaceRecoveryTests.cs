@@ -146,12 +146,12 @@ public sealed class SpaceRecoveryTests : IAsyncLifetime
         Assert.Equal(Value, await follower.GetAsync("k69"));
     }
 
-    [Fact(Timeout = TestTimeoutMilliseconds)]
+    [SkippableFact(Timeout = TestTimeoutMilliseconds)]
     public async Task FollowerWithoutRoomToApplyTheLog_GivesUpItsStoreAndRejoins()
     {
         if (SmallDisk.TryMount(_cluster.DataFolder("n3"), DiskMebibytes) is not { } disk)
         {
-            return;
+            throw new SkipException(SmallDisk.Requirement);
         }
 
         _disks.Add(disk);

@@ -174,6 +174,7 @@ public static class SnapshotFile
             content = Describe(store, file.Length) with { Etcd = etcd };
         }
 
+        cancellationToken.ThrowIfCancellationRequested();
         target.Finish(identity);
         return new RestoredMember(identity.ClusterId, identity.MemberId, content);
     }
@@ -241,11 +242,12 @@ public static class SnapshotFile
         {
             T result = readBackup(reader, new Reports(_ => progress?.Invoke((double)file.Position / file.Length)));
             reader.VerifyTrailer();
+            progress?.Invoke(1);
             return result;
         }
         catch (InvalidDataException e)
         {
-            bool mayBeEtcd = reader.Position is > 0 and < SnapshotTrailer.BlockBytes
+            bool mayBeEtcd = reader.ContentOffset is > 0 and < SnapshotTrailer.BlockBytes
                 && SnapshotReader.IsCompressed(file);
             throw new InvalidDataException(
                 $"'{file.Name}' is corrupt, truncated or not a snapshot. {e.Message}"

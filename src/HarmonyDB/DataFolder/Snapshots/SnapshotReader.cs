@@ -7,7 +7,7 @@ namespace HarmonyDB.DataFolder;
 /// Reads a snapshot file from its beginning, unpacks it if it is compressed with gzip, and hashes what it has read.
 /// </summary>
 /// <remarks>For one thread. The file stays its owner's.</remarks>
-internal sealed class SnapshotReader : Stream
+internal sealed class SnapshotReader : ForwardOnlyStream
 {
     private const int BufferBytes = 256 << 10;
 
@@ -17,7 +17,6 @@ internal sealed class SnapshotReader : Stream
 
     [SuppressMessage("Usage", "CA2213", Justification = "Disposing it would close the file.")]
     private readonly BufferedStream _content;
-    private long _position;
 
     /// <summary>Begins at the start of the file.</summary>
     public SnapshotReader(FileStream file, CancellationToken cancellationToken)
@@ -30,21 +29,8 @@ internal sealed class SnapshotReader : Stream
     /// <inheritdoc/>
     public override bool CanRead => true;
 
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
-
-    /// <inheritdoc/>
-    public override bool CanWrite => false;
-
-    /// <inheritdoc/>
-    public override long Length => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override long Position
-    {
-        get => _position;
-        set => throw new NotSupportedException();
-    }
+    /// <summary>How much of the unpacked content has been passed.</summary>
+    public long ContentOffset { get; private set; }
 
     /// <summary>Whether a file begins as gzip does. Leaves it at its beginning.</summary>
     public static bool IsCompressed(FileStream file)
@@ -60,7 +46,7 @@ internal sealed class SnapshotReader : Stream
     {
         int count = _content.Read(buffer);
         _trailer.Append(buffer[..count]);
-        _position += count;
+        ContentOffset += count;
         return count;
     }
 
@@ -85,17 +71,18 @@ internal sealed class SnapshotReader : Stream
     {
         if (_content.CanSeek)
         {
-            _position = _content.Position = offset;
+            ContentOffset = _content.Position = offset;
         }
 
-        while (_position < offset)
+        while (ContentOffset < offset)
         {
             _cancellationToken.ThrowIfCancellationRequested();
-            _position += _content.ReadAtLeast(buffer.AsSpan(0, (int)Math.Min(buffer.Length, offset - _position)), 1);
+            int skipped = (int)Math.Min(buffer.Length, offset - ContentOffset);
+            ContentOffset += _content.ReadAtLeast(buffer.AsSpan(0, skipped), 1);
         }
 
         _content.ReadExactly(buffer);
-        _position += buffer.Length;
+        ContentOffset += buffer.Length;
     }
 
     /// <summary>Reads to the end, and returns the last bytes, where a snapshot has its hash.</summary>
@@ -116,20 +103,6 @@ internal sealed class SnapshotReader : Stream
 
         return buffer[..SnapshotTrailer.HashBytes];
     }
-
-    /// <inheritdoc/>
-    public override void Flush()
-    {
-    }
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)

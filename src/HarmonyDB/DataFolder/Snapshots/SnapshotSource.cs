@@ -87,24 +87,12 @@ internal sealed class SnapshotSource : IDisposable
         _chunks.Writer.TryWrite((data, isEnd));
     }
 
-    private sealed class ChunkStream(SnapshotSource source) : Stream
+    private sealed class ChunkStream(SnapshotSource source) : ForwardOnlyStream
     {
         private byte[] _chunk = GC.AllocateUninitializedArray<byte>(SnapshotWindow.ChunkBytes);
         private int _filledBytes;
 
-        public override bool CanRead => false;
-
-        public override bool CanSeek => false;
-
         public override bool CanWrite => true;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
 
         public byte[] Rest() => _chunk[.._filledBytes];
 
@@ -126,15 +114,5 @@ internal sealed class SnapshotSource : IDisposable
                 }
             }
         }
-
-        public override void Flush()
-        {
-        }
-
-        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
     }
 }
