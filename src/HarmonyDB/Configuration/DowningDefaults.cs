@@ -12,6 +12,9 @@ internal static class DowningDefaults
         {{Resolver}} {
           active-strategy = lease-majority
           lease-majority.lease-implementation = "{{Lease}}"
+
+          # The lease must see the partition as the resolver did when it decided.
+          lease-majority.acquire-lease-delay-for-minority = 0s
         }
         {{Lease}} {
           lease-class = "HarmonyDB.Coordination.QuorumLease, HarmonyDB"

@@ -1,7 +1,9 @@
 using System.ComponentModel;
 using Akka.Actor;
+using Akka.Cluster;
 using Akka.Coordination;
 using HarmonyDB.Client;
+using HarmonyDB.Messages;
 
 namespace HarmonyDB.Coordination;
 
@@ -16,19 +18,51 @@ namespace HarmonyDB.Coordination;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class QuorumLease(LeaseSettings settings, ExtendedActorSystem system) : Lease(settings)
 {
+    private TimeSpan Timeout => Settings.TimeoutSettings.OperationTimeout;
+
     /// <summary>Always false: each decision asks again.</summary>
     public override bool CheckLease() => false;
 
     /// <summary>Whether this side has a quorum. Waits up to <c>lease-operation-timeout</c> for a leader.</summary>
     public override async Task<bool> Acquire()
     {
+        // The resolver will down these nodes even if the partition heals meanwhile, so their votes must not count.
+        // Otherwise both sides could find the quorum, and down each other.
+        HashSet<string> otherSide = new(
+            Cluster.Get(system).State.Unreachable
+                .Select(node => PeerAddress.Normalize($"{node.Address.Host}:{node.Address.Port}")),
+            StringComparer.OrdinalIgnoreCase);
         string name = Settings.LeaseConfig.GetString("database", "");
         IHarmonyDb database =
             await Task.Run(() => HarmonyDb.Connect(system, name.Length == 0 ? null : name)).ConfigureAwait(false);
         try
         {
-            await database.WithTimeout(Settings.TimeoutSettings.OperationTimeout)
-                .GetAsync("quorum"u8.ToArray()).ConfigureAwait(false);
+            if (!await ReachesQuorumAsync(database).ConfigureAwait(false))
+            {
+                return false;
+            }
+
+            NodeStatus status = await database.WithTimeout(Timeout).StatusAsync().ConfigureAwait(false);
+            string[] voters = [.. status.Members.Where(voter => !voter.IsLearner).Select(voter => voter.RaftAddress)];
+            return 2 * voters.Count(voter => !otherSide.Contains(voter)) > voters.Length;
+        }
+        catch (HarmonyException)
+        {
+            return false;
+        }
+    }
+
+    /// <inheritdoc cref="Acquire()"/>
+    public override Task<bool> Acquire(Action<Exception> leaseLostCallback) => Acquire();
+
+    /// <summary>Always true: nothing is held.</summary>
+    public override Task<bool> Release() => Task.FromResult(true);
+
+    private async Task<bool> ReachesQuorumAsync(IHarmonyDb database)
+    {
+        try
+        {
+            await database.WithTimeout(Timeout).GetAsync("quorum"u8.ToArray()).ConfigureAwait(false);
             return true;
         }
         catch (HarmonyException)
@@ -38,10 +72,4 @@ public sealed class QuorumLease(LeaseSettings settings, ExtendedActorSystem syst
                 && member.Readiness.SeesQuorum;
         }
     }
-
-    /// <inheritdoc cref="Acquire()"/>
-    public override Task<bool> Acquire(Action<Exception> leaseLostCallback) => Acquire();
-
-    /// <summary>Always true: nothing is held.</summary>
-    public override Task<bool> Release() => Task.FromResult(true);
 }
