@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime;
 using Akka.Actor;
 using Akka.Persistence.Query;
 using Akka.Streams;
@@ -21,6 +22,7 @@ internal sealed class ActorLoads(ActorSystem system)
             [await RateAsync((int)Number(actors), Number(ms), tag.FirstOrDefault())],
         ["random", var actors, var inFlight, var ms] =>
             [await RandomRateAsync((int)Number(actors), (int)Number(inFlight), Number(ms))],
+        ["compiling"] => [JitInfo.GetCompilationTime().TotalSeconds],
         ["recover", var events] => [await RecoveryRateAsync(Number(events))],
         ["fill", var actors, var each, var atOnce, var tag] =>
             [await FillAsync((int)Number(actors), new(Number(each), (int)Number(atOnce)), tag)],

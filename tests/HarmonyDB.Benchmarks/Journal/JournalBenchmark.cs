@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using HarmonyDB.Benchmarks.Cluster;
 using HarmonyDB.Testing;
@@ -10,9 +11,9 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
     private const string Verb = "journal";
     private const string Tag = "bench";
 
-    // A warm-up ends when a round is less than a tenth faster than the one before.
-    private const int MaxWarmUpRounds = 8;
-    private const double WarmGain = 1.1;
+    // A warm-up ends when the JIT compilers, which share the CPUs, are busy for less than this share of a round.
+    private const double MaxCompilingShare = 0.05;
+    private const int MaxWarmUpRounds = 15;
 
     private static readonly ClusterFigure[] All =
     [
@@ -73,6 +74,23 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         double[][] rates = await Task.WhenAll(hosts.Select((_, i) =>
             hosts[(i + round) % hosts.Length](line(total => (total + hosts.Length - 1 - i) / hosts.Length))));
         return rates.Sum(rate => rate[0]);
+    }
+
+    private static async Task WarmUpAsync(Load load, LoadHost[] hosts)
+    {
+        for (int round = 0; round < MaxWarmUpRounds; round++)
+        {
+            (double before, long started) = (await CompilingSecondsAsync(), Stopwatch.GetTimestamp());
+            await load(hosts, round);
+            double seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
+            if (await CompilingSecondsAsync() - before < seconds * MaxCompilingShare)
+            {
+                return;
+            }
+        }
+
+        async Task<double> CompilingSecondsAsync() =>
+            (await Task.WhenAll(hosts.Select(host => host("compiling")))).Sum(seconds => seconds[0]);
     }
 
     private bool Wants(params string[] groups) => All.Any(figure =>
@@ -147,11 +165,7 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         LoadHost[][] journals = [cluster.Hosts, .. peers.Select(peer => peer.Hosts!)];
         foreach (LoadHost[] hosts in journals)
         {
-            double before = 0;
-            for (int i = 0; i < MaxWarmUpRounds && await load(hosts, 0) is var rate && rate > before * WarmGain; i++)
-            {
-                before = rate;
-            }
+            await WarmUpAsync(load, hosts);
         }
 
         double[][] rounds = new double[_rounds][];
