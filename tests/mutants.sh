@@ -36,23 +36,23 @@ mutant() {
 m() { printf 'Mutant.Is("%s")' "$1"; }
 
 mutant B1 Tree/FreeSpace/PendingPages.cs B1_ \
-    "s/^( +)Pages\.AddRange\(pages\);/&if ($(m B1)) { Pages.AddRange(pages); }/"
+    "s/^( +)group\.Pages\.AddAll\(pages\);/&if ($(m B1)) { group.Pages.AddAll(pages); }/"
 mutant B3 Tree/Store.cs 'StoreCrash|StorePoison' \
     "s/^( +)_pins\.Add\(_durable\.Newest\.TxId\);/\1if (!$(m B3)) { _pins.Add(_durable.Newest.TxId); }/"
 mutant B4 Tree/FreeSpace/Freelist.cs 'B4_|B38_' \
-    "s/^( +)Release\(page, 1\);/\1if (!$(m B4)) { Release(page, 1); }/"
+    "s/^( +)(PageBitmap\.ForEach\(word, _uncommitted.*Release\(page, 1\)\);)/\1if (!$(m B4)) { \2 }/"
 mutant B5 Tree/Paging/UncommittedPages.cs B5_ \
     "s/^( +)_setAside\.Push\(pageId\);/&if ($(m B5)) { _setAside.Push(pageId); }/"
 mutant B6 Tree/Store.cs 'B6_' \
     "s/^( +)_readers\.AddPins\(_pins\);/\1if (!$(m B6)) { _readers.AddPins(_pins); }/"
 mutant B10 Tree/Cursor.cs 'B10_' \
-    "s/return isOnEntry && \(!isExact \|\| StepForward\(\)\);/return isOnEntry \&\& ((!isExact \&\& !$(m B10)) || StepForward());/"
+    "s/\(!isExact \|\| StepForward\(\)\),/((!isExact \&\& !$(m B10)) || StepForward()),/"
 mutant B12 Tree/Cursor.cs 'B10_|Cursor_' \
     "s/if \(!IsStale \|\| SeekAtOrAfter/if ($(m B12) || !IsStale || SeekAtOrAfter/"
 mutant B13 Tree/FreeSpace/Freelist.cs 'B13_' \
-    "s/int chunk = \(int\)\(page \/ /int chunk = (int)(($(m B13) ? (ushort)page : page) \/ /"
+    "s/int chunk = word \/ /int chunk = ($(m B13) ? word % 1024 : word) \/ /"
 mutant B16 Tree/TreeWriter.cs 'B16_' \
-    "0,/^( +)ThrowIfKeyInvalid\(key\);/s//\1if (!$(m B16)) { ThrowIfKeyInvalid(key); }/"
+    "s/if \(key\.Length > KeyBytesMaximum /if (!$(m B16) \&\& key.Length > KeyBytesMaximum /"
 mutant B19 Tree/TreeReader.cs 'B19_|B31_' \
     "s/\|\| _transaction\.Generation != _generation/|| (!$(m B19) \&\& _transaction.Generation != _generation)/"
 mutant B26 Tree/Cursor.cs 'B26_' \
@@ -91,8 +91,8 @@ mutant W11 Log/LogRecord.cs W11_ \
     "s/\&\& bodyBytes <= maximumBodyBytes,/\&\& (bodyBytes <= maximumBodyBytes || $(m W11)),/"
 mutant W12 Log/LogReplay.cs W12_ \
     "s/SegmentHeader\.TryParseFileName\(name, SegmentHeader\.UnfinishedSuffix, out _, out _\)/$(m W12) || &/"
-mutant W13 Tree/StoreBackup.cs W13_ \
-    "s/Crc32C\.Compute\(trailer\[\.\.60\], checksum\), /(Crc32C.Compute(trailer[..60], checksum)) \&\& !$(m W13), /"
+mutant W13 Tree/Maintenance/BackupReader.cs W13_ \
+    "s/Crc32C\.Compute\(trailer\[\.\.60\], _checksum\)/& \&\& !$(m W13)/"
 mutant W14 Tree/Pages/MetaPage.cs W14_ \
     "s/^( +)\|\| (BinaryPrimitives\.ReadUInt32LittleEndian\(page\[ChecksumOffset\.\.\]\) != ComputeChecksum\(page, listed\))/\1|| (\2 \&\& !$(m W14))/"
 mutant W15 Tree/Checkpoints/RecoveredMetas.cs W15_ \
