@@ -13,7 +13,7 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
 
     // A warm-up ends when the JIT compilers, which share the CPUs, are busy for less than this share of a round.
     private const double MaxCompilingShare = 0.05;
-    private const int MaxWarmUpRounds = 15;
+    private const int MaxWarmUpRounds = 25;
 
     private static readonly ClusterFigure[] All =
     [

@@ -1,5 +1,6 @@
 using HarmonyDB.Client;
 using HarmonyDB.Keyspace;
+using HarmonyDB.Storage.Tree;
 using Xunit;
 
 namespace HarmonyDB.Tests.Streams;
@@ -25,6 +26,14 @@ public sealed class StreamModelTests
         using var replica = new StreamFixture();
         Model[] journals =
             [new(fixture.Journal(), random, largestEvent), new(fixture.Journal("other"), random, largestEvent)];
+
+        // A node ignores the failures of its prefetch, so only this would show one. It must change no result either.
+        var prefetch = new EntryPrefetch();
+        fixture.BeforeWrite = command =>
+        {
+            using ReadTransaction snapshot = fixture.Keyspace.Store.BeginRead();
+            prefetch.Request(snapshot, fixture.Keyspace.StateMachine.DeferredIndex, [new() { Stream = command }]);
+        };
         for (int step = 0; step < 500; step++)
         {
             if (step == upgradesAtStep)
