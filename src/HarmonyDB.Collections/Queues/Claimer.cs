@@ -8,9 +8,6 @@ namespace HarmonyDB.Collections;
 /// </summary>
 internal sealed class Claimer : IDisposable
 {
-    // A client reports one stopped node and then tries another, so only a repeated report is final.
-    private const int MaxStoppedFailures = 6;
-
     // A timer does not notice a step of the wall clock. Looking at the clock sends nothing.
     private static readonly TimeSpan MaxSleep = TimeSpan.FromSeconds(10);
 
@@ -55,16 +52,16 @@ internal sealed class Claimer : IDisposable
 
     public void Dispose() => _stop.Cancel();
 
-    private static bool IsTransient(Exception e) => e is RequestTimeoutException or OutcomeUnknownException
-        or TooManyRequestsException or NodeTimeoutException or DiskSpaceException or CorruptClusterException
-        or ServerFailedException or CompactedRevisionException or ClusterChangedException;
+    // A consumer also outlasts what ends only one watch or one request.
+    private static bool IsOutlasted(HarmonyException e) => e.IsTransient
+        || e is CorruptClusterException or ServerFailedException or CompactedRevisionException
+            or ClusterChangedException;
 
     // Runs a step until the claimer stops. A long step reports through its argument that the database works again.
     private async Task RepeatAsync(Func<Action, Task> step)
     {
         int failures = 0;
-        int stopped = 0;
-        Action recovered = () => failures = stopped = 0;
+        Action recovered = () => failures = 0;
         while (!_stop.IsCancellationRequested)
         {
             try
@@ -72,11 +69,10 @@ internal sealed class Claimer : IDisposable
                 await step(recovered).ConfigureAwait(false);
                 recovered();
             }
-            catch (Exception e) when (IsTransient(e) || (e is NodeStoppedException && stopped < MaxStoppedFailures))
+            catch (HarmonyException e) when (IsOutlasted(e))
             {
-                stopped = e is NodeStoppedException ? stopped + 1 : 0;
                 CollectionMetrics.Item(_store.Stored.Name, "claim_failed");
-                await Task.Delay(25 << Math.Min(failures++, 5), _stop.Token)
+                await Task.Delay(Backoff.After(++failures), _stop.Token)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e)

@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using System.Text;
+using System.Text.Json;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Query;
 using Akka.Remote.Hosting;
+using Akka.Serialization;
 using HarmonyDB.Client;
 using HarmonyDB.Collections;
 using HarmonyDB.Hosting;
@@ -39,6 +41,7 @@ internal sealed class ProjectionNode(ActorSystem system)
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddAkka("bench", akka => akka
             .AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend)
+            .WithCustomSerializer("deposits", [typeof(Deposited)], system => new DepositSerializer(system))
             .WithRemoting("127.0.0.1", ports[member])
             .WithHarmonyDb(db =>
             {
@@ -180,6 +183,18 @@ internal sealed class ProjectionNode(ActorSystem system)
                 actors[sent % actors.Length].Tell(new Deposited(1, Stopwatch.GetTimestamp()));
             }
         }
+    }
+
+    // The manual advises a serializer of one's own. This one uses System.Text.Json, as Marten does.
+    private sealed class DepositSerializer(ExtendedActorSystem system) : Serializer(system)
+    {
+        public override int Identifier => 1000;
+
+        public override bool IncludeManifest => false;
+
+        public override byte[] ToBinary(object obj) => JsonSerializer.SerializeToUtf8Bytes((Deposited)obj);
+
+        public override object FromBinary(byte[] bytes, Type type) => JsonSerializer.Deserialize<Deposited>(bytes)!;
     }
 
     private sealed class Balances(string name) : ReadModelProjection(name)

@@ -10,8 +10,8 @@ internal sealed class ProjectionsBenchmark(Arguments arguments, string[] only, C
 {
     public const string Verb = "projections";
     private const string Prefix = "projection-";
-    private const int WarmUpEvents = 50_000;
-    private const int WarmUpSeconds = 8;
+    private const int WarmUpEvents = 200_000;
+    private const int WarmUpSeconds = 40;
     private const int IdleProjections = 100;
 
     private static readonly ClusterFigure[] All =
