@@ -247,6 +247,30 @@ public sealed class LifecycleTests
         _world.RunUntil("its vote", () => Voters().Contains(back.Address));
     }
 
+    // Akka.Remote keeps the messages for an address while it connects, and delivers them to the next process there.
+    [Fact]
+    public void R5_RemovedDirectoryGetsHeartbeatsFromBeforeItsRemoval_ItRejoins()
+    {
+        Pod away = _world.Bootstrap(3).First(pod => !pod.View.IsLeader);
+        Pod leader = _world.Leader!;
+        var buffered = new List<IPeerMessage>();
+        _world.Stop(away);
+        _world.Delivers = (from, send) =>
+        {
+            buffered.AddRange(from == leader && send.Address == away.Address ? [send.Message] : []);
+            return true;
+        };
+        _world.Run(TimeSpan.FromSeconds(1));
+        leader.Change(new RemoveMember(new MemberId(away.View.Identity.MemberId)));
+        _world.Run(TimeSpan.FromSeconds(1));
+
+        Pod back = _world.Start(away.Volume, away.Address);
+        buffered.ToList().ForEach(message => back.Receive(message, leader.Address));
+
+        _world.RunUntil("its vote", () => Voters().Contains(back.Address));
+        Assert.NotEqual(away.View.Identity.MemberId, back.View.Identity.MemberId);
+    }
+
     [Fact]
     public void W4_CorruptMemberFindsOnlyEmptyNodes_NoneBootstraps_AndItStopsAfterItsTimeout()
     {

@@ -31,6 +31,7 @@ internal sealed partial class Replica
         }
         else if (_node.Role == Role.Leader && !IsHeld && State.IsConfigurationSettled)
         {
+            _removal.MembershipConfirmed();
             _changes.Suggest(_discovery.Plan(_node, Configuration!), _node, Configuration!, _now);
         }
     }
@@ -70,6 +71,11 @@ internal sealed partial class Replica
         else if (_node is null && _adopted is null && response.Configuration?.Find(_identity.BirthId) is not null)
         {
             Adopt(response);
+        }
+        else if (response.Refusal.Length == 0 && response.Sender.ClusterId == _identity.ClusterId
+            && response.Sender.MemberId == _node?.Leader.Value)
+        {
+            _removal.MembershipConfirmed();
         }
 
         // A node of an earlier release reports only by its responses.

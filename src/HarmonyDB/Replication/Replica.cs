@@ -396,7 +396,7 @@ internal sealed partial class Replica
     {
         if (_removal.IsKnown)
         {
-            _removal.Recorded(identity, rejoins: _discovery is { HasServed: false }, _discovery is not null);
+            _removal.Recorded(identity, followsCluster: _discovery is not null);
             return;
         }
 

@@ -57,9 +57,6 @@ internal sealed class ClusterDiscovery
     /// <summary>Whether the replica must stay out of Raft, and write nothing.</summary>
     public bool IsHeld { get; private set; } = true;
 
-    /// <summary>Whether this node has known a leader since it opened its data directory.</summary>
-    public bool HasServed => _hasServed;
-
     /// <summary>The node's readiness after the last step; null before the first.</summary>
     public Readiness? Readiness { get; private set; }
 

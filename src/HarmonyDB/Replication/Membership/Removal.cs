@@ -11,6 +11,7 @@ internal sealed class Removal
 {
     private readonly Action<ReplicaEffect> _emit;
     private bool _wasNotified;
+    private bool _wasConfirmed;
     private string? _retirement;
 
     /// <summary>Starts with no known removal.</summary>
@@ -28,6 +29,10 @@ internal sealed class Removal
 
     /// <summary>Notes a removal that another member's committed configuration shows.</summary>
     public void Notified() => _wasNotified = true;
+
+    /// <summary>This node leads, or its leader has accepted a Hello message: it was a member while it ran.</summary>
+    /// <remarks>A heartbeat is no proof: it may have waited for a connection since before the removal.</remarks>
+    public void MembershipConfirmed() => _wasConfirmed = true;
 
     /// <summary>The data directory is of no use for another reason, and is recorded as removed too.</summary>
     public void Retire(NodeIdentity self, string reason)
@@ -57,16 +62,18 @@ internal sealed class Removal
         }
     }
 
-    /// <summary>The removal is durable: the node stops, or quarantines its files and joins as a new member.</summary>
+    /// <summary>
+    /// The removal is durable, and the node stops. A node of an Akka.Cluster that was removed while it was away
+    /// quarantines its files instead, and joins as a new member.
+    /// </summary>
     /// <param name="self">This node's identity.</param>
-    /// <param name="rejoins">Whether it came back after its removal, and its members come from Akka.Cluster.</param>
     /// <param name="followsCluster">Whether its members come from Akka.Cluster.</param>
-    public void Recorded(NodeIdentity self, bool rejoins, bool followsCluster)
+    public void Recorded(NodeIdentity self, bool followsCluster)
     {
         string reason = _retirement ?? $"Member {self.MemberId:x} was removed from cluster {self.ClusterId:x16}.";
         string remedy = followsCluster
             ? "If this node is started again, it joins as a new member."
             : "To add this machine again, empty its data directory and add it as a new member.";
-        _emit(rejoins ? new RejoinEffect(reason) : new StopEffect($"{reason} {remedy}"));
+        _emit(followsCluster && !_wasConfirmed ? new RejoinEffect(reason) : new StopEffect($"{reason} {remedy}"));
     }
 }
