@@ -5,15 +5,15 @@ namespace HarmonyDB.Collections;
 /// <param name="send">Sends a batch, and returns whether each call succeeded.</param>
 internal sealed class Batcher<T>(int maxBatch, Func<IReadOnlyList<T>, Task<Func<int, bool>>> send)
 {
-    private readonly Queue<(T Item, TaskCompletionSource<bool> Done, CancellationToken Token)> _waiting = new();
+    private readonly Queue<(T Item, Caller Caller, CancellationToken Token)> _waiting = new();
     private bool _isSending;
 
     public Task<bool> SubmitAsync(T item, CancellationToken cancellationToken)
     {
-        var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var caller = new Caller();
         lock (_waiting)
         {
-            _waiting.Enqueue((item, done, cancellationToken));
+            _waiting.Enqueue((item, caller, cancellationToken));
             if (!_isSending)
             {
                 _isSending = true;
@@ -21,13 +21,13 @@ internal sealed class Batcher<T>(int maxBatch, Func<IReadOnlyList<T>, Task<Func<
             }
         }
 
-        return done.Task.WaitAsync(cancellationToken);
+        return caller.Task.WaitAsync(cancellationToken);
     }
 
     private async Task SendAllAsync()
     {
         List<T> items = [];
-        List<TaskCompletionSource<bool>> callers = [];
+        List<Caller> callers = [];
         while (TryTake(items, callers))
         {
             try
@@ -35,20 +35,22 @@ internal sealed class Batcher<T>(int maxBatch, Func<IReadOnlyList<T>, Task<Func<
                 Func<int, bool> succeeded = await send(items).ConfigureAwait(false);
                 for (int i = 0; i < callers.Count; i++)
                 {
-                    callers[i].SetResult(succeeded(i));
+                    callers[i].Succeeded = succeeded(i);
                 }
             }
             catch (Exception e)
             {
-                callers.ForEach(caller => caller.TrySetException(e));
+                callers.ForEach(caller => caller.Error = e);
             }
 
-            // Lets the callers that were just released join the next batch.
+            // Yield queues this loop behind the callers in the pool's global queue, so they can join the next batch.
+            // Asynchronous continuations would go to a local queue, be overtaken, and split the batch in two.
+            callers.ForEach(caller => ThreadPool.UnsafeQueueUserWorkItem(caller, preferLocal: false));
             await Task.Yield();
         }
     }
 
-    private bool TryTake(List<T> items, List<TaskCompletionSource<bool>> callers)
+    private bool TryTake(List<T> items, List<Caller> callers)
     {
         items.Clear();
         callers.Clear();
@@ -59,12 +61,21 @@ internal sealed class Batcher<T>(int maxBatch, Func<IReadOnlyList<T>, Task<Func<
                 if (!call.Token.IsCancellationRequested)
                 {
                     items.Add(call.Item);
-                    callers.Add(call.Done);
+                    callers.Add(call.Caller);
                 }
             }
 
             _isSending = items.Count > 0;
             return _isSending;
         }
+    }
+
+    private sealed class Caller : TaskCompletionSource<bool>, IThreadPoolWorkItem
+    {
+        public bool Succeeded { get; set; }
+
+        public Exception? Error { get; set; }
+
+        public void Execute() => _ = Error is null ? TrySetResult(Succeeded) : TrySetException(Error);
     }
 }
