@@ -22,9 +22,14 @@ internal static partial class PageCache
     // Threads race for these without a lock: a lost update changes only a hint.
     private static long _sampledAt;
     private static long _missedAt = long.MinValue / 2;
-    private static long _reads;
+    private static long _faults;
+    private static long _blocks;
 
-    /// <summary>Whether this process has read from a disk in the last two seconds.</summary>
+    /// <summary>Whether this process has had a major page fault, and no two seconds without a read since.</summary>
+    /// <remarks>
+    /// A read alone is no miss: the file system reads its own bitmaps while a file grows. But reads prolong a miss,
+    /// because requested pages cause no fault.
+    /// </remarks>
     public static bool HasRecentMisses
     {
         get
@@ -33,8 +38,9 @@ internal static partial class PageCache
             if (now - _sampledAt >= SampleIntervalMs && OperatingSystem.IsLinux())
             {
                 _sampledAt = now;
-                long reads = CountReads();
-                (_missedAt, _reads) = (reads == _reads ? _missedAt : now, reads);
+                (long faults, long blocks) = CountReads();
+                bool hasMissed = faults != _faults || (blocks != _blocks && now - _missedAt < RecentMs);
+                (_missedAt, _faults, _blocks) = (hasMissed ? now : _missedAt, faults, blocks);
             }
 
             return now - _missedAt < RecentMs;
@@ -62,10 +68,10 @@ internal static partial class PageCache
         }
     }
 
-    private static unsafe long CountReads()
+    private static unsafe (long Faults, long Blocks) CountReads()
     {
         nint* usage = stackalloc nint[UsageFields];
-        return GetUsage(0, usage) == 0 ? usage[MajorFaultsField] + usage[BlocksReadField] : 0;
+        return GetUsage(0, usage) == 0 ? (usage[MajorFaultsField], usage[BlocksReadField]) : (0, 0);
     }
 
     [LibraryImport("libc", EntryPoint = "getrusage")]

@@ -104,7 +104,7 @@ public sealed partial class Store : IDisposable
     public ulong DurableMark => _durable.Newest.Mark;
 
     /// <summary>
-    /// Whether this process has read from a disk in the last two seconds, a sign that the file is not all in memory.
+    /// Whether this process has lately read mapped pages from a disk, a sign that the file is not all in memory.
     /// Always false outside Linux and on a simulated disk. Cheap, and safe on any thread.
     /// </summary>
     public bool HasRecentCacheMisses => Current.Mapping.HasRecentCacheMisses;
