@@ -54,36 +54,28 @@ internal sealed class OwnerLease(IHarmonyDb database, CancellationToken stopping
     {
         LeaseResult lease =
             await database.GrantLeaseAsync(new GrantLeaseRequest(TimeToLive), stopping).ConfigureAwait(false);
-        _ = RenewAsync(lease.Id);
+        _ = RenewAsync(new Renewer(database.WithTimeout(TimeToLive / 2), lease.Id));
         return lease.Id;
     }
 
-    private async Task RenewAsync(long id)
+    private async Task RenewAsync(Renewer renewer)
     {
-        while (!stopping.IsCancellationRequested)
+        await renewer.RunAsync(stopping).ConfigureAwait(false);
+        lock (_lock)
         {
-            try
-            {
-                await Task.Delay(RenewalInterval, stopping).ConfigureAwait(false);
-                IHarmonyDb limited = database.WithTimeout(TimeToLive / 2);
+            // A node that stops keeps the id, to revoke the lease.
+            _grant = stopping.IsCancellationRequested ? _grant : null;
+        }
+    }
 
-                // A member whose disk has stalled could still renew, but it gets no more events.
-                await limited.RangeAsync(Probe, stopping).ConfigureAwait(false);
-                await limited.KeepAliveAsync(id, stopping).ConfigureAwait(false);
-            }
-            catch (LeaseException)
-            {
-                lock (_lock)
-                {
-                    _grant = null;
-                }
-
-                return;
-            }
-            catch (Exception e) when (e is HarmonyException or OperationCanceledException)
-            {
-                // The next renewal may still be in time.
-            }
+    private sealed class Renewer(IHarmonyDb database, long id)
+        : LeaseRenewer(RenewalInterval, validity: null, grantSentAt: 0, TimeProvider.System)
+    {
+        protected override async Task KeepAliveAsync(CancellationToken cancellationToken)
+        {
+            // A member whose disk has stalled could still renew, but it gets no more events.
+            await database.RangeAsync(Probe, cancellationToken).ConfigureAwait(false);
+            await database.KeepAliveAsync(id, cancellationToken).ConfigureAwait(false);
         }
     }
 }
