@@ -37,6 +37,9 @@ internal sealed class ActorLoads(ActorSystem system)
     private static Task<long> AskAsync(IActorRef actor, object message) =>
         actor.Ask<long>(message, TimeSpan.FromMinutes(30));
 
+    // With an expression, Akka.NET would compile the arguments anew for each actor.
+    private static Props Writer(string id, string? tag) => Props.Create<EventWriter>(id, tag);
+
     private static void Stop(IActorRef[] actors) => Array.ForEach(actors, actor => actor.Tell(PoisonPill.Instance));
 
     private HarmonyReadJournal Queries =>
@@ -50,7 +53,7 @@ internal sealed class ActorLoads(ActorSystem system)
         await Parallel.ForAsync(
             0, count, new ParallelOptions { MaxDegreeOfParallelism = StartedAtOnce }, async (i, _) =>
             {
-                actors[i] = system.ActorOf(Props.Create(() => new EventWriter($"{name}-{i}", tag)));
+                actors[i] = system.ActorOf(Writer($"{name}-{i}", tag));
                 await AskAsync(actors[i], new EventWriter.GetRecovered());
             });
         return actors;
@@ -99,7 +102,7 @@ internal sealed class ActorLoads(ActorSystem system)
     private async Task<double> RecoveryRateAsync(long events)
     {
         long started = Stopwatch.GetTimestamp();
-        IActorRef actor = system.ActorOf(Props.Create(() => new EventWriter("recovery", null)));
+        IActorRef actor = system.ActorOf(Writer("recovery", null));
         long recovered = await AskAsync(actor, new EventWriter.GetRecovered());
         double rate = recovered / Stopwatch.GetElapsedTime(started).TotalSeconds;
         await AskAsync(actor, new EventWriter.Write(events - recovered, AtOnce: 100));

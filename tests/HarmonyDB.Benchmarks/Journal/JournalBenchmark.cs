@@ -191,11 +191,11 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
         }
     }
 
-    // In each round another node subscribes, and the writer is on the node before it. Round 0 is a warm-up.
+    // In each round another node subscribes, and the writer is on the node before it. Each node has a round of warm-up.
     private async Task MeasureLatencyAsync(LoadHost[] hosts)
     {
         List<double[]> rounds = [];
-        for (int round = 0; round <= _rounds && Wants("journal-tag-p99-ms"); round++)
+        for (int round = 0; round < hosts.Length + _rounds && Wants("journal-tag-p99-ms"); round++)
         {
             string events = $"{_milliseconds / 5} latency-{round}";
             Task<double[]> received = hosts[(round + 1) % 3]($"subscribe {events}");
@@ -203,7 +203,7 @@ internal sealed class JournalBenchmark(Arguments arguments, string[] only, Cance
             rounds.Add(await received);
         }
 
-        if (rounds is [_, .. var counted])
+        if (rounds is [_, _, _, .. var counted])
         {
             _figures.Add("journal-tag-p50-ms", Quantile.Median(counted.Select(Quantile.Median)), "ms");
             _figures.Add(
