@@ -164,11 +164,10 @@ internal sealed class ClientActor : ReceiveActor, IWithTimers
         NoteCluster();
         if (_leader is { } leader)
         {
-            // Followers forward at once. Waiting for batches in flight could stall, because the leader's response may
-            // be lost.
             while (_writes.AnyWaiting
                 && _clock() >= _sendFrom
-                && (leader.IsSelf ? _writes.IsWorthBatch : leader.Address is not null)
+                && (leader.IsSelf || leader.Address is not null)
+                && _writes.IsBatchDue(leader, _clock())
                 && _writes.TryTakeBatch(leader, _clock(), out ulong batchId, out ulong after, out byte[] payload))
             {
                 if (leader.IsSelf)

@@ -1,8 +1,8 @@
 namespace HarmonyDB.Requests;
 
 /// <summary>
-/// Decides when a leader's own commands become a batch. A log entry costs every member two messages and an fsync,
-/// however few commands it has.
+/// Decides when a node's commands become a batch. A log entry costs every member two messages and an fsync, however
+/// few commands it has.
 /// </summary>
 internal static class Batching
 {
@@ -19,6 +19,18 @@ internal static class Batching
 
     // On a slower network or disk, waiting for the batch in flight would add more latency than it saves.
     private static readonly TimeSpan MaxAwaitedRoundTrip = TimeSpan.FromMilliseconds(10);
+
+    // A follower's round trip is longer. With one batch in flight, a few callers there lose a third of their rate.
+    private const int ForwardedAtOnce = 2;
+
+    // The response to a forwarded batch may be lost, so later ones must not wait for it for long.
+    private static readonly TimeSpan MaxForwardingPause = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Whether a node that does not lead forwards its waiting commands, however few they are.</summary>
+    /// <param name="batchesInFlight">Batches that were forwarded and have no response yet.</param>
+    /// <param name="sinceLastBatch">The time since the last one was forwarded.</param>
+    public static bool IsForwardingDue(int batchesInFlight, TimeSpan sinceLastBatch) =>
+        batchesInFlight < ForwardedAtOnce || sinceLastBatch >= MaxForwardingPause;
 
     /// <summary>Whether the waiting commands go now. With nothing in flight, a single one does.</summary>
     /// <param name="waiting">Commands that wait.</param>

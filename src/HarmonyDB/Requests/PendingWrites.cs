@@ -27,6 +27,7 @@ internal sealed class PendingWrites
     private long _inflightBytes;
     private long _waitingBytes;
     private ulong _lastBatchId;
+    private TimeSpan _lastBatchAt;
 
     /// <summary>Creates an empty set.</summary>
     public PendingWrites(PendingWriteLimits limits)
@@ -43,18 +44,16 @@ internal sealed class PendingWrites
     /// <summary>Whether a command waits for a leader.</summary>
     public bool AnyWaiting => _waiting.Count > 0;
 
-    /// <summary>
-    /// Whether enough commands wait to justify a batch while others are in flight. A full batch gains nothing by
-    /// waiting.
-    /// </summary>
-    public bool IsWorthBatch =>
-        _waiting.Count >= _limits.BatchCommandsMaximum || _waitingBytes >= _limits.BatchBytesMaximum
-        || Batching.IsWorthBatch(_waiting.Count, _inflightCommands, RoundTrip);
-
     /// <summary>How long the last applied batch was in flight.</summary>
     public TimeSpan RoundTrip { get; set; } = TimeSpan.MaxValue;
 
     private long HeldBytes => _waitingBytes + _inflightBytes;
+
+    /// <summary>Whether the waiting commands go to a leader now. A full batch gains nothing by waiting.</summary>
+    public bool IsBatchDue(LeaderKnown leader, TimeSpan now) =>
+        _waiting.Count >= _limits.BatchCommandsMaximum || _waitingBytes >= _limits.BatchBytesMaximum
+        || Batching.IsWorthBatch(_waiting.Count, _inflightCommands, RoundTrip)
+        || (!leader.IsSelf && Batching.IsForwardingDue(_inflight.Count, now - _lastBatchAt));
 
     /// <summary>Queues a command, or rejects it if there are too many.</summary>
     public void Add(PendingCommand command)
@@ -126,6 +125,7 @@ internal sealed class PendingWrites
         }
 
         batchId = Track(inflight);
+        _lastBatchAt = now;
         if (leader.IsSelf || inflight.RepeatAt < TimeSpan.MaxValue)
         {
             _order.Begin(batchId);

@@ -141,6 +141,33 @@ public sealed class ClientSessionTests : ClientScenario
     }
 
     [Fact]
+    public void TwoBatchesAreInFlight_LaterWritesShareOne_AfterAResponseOrAPause()
+    {
+        Register();
+        SubmitOnce("b");
+        ForwardedBatch first = Peer.ExpectMsg<ForwardedBatch>();
+        SubmitOnce("c");
+        Peer.ExpectMsg<ForwardedBatch>();
+
+        SubmitOneByOne("d", "e");
+        Answer(first, new CommandResult { Revision = 3 });
+        Assert.Equal(["d", "e"], Keys(Peer.ExpectMsg<ForwardedBatch>().Payload));
+
+        SubmitOneByOne("f", "g");
+        Pass(TimeSpan.FromMilliseconds(10));
+        Assert.Equal(["f", "g"], Keys(Peer.ExpectMsg<ForwardedBatch>().Payload));
+
+        void SubmitOneByOne(params string[] keys)
+        {
+            foreach (string key in keys)
+            {
+                SubmitOnce(key);
+                Pass(TimeSpan.Zero);
+            }
+        }
+    }
+
+    [Fact]
     public void BatchGetsLost_CountsOnceAndIsLetGoWhenItsRequestsAreAnswered()
     {
         var leader = new LeaderKnown(false, "127.0.0.1:4063", new Term(2));
@@ -297,6 +324,7 @@ public sealed class ClientSessionTests : ClientScenario
         {
             SubmitOnce(key);
             refused.Add(Peer.ExpectMsg<ForwardedBatch>());
+            Pass(TimeSpan.FromMilliseconds(10));
         }
 
         Answer(refused[0], new CommandResult { Refusal = CommandRefusal.SessionExpired });
